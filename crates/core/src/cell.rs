@@ -1,8 +1,8 @@
-//! What tables hold in the place of values: eight bytes each.
+//! Cells: what tables store instead of values, in eight bytes each.
 //!
-//! Texts and large numbers lie once each in a [`Dictionary`], and a cell names them by their code.
-//! Two cells of one dictionary are equal if and only if their values are the same in every respect,
-//! so rows are copied, compared and kept for undoing without a look at what they mean.
+//! Each text and each large number is stored once in a [`Dictionary`], and its cell holds its code.
+//! Two cells of one dictionary are equal if and only if their values are equal and of the same
+//! kind. So rows are copied, compared and kept for undoing without decoding them.
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;
@@ -11,10 +11,11 @@ use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
 use crate::text::Texts;
-use crate::time::TEXT_BYTES;
+use crate::time::{TEXT_BYTES, moment};
+use crate::value::number_of;
 use crate::{Decimal, Timestamp, Value};
 
-/// A value in a table: what kind it is in the lowest three bits, and above them the value or its
+/// A value in a table. The lowest three bits are its kind, and the others are the value or its
 /// code.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Cell(u64);
@@ -26,27 +27,31 @@ const BOOL: u64 = 1;
 const INT: u64 = 2;
 /// A decimal of up to 56 bits with its scale in five more.
 const DECIMAL: u64 = 3;
-/// A text that is a moment as [`Timestamp`] prints it: its microseconds since 1970. Nearly every
-/// event brings a new one.
+/// A text that is a moment in the format of [`Timestamp`], as microseconds since 1970. Nearly every
+/// event brings a new one, so it would be a waste to put them in the dictionary.
 const MOMENT: u64 = 4;
 /// The code of a text.
 const TEXT: u64 = 5;
 /// The code of a number that needs more bits.
 const LARGE: u64 = 6;
-/// What is in no table.
+/// A cell that no table has.
 const NOTHING: u64 = 7;
 
 const SCALE_BITS: u32 = 5;
+
+/// This bit is set in the cell of a text that names a moment in another format than that of
+/// [`Timestamp`]. It is above the bits of all codes.
+const NAMES_MOMENT: u64 = 1 << 44;
 
 impl Cell {
     pub(crate) const NULL: Self = Self(NULL);
     pub(crate) const TRUE: Self = Self(1 << KIND_BITS | BOOL);
     pub(crate) const FALSE: Self = Self(BOOL);
 
-    /// In the place of a number that cannot be kept, before a view has read it.
+    /// Stands for a number that is too large, until a view reads it.
     pub(crate) const UNREADABLE: Self = Self(NOTHING);
 
-    /// The cell of a small count.
+    /// Returns the cell of a small count.
     pub(crate) fn of_count(count: usize) -> Self {
         Self::of_code(INT, count)
     }
@@ -55,12 +60,12 @@ impl Cell {
         self.0 & ((1 << KIND_BITS) - 1)
     }
 
-    /// What stands above the kind, with its sign.
+    /// Returns the bits above the kind as a signed number.
     const fn content(self) -> i64 {
         self.0.cast_signed() >> KIND_BITS
     }
 
-    /// A cell with this content, if there is room for it.
+    /// Returns a cell with this content, if there is room for it.
     fn new(kind: u64, content: i64) -> Option<Self> {
         let cell = Self((content << KIND_BITS).cast_unsigned() | kind);
         (cell.content() == content).then_some(cell)
@@ -71,15 +76,20 @@ impl Cell {
     }
 
     fn code(self) -> usize {
-        usize::try_from(self.0 >> KIND_BITS).unwrap_or(usize::MAX)
+        usize::try_from((self.0 & !NAMES_MOMENT) >> KIND_BITS).unwrap_or(usize::MAX)
     }
 
-    /// What has to be added to another cell to come to this one.
+    /// Returns true if the cell is a text that names a moment, in any format.
+    fn names_moment(self) -> bool {
+        self.kind() == MOMENT || self.kind() == TEXT && self.0 & NAMES_MOMENT != 0
+    }
+
+    /// Returns the difference to another cell, for [`Self::plus`].
     pub(crate) const fn minus(self, before: Self) -> i64 {
         self.0.wrapping_sub(before.0).cast_signed()
     }
 
-    /// The cell that a difference leads to.
+    /// Returns the cell with this difference to the current one, as [`Self::minus`] returned it.
     pub(crate) const fn plus(self, difference: i64) -> Self {
         Self(self.0.wrapping_add_signed(difference))
     }
@@ -88,27 +98,27 @@ impl Cell {
         self == Self::NULL
     }
 
-    /// The integer that it is, unless that needs more than 61 bits.
+    /// Returns the value if it is an integer of up to 61 bits.
     pub(crate) fn small_integer(self) -> Option<i64> {
         (self.kind() == INT).then_some(self.content())
     }
 
-    /// The code of the text that it is, unless it names a moment.
+    /// Returns the code of a text, unless the text is a moment in the format of [`Timestamp`].
     pub(crate) fn text_code(self) -> Option<usize> {
         (self.kind() == TEXT).then(|| self.code())
     }
 
-    /// The microseconds of the moment that it is, written as a [`Timestamp`] is.
+    /// Returns the microseconds of a moment in the format of [`Timestamp`].
     pub(crate) fn micros(self) -> Option<i64> {
         self.is_moment().then_some(self.content())
     }
 
-    /// Whether it is the text of a moment, written as a [`Timestamp`] is.
+    /// Returns true if the cell is a moment in the format of [`Timestamp`].
     pub(crate) fn is_moment(self) -> bool {
         self.kind() == MOMENT
     }
 
-    /// Whether it is a text, or one that names a moment.
+    /// Returns true if the cell is a text, which may name a moment.
     pub(crate) fn is_text(self) -> bool {
         matches!(self.kind(), TEXT | MOMENT)
     }
@@ -120,7 +130,7 @@ impl From<bool> for Cell {
     }
 }
 
-/// Texts and large numbers, each kept once and for as long as the views are.
+/// The texts and large numbers of the tables, each stored once. They stay as long as the views.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Dictionary {
     texts: Texts,
@@ -128,42 +138,41 @@ pub(crate) struct Dictionary {
     number_codes: HashMap<NumberName, usize, FixedState>,
 }
 
-/// What tells a number from all that are not the same in every respect: whether it is a decimal,
-/// mantissa and scale.
-type NumberName = (bool, i128, u32);
+/// The key of a number: whether it is a decimal, its mantissa and its places.
+type NumberName = (bool, i128, i32);
 
 fn number_name(number: &Value) -> NumberName {
     let decimal = number.as_decimal().unwrap_or(Decimal::ZERO);
-    (matches!(number, Value::Decimal(_)), decimal.mantissa(), decimal.scale())
+    (matches!(number, Value::Decimal(_)), decimal.mantissa(), decimal.places())
 }
 
-/// What a dictionary held at some time.
+/// The size of a dictionary at some time, to go back to it.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Mark {
+pub(crate) struct DictionaryMark {
     texts: usize,
     numbers: usize,
 }
 
 impl Dictionary {
-    /// Lets copies share the texts that there are.
+    /// Lets copies share the current texts.
     pub(crate) fn share(&mut self) {
         self.texts.share();
     }
 
-    /// What it holds now.
-    pub(crate) fn mark(&self) -> Mark {
-        Mark { texts: self.texts.len(), numbers: self.numbers.len() }
+    /// Returns the current size.
+    pub(crate) fn mark(&self) -> DictionaryMark {
+        DictionaryMark { texts: self.texts.len(), numbers: self.numbers.len() }
     }
 
-    /// Forgets what came after a mark, of which no table has a cell.
-    pub(crate) fn forget_since(&mut self, mark: Mark) {
+    /// Removes the entries after a mark. No table may have a cell of them.
+    pub(crate) fn forget_since(&mut self, mark: DictionaryMark) {
         self.texts.truncate(mark.texts);
         for number in self.numbers.drain(mark.numbers..) {
             self.number_codes.remove(&number_name(&number));
         }
     }
 
-    /// The cell of a value.
+    /// Returns the cell of a value.
     pub(crate) fn cell(&mut self, value: &Value) -> Cell {
         match value {
             Value::Text(text) => self.text(text),
@@ -173,32 +182,32 @@ impl Dictionary {
         }
     }
 
-    /// The cell of a text.
+    /// Returns the cell of a text.
     pub(crate) fn text(&mut self, text: &str) -> Cell {
-        moment(text).unwrap_or_else(|| Cell::of_code(TEXT, self.texts.add(text)))
+        moment(text).unwrap_or_else(|| of_text(text, self.texts.add(text)))
     }
 
-    /// The cell of a text by its bytes.
+    /// Returns the cell of a text in bytes.
     #[inline]
     pub(crate) fn text_bytes(&mut self, text: &[u8]) -> Cell {
-        if looks_like_moment(text) {
+        if moment::may_be(text) {
             return self.text(core::str::from_utf8(text).unwrap_or_default());
         }
         Cell::of_code(TEXT, self.texts.add_bytes(text))
     }
 
-    /// The cell of an integer.
+    /// Returns the cell of an integer.
     pub(crate) fn integer(&mut self, number: i64) -> Cell {
         Cell::new(INT, number).unwrap_or_else(|| self.add_number(&Value::Int(number)))
     }
 
-    /// The cell of a moment's text.
+    /// Returns the cell of a moment.
     pub(crate) fn moment(time: Timestamp) -> Cell {
         // Ten thousand years in microseconds take 60 bits.
         Cell::new(MOMENT, time.micros()).unwrap_or(Cell::NULL)
     }
 
-    /// The moment that a text names, however it is written.
+    /// Returns the moment that a text names, in any format.
     pub(crate) fn time(&self, cell: Cell) -> Option<Timestamp> {
         match cell.kind() {
             MOMENT => Some(moment_of(cell)),
@@ -207,11 +216,11 @@ impl Dictionary {
         }
     }
 
-    /// The cell of a value, if some table may have it.
+    /// Returns the cell of a value, or none if no table can have it.
     pub(crate) fn find(&self, value: &Value) -> Option<Cell> {
         match value {
             Value::Text(text) => {
-                moment(text).or_else(|| Some(Cell::of_code(TEXT, self.texts.find(text)?)))
+                moment(text).or_else(|| Some(of_text(text, self.texts.find(text)?)))
             }
             Value::Null | Value::Bool(_) | Value::Int(_) | Value::Decimal(_) => {
                 let known = || self.number_codes.get(&number_name(value));
@@ -229,14 +238,14 @@ impl Dictionary {
         Cell::of_code(LARGE, code)
     }
 
-    /// The bytes of memory it takes.
+    /// Returns the memory that the dictionary takes, in bytes.
     pub(crate) fn memory(&self) -> usize {
         self.texts.memory()
             + self.numbers.capacity() * size_of::<Value>()
             + self.number_codes.allocation_size()
     }
 
-    /// The value of a cell.
+    /// Returns the value of a cell.
     pub(crate) fn value(&self, cell: Cell) -> Value {
         match cell.kind() {
             NULL => Value::Null,
@@ -249,12 +258,13 @@ impl Dictionary {
         }
     }
 
-    /// The values of a row.
+    /// Returns the values of a row.
     pub(crate) fn values<T: FromIterator<Value>>(&self, cells: &[Cell]) -> T {
         cells.iter().map(|cell| self.value(*cell)).collect()
     }
 
-    /// The one of a cell's equals that stands for all: the integer for a decimal that is one.
+    /// Returns the cell that represents all with equal values: that of an integer instead of a
+    /// decimal without a fraction.
     pub(crate) fn canonical(&mut self, cell: Cell) -> Cell {
         if !matches!(cell.kind(), DECIMAL | LARGE) {
             return cell;
@@ -263,21 +273,73 @@ impl Dictionary {
         self.cell(&canonical)
     }
 
-    /// Whether it is a decimal, be it whole or not.
+    /// Returns the cell that represents all that `=` treats as equal. For a boolean it is the
+    /// number, for a text the number that it is written as, and for a moment its usual text.
+    pub(crate) fn common(&mut self, cell: Cell) -> Cell {
+        match cell {
+            Cell::FALSE => return self.integer(0),
+            Cell::TRUE => return self.integer(1),
+            cell if cell.kind() != TEXT => return self.canonical(cell),
+            _ => {}
+        }
+        let text = self.texts.get(cell.code());
+        if cell.names_moment() {
+            let Some(key) = moment::key(text.as_bytes()) else { return cell };
+            // Only moments without nanoseconds have the kind [`MOMENT`].
+            let usual = key.strip_suffix(b"000Z").and_then(Timestamp::from_plain);
+            return usual.map_or_else(|| self.text_bytes(&key), Self::moment);
+        }
+        match number_of(text) {
+            Some(number) => self.cell(&number),
+            None => cell,
+        }
+    }
+
+    /// Returns true if `=` treats two texts as equal. Texts with different cells are equal if they
+    /// name the same moment.
+    #[inline]
+    pub(crate) fn is_same_text(&self, a: Cell, b: Cell) -> bool {
+        a == b || a.names_moment() && b.names_moment() && self.compare_texts(a, b).is_eq()
+    }
+
+    /// Returns the order of two texts in expressions.
+    pub(crate) fn compare_texts(&self, a: Cell, b: Cell) -> Ordering {
+        match (a.kind(), b.kind()) {
+            (MOMENT, MOMENT) => a.content().cmp(&b.content()),
+            _ => self.with_texts(a, b, moment::compare_meaning),
+        }
+    }
+
+    fn with_texts(&self, a: Cell, b: Cell, compare: impl Fn(&str, &str) -> Ordering) -> Ordering {
+        let mut buffers = [[0; TEXT_BYTES]; 2];
+        let [first, second] = &mut buffers;
+        compare(self.text_of(a, first), self.text_of(b, second))
+    }
+
+    /// Returns the text of a cell.
+    fn text_of<'a>(&'a self, cell: Cell, buffer: &'a mut [u8; TEXT_BYTES]) -> &'a str {
+        if cell.kind() == MOMENT {
+            moment_of(cell).write(buffer)
+        } else {
+            self.texts.get(cell.code())
+        }
+    }
+
+    /// Returns true if the value is a decimal, even one without a fraction.
     pub(crate) fn is_decimal(&self, cell: Cell) -> bool {
         let is_large = || matches!(self.numbers[cell.code()], Value::Decimal(_));
         cell.kind() == DECIMAL || cell.kind() == LARGE && is_large()
     }
 
-    /// The order of two values.
+    /// Returns the order of two values.
     pub(crate) fn compare(&self, a: Cell, b: Cell) -> Ordering {
         match (a.kind(), b.kind()) {
             _ if a == b => Ordering::Equal,
-            (INT, INT) => a.content().cmp(&b.content()),
-            (MOMENT, MOMENT) if a.content() % 1_000 == 0 && b.content() % 1_000 == 0 => {
-                a.content().cmp(&b.content())
+            (INT, INT) | (MOMENT, MOMENT) => a.content().cmp(&b.content()),
+            (TEXT, TEXT) if !a.names_moment() && !b.names_moment() => {
+                self.texts.get(a.code()).cmp(self.texts.get(b.code()))
             }
-            (TEXT, TEXT) => self.texts.get(a.code()).cmp(self.texts.get(b.code())),
+            (TEXT | MOMENT, TEXT | MOMENT) => self.with_texts(a, b, moment::compare),
             _ => self.value(a).cmp(&self.value(b)),
         }
     }
@@ -293,7 +355,13 @@ impl Dictionary {
     }
 }
 
-/// The cell of a value that needs no dictionary.
+/// Returns the cell of a text with this code.
+fn of_text(text: &str, code: usize) -> Cell {
+    let cell = Cell::of_code(TEXT, code);
+    if moment::key(text.as_bytes()).is_some() { Cell(cell.0 | NAMES_MOMENT) } else { cell }
+}
+
+/// Returns the cell of a value that fits without a dictionary.
 fn small(value: &Value) -> Option<Cell> {
     match value {
         Value::Null => Some(Cell::NULL),
@@ -302,7 +370,8 @@ fn small(value: &Value) -> Option<Cell> {
         Value::Decimal(number) => {
             let mantissa = i64::try_from(number.mantissa()).ok()?;
             let shifted = mantissa.checked_mul(1 << SCALE_BITS)?;
-            Cell::new(DECIMAL, shifted | i64::from(number.scale()))
+            let scale = u8::try_from(number.places()).ok()?;
+            Cell::new(DECIMAL, shifted | i64::from(scale))
         }
         Value::Text(_) => None,
     }
@@ -322,12 +391,12 @@ fn looks_like_moment(text: &[u8]) -> bool {
     matches!(text, [_, _, _, _, b'-', _, _, b'-', _, _, b'T', .., b'Z'])
 }
 
-/// The cell of a text that is a moment, written as a [`Timestamp`] is.
+/// Returns the cell of a text that is a moment in the format of [`Timestamp`].
 fn moment(text: &str) -> Option<Cell> {
     if !looks_like_moment(text.as_bytes()) {
         return None;
     }
-    let time: Timestamp = text.parse().ok()?;
+    let time = Timestamp::from_plain(text.as_bytes())?;
     if time.write(&mut [0; TEXT_BYTES]) != text {
         return None;
     }
@@ -345,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn values_come_back_the_same_and_are_equal_as_cells_only_if_they_are() {
+    fn a_cell_has_the_value_that_it_was_made_from() {
         let mut dictionary = Dictionary::default();
         let values = [
             Value::Null,
@@ -370,6 +439,9 @@ mod tests {
             "2026-01-02T03:04:05Z".into(),
             "2026-01-02T03:04:60.000Z".into(),
             "2026-01-02t03:04:05.678Z".into(),
+            "2026-01-02 03:04:05".into(),
+            "2026-01-02T04:04:05.678+01:00".into(),
+            "2026-01-02T03:04:05.678000001Z".into(),
         ];
         let cells: Vec<Cell> = values.iter().map(|value| dictionary.cell(value)).collect();
         for (index, (cell, value)) in cells.iter().zip(&values).enumerate() {
@@ -391,7 +463,7 @@ mod tests {
     }
 
     #[test]
-    fn what_came_after_a_mark_is_forgotten() {
+    fn entries_after_a_mark_are_removed() {
         let mut dictionary = Dictionary::default();
         let kept = [dictionary.text("a"), dictionary.integer(i64::MAX)];
         let mark = dictionary.mark();
@@ -409,11 +481,36 @@ mod tests {
     }
 
     #[test]
-    fn what_no_table_has_is_not_found() {
+    fn a_value_that_no_table_has_is_not_found() {
         let dictionary = Dictionary::default();
         assert_eq!(dictionary.find(&"a".into()), None);
         assert_eq!(dictionary.find(&i64::MAX.into()), None);
         assert_eq!(dictionary.find(&1.into()), Some(Dictionary::default().integer(1)));
+    }
+
+    #[test]
+    fn equal_values_have_one_common_cell() {
+        let mut dictionary = Dictionary::default();
+        let mut common = |value: Value| {
+            let cell = dictionary.cell(&value);
+            let common = dictionary.common(cell);
+            dictionary.value(common)
+        };
+        for (value, expected) in [
+            (true.into(), 1.into()),
+            ("42".into(), 42.into()),
+            ("-0.5".into(), decimal("-0.5")),
+            ("042".into(), "042".into()),
+            ("1.10".into(), "1.10".into()),
+            ("-0".into(), "-0".into()),
+            ("2026-01-02T03:04:05Z".into(), "2026-01-02T03:04:05.000Z".into()),
+            ("2026-01-02 04:04:05+01:00".into(), "2026-01-02T03:04:05.000Z".into()),
+            ("2026-01-02T03:04:05.1234567Z".into(), "2026-01-02T03:04:05.123456700Z".into()),
+            ("a".into(), "a".into()),
+        ] {
+            let found = common(Value::clone(&value));
+            assert_eq!((found.kind(), &found), (Value::kind(&expected), &expected), "{value}");
+        }
     }
 
     #[test]

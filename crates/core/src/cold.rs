@@ -1,12 +1,13 @@
-//! What is seldom needed, kept with the host instead of in memory.
+//! Cold storage: parts of the log and of the histories that are seldom needed, kept in a file of
+//! the host.
 //!
-//! Parts of the log and of the histories that are full never change. So they can lie in a file of the
-//! host's, and are read back when something needs them. Where each part lies is decided here: a host
-//! only writes and reads at places.
+//! Full segments of the log and full blocks of the histories never change. They can be written to a
+//! file and read back when they are needed. This module decides where each part lies in the file; a
+//! host only reads and writes bytes at an offset.
 //!
-//! A part that cannot be read, or comes back other than it was written, is a failure that stays: the
-//! engines that use the storage go on showing what they showed, and refuse what they would have to
-//! find out. So no answer is made of what was left out.
+//! A part that cannot be read, or that was changed, is a permanent failure. The engines that use
+//! the storage then keep showing their current rows and refuse whatever needs more. So no answer is
+//! computed from incomplete data.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -20,40 +21,40 @@ use core::fmt;
 
 use crate::Digest;
 
-/// How many parts that were read back stay in memory. Whoever goes along needs one of the log and
-/// one of each history; the others are for whoever looks here and there.
+/// The number of parts that stay in memory after they were read back. A sequential reader needs one
+/// of the log and one of each history; the others serve random access.
 const LOADED: usize = 8;
 
-/// A file of the host's, or whatever else holds bytes at places.
+/// A file of the host, or anything else that stores bytes by offset.
 pub trait ColdFile {
-    /// Puts bytes at a place, counted in bytes from the start. The place is free or just behind the
-    /// end.
+    /// Writes bytes at an offset from the start of the file. Nothing there is needed any more, and
+    /// the offset is never beyond the end of the file.
     ///
     /// # Errors
     ///
-    /// Why they are not there, in the host's words. What is there now does not matter.
+    /// Returns the host's message if the bytes were not written. The range may then hold anything.
     fn write(&mut self, at: u64, bytes: &[u8]) -> Result<(), String>;
 
-    /// Fills `into` with the bytes from a place on, which were written there.
+    /// Fills `into` with the bytes that were written at an offset.
     ///
     /// # Errors
     ///
-    /// Why they cannot be had, in the host's words.
+    /// Returns the host's message if the bytes cannot be read.
     fn read(&mut self, at: u64, into: &mut [u8]) -> Result<(), String>;
 }
 
-/// A host's file with what engines spilled to it. Copies of it are one and the same, and several
-/// engines may use it at a time.
+/// A host's file to which engines spill. Clones share the same file, and several engines may use it
+/// at once.
 ///
-/// The file is of no use to others, or after the engines are gone: it holds no whole log.
+/// The file is useless to other programs and once the engines are gone: it never holds a whole log.
 ///
 /// ```
 /// use everview_core::{ColdFile, ColdStorage, Engine};
 ///
 /// #[derive(Default)]
-/// struct Bytes(Vec<u8>);
+/// struct MemoryFile(Vec<u8>);
 ///
-/// impl ColdFile for Bytes {
+/// impl ColdFile for MemoryFile {
 ///     fn write(&mut self, at: u64, bytes: &[u8]) -> Result<(), String> {
 ///         let at = usize::try_from(at).map_err(|error| error.to_string())?;
 ///         let end = at + bytes.len();
@@ -70,7 +71,7 @@ pub trait ColdFile {
 ///     }
 /// }
 ///
-/// let storage = ColdStorage::new(Bytes::default());
+/// let storage = ColdStorage::new(MemoryFile::default());
 /// let mut engine = Engine::default();
 /// engine.spill_to(&storage);
 /// engine.thin_to(64 << 20);
@@ -80,21 +81,20 @@ pub trait ColdFile {
 pub struct ColdStorage(Rc<Shared>);
 
 struct Shared {
-    state: RefCell<State>,
-    /// The first part that could not be read.
+    state: RefCell<FileState>,
+    /// The first error while reading.
     failure: OnceCell<ColdError>,
-    /// The first that could not be written: nothing more is spilled then.
+    /// The first error while writing. Nothing more is spilled after it.
     full: OnceCell<ColdError>,
 }
 
-struct State {
+struct FileState {
     file: Box<dyn ColdFile>,
-    /// The places that are free, each with its length, before the end.
+    /// The free ranges before `end`: the length of each by its offset.
     free: BTreeMap<u64, u64>,
     end: u64,
-    /// How many bytes lie there.
     bytes: u64,
-    /// What was read back, the latest last.
+    /// The parts that were read back, the latest last.
     loaded: Vec<Loaded>,
 }
 
@@ -104,44 +104,44 @@ struct Loaded {
     part: Rc<dyn Any>,
 }
 
-/// Bytes that a host's file did not take or give back.
+/// An error of a host's file: it did not write or return some bytes.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ColdError {
-    /// The host did not write them.
-    #[error("cannot write {bytes} bytes at byte {at} of the file for what is cold: {detail}")]
+    /// The host could not write the bytes.
+    #[error("cannot write {bytes} bytes at byte {at} of the spill file: {detail}")]
     Write {
-        /// Where they should be, in bytes from the start of the file.
+        /// The offset in the file.
         at: u64,
-        /// How many.
+        /// The number of bytes.
         bytes: u64,
-        /// In the host's words.
+        /// The host's message.
         detail: String,
     },
-    /// The host did not read them.
-    #[error("cannot read {bytes} bytes at byte {at} of the file for what is cold: {detail}")]
+    /// The host could not read the bytes.
+    #[error("cannot read {bytes} bytes at byte {at} of the spill file: {detail}")]
     Read {
-        /// Where they should be, in bytes from the start of the file.
+        /// The offset in the file.
         at: u64,
-        /// How many.
+        /// The number of bytes.
         bytes: u64,
-        /// In the host's words.
+        /// The host's message.
         detail: String,
     },
-    /// They are not those that were written.
+    /// The bytes are not those that were written.
     #[error(
-        "expected the {bytes} bytes that were written at byte {at} of the file for what is cold, \
+        "expected the {bytes} bytes that were written at byte {at} of the spill file, \
          found others"
     )]
     Changed {
-        /// Where they are, in bytes from the start of the file.
+        /// The offset in the file.
         at: u64,
-        /// How many.
+        /// The number of bytes.
         bytes: u64,
     },
 }
 
-/// A part that lies in the file. Its place is free again once nobody has it any more.
+/// A part in the file. Its range is free again once the last reference to it is dropped.
 pub(crate) struct Extent {
     storage: ColdStorage,
     at: u64,
@@ -150,9 +150,9 @@ pub(crate) struct Extent {
 }
 
 impl ColdStorage {
-    /// A storage in an empty file.
+    /// Creates a storage in an empty file.
     pub fn new(file: impl ColdFile + 'static) -> Self {
-        let state = State {
+        let state = FileState {
             file: Box::new(file),
             free: BTreeMap::new(),
             end: 0,
@@ -163,34 +163,34 @@ impl ColdStorage {
         Self(Rc::new(Shared { state, failure: OnceCell::new(), full: OnceCell::new() }))
     }
 
-    /// How many bytes lie in the file.
+    /// Returns the number of bytes in use.
     pub fn bytes(&self) -> u64 {
         self.0.state.try_borrow().map_or(0, |state| state.bytes)
     }
 
-    /// How many bytes of memory the parts take that were read back last.
+    /// Returns the memory of the parts that were read back last, in bytes.
     pub fn loaded(&self) -> u64 {
-        let sum = |state: &State| state.loaded.iter().map(|part| part.bytes).sum();
+        let sum = |state: &FileState| state.loaded.iter().map(|part| part.bytes).sum();
         self.0.state.try_borrow().map_or(0, |state| sum(&state))
     }
 
-    /// The first part that could not be read, if there was any.
+    /// Returns the first error while reading, if there was one.
     pub fn failure(&self) -> Option<&ColdError> {
         self.0.failure.get()
     }
 
-    /// The first part that the file did not take, if there was any. It stayed in memory, and nothing
-    /// more is spilled.
+    /// Returns the first error while writing, if there was one. The part then stayed in memory, and
+    /// nothing more is spilled.
     pub fn full(&self) -> Option<&ColdError> {
         self.0.full.get()
     }
 
-    /// Whether it takes more.
+    /// Returns true if the storage still takes parts.
     pub(crate) fn takes_more(&self) -> bool {
         self.failure().is_none() && self.full().is_none()
     }
 
-    /// Writes a part. None if the file does not take it.
+    /// Writes a part. Returns none if the storage does not take it.
     pub(crate) fn put(&self, bytes: &[u8]) -> Option<Rc<Extent>> {
         if !self.takes_more() {
             return None;
@@ -208,8 +208,8 @@ impl ColdStorage {
     }
 }
 
-impl State {
-    /// A free place of that length: the first that is long enough, or the end.
+impl FileState {
+    /// Takes the first free range that is long enough, or one at the end.
     fn take(&mut self, bytes: u64) -> u64 {
         self.bytes += bytes;
         let found = self.free.iter().find(|(_, room)| bytes <= **room);
@@ -250,8 +250,12 @@ impl Extent {
         Rc::ptr_eq(&self.storage.0, &storage.0)
     }
 
-    /// The part, made of its bytes by `decode` unless it was read a short time ago. None if it cannot
-    /// be had, which its storage knows from then on.
+    pub(crate) const fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Returns the part, decoded from its bytes unless it was read a short time ago. Returns none
+    /// if it cannot be read; the storage keeps the error.
     pub(crate) fn load<T: 'static>(&self, decode: impl FnOnce(Vec<u8>) -> T) -> Option<Rc<T>> {
         let found = self.find(decode);
         found.map_err(|error| self.storage.0.failure.set(error)).ok()
@@ -263,7 +267,7 @@ impl Extent {
         let failed = |detail: &str| ColdError::Read { at, bytes, detail: detail.to_string() };
         let state = storage.0.state.try_borrow_mut();
         let mut state = state.map_err(|_| failed("the file is being used"))?;
-        let State { file, loaded, .. } = &mut *state;
+        let FileState { file, loaded, .. } = &mut *state;
         if let Some(place) = loaded.iter().position(|part| part.at == at) {
             let part = loaded.remove(place);
             let found = Rc::clone(&part.part).downcast();
@@ -289,7 +293,7 @@ impl Extent {
 
 impl Drop for Extent {
     fn drop(&mut self) {
-        // A place that is not given back is only lost.
+        // If the file is in use, the range is merely lost.
         if let Ok(mut state) = self.storage.0.state.try_borrow_mut() {
             state.loaded.retain(|part| part.at != self.at);
             state.give_back(self.at, self.bytes);
@@ -311,7 +315,7 @@ impl fmt::Debug for Extent {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use alloc::rc::Rc;
     use alloc::string::{String, ToString as _};
     use alloc::vec::Vec;
@@ -320,15 +324,18 @@ mod tests {
     use super::{ColdError, ColdFile, ColdStorage, LOADED};
     use crate::Rng;
 
-    /// A file whose bytes somebody else can reach.
+    /// A file in memory, whose bytes a test can change.
     #[derive(Default, Clone)]
-    struct Bytes(Rc<RefCell<Vec<u8>>>);
+    pub(crate) struct MemoryFile {
+        bytes: Rc<RefCell<Vec<u8>>>,
+        limit: Option<usize>,
+    }
 
-    impl ColdFile for Bytes {
+    impl ColdFile for MemoryFile {
         fn write(&mut self, at: u64, bytes: &[u8]) -> Result<(), String> {
-            let (at, mut all) = (usize::try_from(at).unwrap(), self.0.borrow_mut());
+            let (at, mut all) = (usize::try_from(at).unwrap(), self.bytes.borrow_mut());
             assert!(at <= all.len(), "a hole");
-            if at + bytes.len() > 4_000 {
+            if self.limit.is_some_and(|limit| at + bytes.len() > limit) {
                 return Err("full".to_string());
             }
             let end = all.len().max(at + bytes.len());
@@ -338,15 +345,15 @@ mod tests {
         }
 
         fn read(&mut self, at: u64, into: &mut [u8]) -> Result<(), String> {
-            let (at, all) = (usize::try_from(at).unwrap(), self.0.borrow());
+            let (at, all) = (usize::try_from(at).unwrap(), self.bytes.borrow());
             into.copy_from_slice(all.get(at..at + into.len()).ok_or("cut")?);
             Ok(())
         }
     }
 
     #[test]
-    fn parts_come_back_and_their_places_are_used_again() {
-        let (storage, mut rng) = (ColdStorage::new(Bytes::default()), Rng::new(5));
+    fn parts_are_read_back_and_their_ranges_are_used_again() {
+        let (storage, mut rng) = (ColdStorage::new(MemoryFile::default()), Rng::new(5));
         let mut parts = Vec::new();
         for _ in 0..3_000 {
             if rng.below(2) == 0 && parts.len() < 30 {
@@ -369,16 +376,16 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_come_back_as_it_was_is_a_failure_that_stays() {
-        let file = Bytes::default();
+    fn a_changed_part_is_a_permanent_failure() {
+        let file = MemoryFile::default();
         let storage = ColdStorage::new(file.clone());
         let parts: Vec<_> =
             (0..=LOADED).map(|number| storage.put(&[7; 40][number..]).unwrap()).collect();
         let load = |number: usize| parts[number].load(|bytes| bytes);
-        file.0.borrow_mut()[0] = 8;
+        file.bytes.borrow_mut()[0] = 8;
         assert!(load(1).is_some() && load(0).is_none());
         assert!(matches!(storage.failure(), Some(ColdError::Changed { at: 0, bytes: 40 })));
-        file.0.borrow_mut().clear();
+        file.bytes.borrow_mut().clear();
         assert!(load(1).is_some(), "it is in memory still");
         assert!(load(2).is_none());
         assert!(matches!(storage.failure(), Some(ColdError::Changed { .. })), "the first stays");
@@ -386,8 +393,9 @@ mod tests {
     }
 
     #[test]
-    fn what_the_file_does_not_take_leaves_no_trace() {
-        let storage = ColdStorage::new(Bytes::default());
+    fn a_failed_write_leaves_the_storage_as_it_was() {
+        let file = MemoryFile { limit: Some(4_000), ..MemoryFile::default() };
+        let storage = ColdStorage::new(file);
         let part = storage.put(&[1; 3_000]).unwrap();
         assert!(storage.put(&[2; 2_000]).is_none());
         let message = storage.full().unwrap().to_string();

@@ -1,11 +1,13 @@
 //! Commands: requests that may be refused, and the bus that decides them.
 
 mod decider;
-mod keys;
+mod desk;
 mod message;
 mod middleware;
+mod needs;
 mod outbox;
 mod past;
+mod receipt;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -13,43 +15,46 @@ mod tests;
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
-use alloc::format;
 use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::json::{Json, JsonError};
-use crate::{AppendError, Epoch, Event, NewEvent, Position, Timestamp};
+use crate::json::JsonError;
+use crate::{AppendError, Epoch, Position, Timestamp};
 
-use keys::Keys;
+use desk::Desk;
+pub(crate) use receipt::Receipts;
 
 pub use decider::{AnyDecider, Decider, Decision, Draft};
 pub use message::{Fields, Message, MessageError, ObjectWriter};
 pub use middleware::{Middleware, Next};
+pub use needs::Need;
 pub use outbox::{Outbox, Pending};
 pub use past::Past;
+pub use receipt::Receipt;
 pub use store::{EventStore, StoreError};
 
 /// The longest idempotency key, in bytes.
 const LONGEST_KEY: usize = 255;
 
-/// A request that something be done to one stream.
+/// A request to change one stream.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Command {
-    /// What is asked, such as `PayOrder`.
+    /// The type, such as `PayOrder`.
     pub command_type: String,
-    /// The stream that it is about.
+    /// The stream.
     pub stream: String,
-    /// What is to be known about it: JSON text.
+    /// The data, as JSON text.
     pub data: String,
-    /// A name for this request, the same when it is sent again: it is then done once.
+    /// Identifies the request. A command that is sent again with the same key is carried out only
+    /// once.
     pub idempotency_key: Option<String>,
-    /// The version the stream must have, if whoever asks wants nobody to have been faster.
+    /// The version that the stream must have, so that the command fails if another one came first.
     pub expected_version: Option<u64>,
 }
 
 impl Command {
-    /// A typed command for a stream, without key and expected version.
+    /// Creates a command for a stream, without a key or an expected version.
     pub fn new<M: Message>(stream: impl Into<String>, command: &M) -> Self {
         Self {
             command_type: command.type_name().into(),
@@ -60,61 +65,61 @@ impl Command {
         }
     }
 
-    /// The same command with an idempotency key.
+    /// Returns the same command with an idempotency key.
     pub fn with_key(mut self, key: impl Into<String>) -> Self {
         self.idempotency_key = Some(key.into());
         self
     }
 }
 
-/// What became of a command.
+/// The outcome of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
-    /// It was done.
+    /// The command was accepted.
     Accepted {
-        /// The positions of its events; none if there was nothing to do.
+        /// The positions of its events; empty if there was nothing to do.
         positions: Vec<Position>,
         /// The version of the stream after them.
         version: u64,
     },
-    /// The rules do not allow it, and this is why. Nothing was appended.
+    /// The rules do not allow the command, for this reason. Nothing was appended.
     Rejected(String),
 }
 
-/// A command came to no decision. Nothing was appended.
+/// A command that could not be decided. Nothing was appended.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum DispatchError {
-    /// Nobody decides commands of this type.
+    /// No decider is registered for the type.
     #[error("no decider is registered for the command type `{command_type}`")]
     NoDecider {
-        /// The type.
+        /// The command's type.
         command_type: String,
     },
     /// The data of the command is not JSON.
     #[error("the data of the command `{command_type}` is not JSON: {error}")]
     InvalidJson {
-        /// Its type.
+        /// The command's type.
         command_type: String,
-        /// Where and why.
+        /// The error in the data.
         error: JsonError,
     },
-    /// The data of the command is not what its type needs.
+    /// The data of the command does not fit its type.
     #[error("the command `{command_type}` cannot be read: {error}")]
     InvalidCommand {
-        /// Its type.
+        /// The command's type.
         command_type: String,
-        /// The field.
+        /// The reason.
         error: MessageError,
     },
-    /// A command is shown before the server has decided it, and has no idempotency key by which it
-    /// would be recognised when it has.
+    /// A command for an [`Outbox`] has no idempotency key, by which its confirmation would be
+    /// recognised.
     #[error("expected an idempotency key of 1 to {LONGEST_KEY} bytes, found none")]
     NoKey,
     /// The idempotency key is empty or too long.
     #[error("expected an idempotency key of 1 to {LONGEST_KEY} bytes, found one of {found}")]
     KeyLength {
-        /// Its length in bytes.
+        /// The key's length in bytes.
         found: usize,
     },
     /// The idempotency key was used for another command.
@@ -133,69 +138,74 @@ pub enum DispatchError {
         /// The version the stream has.
         found: u64,
     },
-    /// The log does not hold the whole stream, as after a restore, so nothing can be decided.
-    #[error("expected {expected} events of `{stream}`, the log holds {found} of them")]
+    /// The log lacks events of the stream, so nothing can be decided. This happens after a snapshot
+    /// of views only ([`crate::Engine::snapshot_of_views`]).
+    #[error(
+        "expected {expected} events of `{stream}`, the log holds {found} of them: \
+         begin with a snapshot that has the events, or with all events"
+    )]
     IncompleteStream {
         /// The stream.
         stream: String,
-        /// Its version.
+        /// The number of events that the stream should have.
         expected: u64,
-        /// How many of its events there are.
+        /// The number of its events in the log.
         found: u64,
     },
-    /// An event of the stream is not what its type needs.
+    /// An event of the stream does not fit its type.
     #[error("the event `{event_type}` at {position} cannot be read: {problem}")]
     UnreadableEvent {
-        /// Its position.
+        /// The event's position.
         position: Position,
-        /// Its type.
+        /// The event's type.
         event_type: String,
-        /// What is wrong with it.
+        /// The reason.
         problem: String,
     },
-    /// The decider itself failed.
+    /// The decider failed.
     #[error("the command `{command_type}` was not decided: {problem}")]
     Undecided {
-        /// Its type.
+        /// The command's type.
         command_type: String,
-        /// What the decider says.
+        /// The decider's message.
         problem: String,
     },
-    /// A middleware does not let the command pass.
+    /// A middleware refused the command.
     #[error("refused: {reason}")]
     Refused {
-        /// Why.
+        /// The reason.
         reason: String,
     },
-    /// The log does not take the events.
+    /// The log refuses the events.
     #[error(transparent)]
     Append(#[from] AppendError),
 }
 
-/// A command type has a decider already. The bus is as it was.
+/// The command type already has a decider. The bus is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("a decider for the command type `{command_type}` is registered already")]
 pub struct RegisterError {
-    /// The type.
+    /// The command type.
     pub command_type: String,
 }
 
-/// Who decides commands of which type.
+/// The decider of each command type.
 type Deciders = BTreeMap<Cow<'static, str>, Rc<dyn AnyDecider>>;
 
-/// Takes commands to the deciders registered for their types, and what they decide to a log.
+/// Passes commands to the deciders of their types, and appends the resulting events to a log.
 ///
-/// A command that is sent again with its idempotency key is answered as the first time. This also
-/// holds on another node, since the ids of a command's events follow from its key.
+/// A command that is sent again with its idempotency key gets the same answer as the first time.
+/// This also holds on another node, because the ids of a command's events are derived from its key.
 #[derive(Default)]
 pub struct CommandBus {
     deciders: Deciders,
     middleware: Vec<Box<dyn Middleware>>,
-    keys: Keys,
+    /// The receipts that the logs do not keep.
+    receipts: Receipts,
 }
 
 impl CommandBus {
-    /// A bus without deciders.
+    /// Creates a bus without deciders.
     pub fn new() -> Self {
         Self::default()
     }
@@ -204,7 +214,7 @@ impl CommandBus {
     ///
     /// # Errors
     ///
-    /// When one of them has a decider; then none is registered.
+    /// Returns an error if one of the types already has a decider. Nothing is registered then.
     pub fn register(&mut self, decider: impl AnyDecider + 'static) -> Result<(), RegisterError> {
         let types = decider.command_types();
         if let Some(known) = types.iter().find(|name| self.deciders.contains_key(*name)) {
@@ -215,18 +225,17 @@ impl CommandBus {
         Ok(())
     }
 
-    /// Adds a middleware inside of those added before it: the first one added sees a command first
-    /// and its outcome last.
+    /// Adds a middleware. The first one added sees a command first and its outcome last.
     pub fn wrap(&mut self, middleware: impl Middleware + 'static) {
         self.middleware.push(Box::new(middleware));
     }
 
-    /// Decides a command and appends its events to `log`, as happened at `now`.
+    /// Decides a command and appends its events to `log` with the time `now`.
     ///
     /// # Errors
     ///
-    /// Why there was no decision. A command that the rules refuse is no error but an
-    /// [`Outcome::Rejected`].
+    /// Returns an error if the command could not be decided. A refusal by the rules is no error but
+    /// an [`Outcome::Rejected`].
     pub fn dispatch(
         &mut self,
         log: &mut dyn EventStore,
@@ -234,19 +243,20 @@ impl CommandBus {
         now: Timestamp,
         command: &Command,
     ) -> Result<Outcome, DispatchError> {
-        let Self { deciders, middleware, keys } = self;
+        let Self { deciders, middleware, receipts } = self;
         let mut decide = |command: &Command| {
-            Desk { keys, log: &mut *log, epoch, now }.dispatch(deciders, command)
+            let receipts = Some(&mut *receipts);
+            Desk { log: &mut *log, epoch, now, receipts }.dispatch(deciders, command)
         };
         Next { rest: middleware, now, decide: &mut decide }.run(command)
     }
 
-    /// Decides a command as [`CommandBus::dispatch`] does and remembers nothing of it, but for what is
-    /// in the log: for whoever decides on a copy, and has to decide again when the copy was behind.
+    /// Decides a command like [`CommandBus::dispatch`], but leaves no receipt. Use it to decide on
+    /// a copy of the log: if the copy was behind, the command can be decided again.
     ///
     /// # Errors
     ///
-    /// The same.
+    /// Returns the errors of [`CommandBus::dispatch`].
     ///
     /// ```
     /// use everview_core::command::{CommandBus, Outcome, Past};
@@ -273,8 +283,8 @@ impl CommandBus {
         self.predict(log, epoch, now, command).1
     }
 
-    /// Decides a command ahead of who really decides it, so that its key is not used up; and the
-    /// command as middleware passed it on, if it did.
+    /// Decides a command ahead of the server, without using up its key. Also returns the command as
+    /// middleware passed it on, if it did.
     fn predict(
         &mut self,
         log: &mut dyn EventStore,
@@ -286,13 +296,13 @@ impl CommandBus {
         let mut passed = None;
         let mut decide = |command: &Command| {
             passed = Some(command.clone());
-            ahead(deciders, &mut *log, epoch, now, command)
+            Desk { log: &mut *log, epoch, now, receipts: None }.dispatch(deciders, command)
         };
         let outcome = Next { rest: middleware, now, decide: &mut decide }.run(command);
         (passed, outcome)
     }
 
-    /// The same again for a command that middleware has passed.
+    /// Decides once more a command that was sent and that middleware has already passed.
     fn decide_again(
         &self,
         log: &mut dyn EventStore,
@@ -300,19 +310,8 @@ impl CommandBus {
         now: Timestamp,
         command: &Command,
     ) -> Result<Outcome, DispatchError> {
-        ahead(&self.deciders, log, epoch, now, command)
+        Desk { log, epoch, now, receipts: None }.follow(&self.deciders, command)
     }
-}
-
-/// Decides a command without a memory of earlier decisions, but for what is in the log.
-fn ahead(
-    deciders: &Deciders,
-    log: &mut dyn EventStore,
-    epoch: Epoch,
-    now: Timestamp,
-    command: &Command,
-) -> Result<Outcome, DispatchError> {
-    Desk { keys: &mut Keys::default(), log, epoch, now }.dispatch(deciders, command)
 }
 
 impl core::fmt::Debug for CommandBus {
@@ -322,136 +321,7 @@ impl core::fmt::Debug for CommandBus {
     }
 }
 
-/// Where one command is decided.
-struct Desk<'a> {
-    keys: &'a mut Keys,
-    log: &'a mut dyn EventStore,
-    epoch: Epoch,
-    now: Timestamp,
-}
-
-impl Desk<'_> {
-    fn dispatch(
-        &mut self,
-        deciders: &Deciders,
-        command: &Command,
-    ) -> Result<Outcome, DispatchError> {
-        let decider = deciders.get(command.command_type.as_str()).ok_or_else(|| {
-            DispatchError::NoDecider { command_type: command.command_type.clone() }
-        })?;
-        let stream = self.log.stream(&command.stream);
-        let version = self.log.version(&command.stream);
-        if let Some(key) = &command.idempotency_key
-            && let Some(outcome) = self.first_outcome(decider.source(), key, command, &stream)?
-        {
-            return Ok(outcome);
-        }
-        check_stream(command, &stream, version)?;
-        let data = Json::parse(&command.data).map_err(|error| DispatchError::InvalidJson {
-            command_type: command.command_type.clone(),
-            error,
-        })?;
-        let decision = decider.decide(&stream, &command.command_type, data)?;
-        let end = keys::end(&stream);
-        let outcome = match decision {
-            Err(reason) => Outcome::Rejected(reason),
-            Ok(drafts) => self.append(decider.source(), command, version, drafts)?,
-        };
-        if let Some(key) = &command.idempotency_key {
-            let has_events =
-                matches!(&outcome, Outcome::Accepted { positions, .. } if !positions.is_empty());
-            let kept = (!has_events).then(|| (outcome.clone(), end));
-            self.keys.remember(key, command, kept);
-        }
-        Ok(outcome)
-    }
-
-    /// What a command with this key was answered before.
-    fn first_outcome(
-        &self,
-        source: &str,
-        key: &str,
-        command: &Command,
-        stream: &[Event<'_>],
-    ) -> Result<Option<Outcome>, DispatchError> {
-        if key.is_empty() || key.len() > LONGEST_KEY {
-            return Err(DispatchError::KeyLength { found: key.len() });
-        }
-        if self.keys.is_reused(key, command) {
-            return Err(DispatchError::KeyReused { key: key.into() });
-        }
-        let is_from_it = |event: &&Event<'_>| event.source == source && is_event_of(key, &event.id);
-        let events: Vec<&Event<'_>> = stream.iter().filter(is_from_it).collect();
-        Ok(match events.last() {
-            Some(last) => Some(Outcome::Accepted {
-                positions: events.iter().map(|event| event.position).collect(),
-                version: last.version,
-            }),
-            None => self.keys.outcome(key, stream),
-        })
-    }
-
-    fn append(
-        &mut self,
-        source: &str,
-        command: &Command,
-        version: u64,
-        drafts: Vec<Draft>,
-    ) -> Result<Outcome, DispatchError> {
-        let events: Vec<NewEvent> = (1..)
-            .zip(drafts)
-            .map(|(number, draft)| NewEvent {
-                id: event_id(command, version, number),
-                source: source.into(),
-                event_type: draft.event_type.into_owned(),
-                subject: command.stream.clone(),
-                time: Some(self.now),
-                data: draft.data,
-            })
-            .collect();
-        match self.log.append_all(self.epoch, version, &events) {
-            Ok(positions) => {
-                Ok(Outcome::Accepted { positions, version: version + events.len() as u64 })
-            }
-            Err(StoreError::Append(error)) => Err(error.into()),
-            Err(StoreError::Version { expected, found }) => {
-                Err(DispatchError::Conflict { stream: command.stream.clone(), expected, found })
-            }
-        }
-    }
-}
-
-fn check_stream(
-    command: &Command,
-    stream: &[Event<'_>],
-    version: u64,
-) -> Result<(), DispatchError> {
-    let found = stream.len() as u64;
-    if found != version {
-        let stream = command.stream.clone();
-        return Err(DispatchError::IncompleteStream { stream, expected: version, found });
-    }
-    match command.expected_version {
-        Some(expected) if expected != version => Err(DispatchError::Conflict {
-            stream: command.stream.clone(),
-            expected,
-            found: version,
-        }),
-        _ => Ok(()),
-    }
-}
-
-/// The id of the event that a command causes as its `number`th, from 1. Two commands never share
-/// one, and one command has the same on every node: with a key they follow from it, without from
-/// the place in the stream.
-fn event_id(command: &Command, version: u64, number: u64) -> String {
-    match &command.idempotency_key {
-        Some(key) => format!("command/{key}/{number}"),
-        None => format!("stream/{}/{}", command.stream, version + number),
-    }
-}
-
-/// Whether an event with this id is one that a command with this idempotency key causes.
+/// Returns true if an event with this id was caused by the command with this idempotency key.
 ///
 /// ```
 /// use everview_core::command::is_event_of;

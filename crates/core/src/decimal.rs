@@ -1,178 +1,371 @@
 //! Exact decimal numbers.
 
+use alloc::format;
+use alloc::string::String;
 use core::cmp::Ordering;
 use core::fmt;
 use core::str::FromStr;
 
-/// The most digits after the point that are kept; a finer number is refused when read, and a
-/// quotient is rounded there.
-const MAX_SCALE: u32 = 18;
+/// The most digits after the point. Finer ones are rounded off.
+const MAX_SCALE: i32 = 18;
 
-/// A decimal number: up to 38 digits, up to 18 of them after the point, never rounded but in a
-/// division.
+/// The most digits of a number that is rounded.
+const MOST_DIGITS: i32 = 38;
+
+/// The most digits before the point. The largest 64-bit float has as many.
+const LARGEST: i32 = 309;
+
+/// A decimal number, exact with up to 38 digits, of which up to 18 are after the point.
+///
+/// A number with more digits is rounded half to even. It can come from a text, a product, a
+/// quotient, or a sum with a number of more than 38 digits. Numbers up to 10^309 keep their first
+/// 38 digits.
 ///
 /// ```
 /// use everview_core::Decimal;
 ///
 /// let sum = "0.1".parse::<Decimal>()?.checked_add("0.2".parse()?).unwrap();
 /// assert_eq!(sum.to_string(), "0.3");
+/// assert_eq!("1.2345678901234567e-5".parse::<Decimal>()?.to_string(), "0.000012345678901235");
 /// # Ok::<(), everview_core::DecimalError>(())
 /// ```
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub struct Decimal {
-    /// The bytes of an `i128`, little end first: they keep [`crate::Value`] at 24 bytes, where an
-    /// aligned `i128` would make it 32.
+    /// The bytes of an `i128` in little-endian order. An aligned `i128` would make [`crate::Value`]
+    /// 32 bytes long instead of 24.
     mantissa: [u8; 16],
-    /// Digits after the point, as few as the number needs, so that equal numbers are equal bytes.
-    scale: u8,
+    /// The bytes of an `i16`: the number of digits after the point, as few as possible, so that
+    /// equal numbers have equal bytes. A negative number counts zeros before the point for which
+    /// the mantissa has no room.
+    places: [u8; 2],
 }
 
-/// A text that is no number that can be kept exactly.
+/// A text that is not a number, or a number beyond 10^309.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("expected a number of at most 38 digits, 18 after the point")]
+#[error("expected a number below 10^309")]
 pub struct DecimalError;
 
 impl Decimal {
     /// Zero.
-    pub const ZERO: Self = Self { mantissa: [0; 16], scale: 0 };
+    pub const ZERO: Self = Self { mantissa: [0; 16], places: [0; 2] };
 
-    /// `mantissa` divided by ten to the power of `scale`; none if `scale` is over 18 with digits
-    /// that would be lost.
-    pub fn new(mut mantissa: i128, mut scale: u32) -> Option<Self> {
-        while scale > 0 && mantissa % 10 == 0 {
-            mantissa /= 10;
-            scale -= 1;
-        }
-        if scale > MAX_SCALE {
-            return None;
-        }
-        Some(Self { mantissa: mantissa.to_le_bytes(), scale: u8::try_from(scale).ok()? })
+    /// Returns `mantissa` divided by ten to the power of `scale`, or none if that needs more than
+    /// 18 digits after the point.
+    pub fn new(mantissa: i128, scale: u32) -> Option<Self> {
+        Self::with_places(mantissa, i32::try_from(scale).ok()?)
     }
 
-    /// The number without its point.
+    /// Does the same with `places` instead of a scale. A negative one counts zeros before the
+    /// point.
+    pub(crate) fn with_places(mut mantissa: i128, mut places: i32) -> Option<Self> {
+        if mantissa == 0 {
+            return Some(Self::ZERO);
+        }
+        if places < -LARGEST {
+            return None;
+        }
+        while places > 0 && mantissa % 10 == 0 {
+            mantissa /= 10;
+            places -= 1;
+        }
+        if places < 0 {
+            let unit = 10_i128.checked_pow(places.unsigned_abs());
+            if let Some(whole) = unit.and_then(|unit| mantissa.checked_mul(unit)) {
+                (mantissa, places) = (whole, 0);
+            }
+            while places < 0 && mantissa % 10 == 0 {
+                mantissa /= 10;
+                places -= 1;
+            }
+            if digits(mantissa) - places > LARGEST {
+                return None;
+            }
+        }
+        if places > MAX_SCALE {
+            return None;
+        }
+        let places = i16::try_from(places).ok()?;
+        Some(Self { mantissa: mantissa.to_le_bytes(), places: places.to_le_bytes() })
+    }
+
+    /// Returns the digits of the number as an integer, without the zeros that [`Decimal::exponent`]
+    /// counts.
     pub const fn mantissa(self) -> i128 {
         i128::from_le_bytes(self.mantissa)
     }
 
-    /// Digits after the point.
+    /// Returns the number of digits after the point.
     pub fn scale(self) -> u32 {
-        u32::from(self.scale)
+        u32::try_from(self.places()).unwrap_or(0)
     }
 
-    /// The integer it is, if it is one of 64 bits.
+    /// Returns the number of zeros before the point for which [`Decimal::mantissa`] has no room. It
+    /// is 0 for a number of up to 38 digits.
+    ///
+    /// ```
+    /// # use everview_core::Decimal;
+    /// let large: Decimal = "1.5e300".parse()?;
+    /// assert_eq!((large.mantissa(), large.exponent()), (15, 299));
+    /// # Ok::<(), everview_core::DecimalError>(())
+    /// ```
+    pub fn exponent(self) -> u32 {
+        u32::try_from(-self.places()).unwrap_or(0)
+    }
+
+    /// Returns the number of digits after the point, or minus the number of zeros before it.
+    pub(crate) fn places(self) -> i32 {
+        i16::from_le_bytes(self.places).into()
+    }
+
+    /// Returns the number if it is a 64-bit integer.
     pub fn to_i64(self) -> Option<i64> {
-        if self.scale == 0 { i64::try_from(self.mantissa()).ok() } else { None }
+        if self.places() == 0 { i64::try_from(self.mantissa()).ok() } else { None }
     }
 
-    /// Both mantissas at the larger of the two scales.
-    fn aligned(self, other: Self) -> Option<(i128, i128, u32)> {
-        let scale = self.scale().max(other.scale());
-        let lift = |number: Self| {
-            number.mantissa().checked_mul(10_i128.checked_pow(scale - number.scale())?)
-        };
-        Some((lift(self)?, lift(other)?, scale))
+    /// Returns the mantissa for more digits after the point, or none if it has no room for them.
+    fn lifted(self, places: i32) -> Option<i128> {
+        let more = u32::try_from(places - self.places()).ok()?;
+        self.mantissa().checked_mul(10_i128.checked_pow(more)?)
     }
 
-    /// The sum; none on overflow.
+    /// Returns both mantissas with the same number of digits after the point, and that number.
+    /// Returns none if a mantissa has no room for them.
+    fn aligned(self, other: Self) -> Option<(i128, i128, i32)> {
+        let places = self.places().max(other.places());
+        Some((self.lifted(places)?, other.lifted(places)?, places))
+    }
+
+    /// Does the same, but rounds the number with more digits after the point if there is no room
+    /// for all of them.
+    fn aligned_roughly(self, other: Self) -> (i128, i128, i32) {
+        if self.places() > other.places() {
+            let (b, a, places) = other.aligned_roughly(self);
+            return (a, b, places);
+        }
+        let (mut mantissa, mut places) = (self.mantissa(), self.places());
+        while digits(mantissa) < MOST_DIGITS && places < other.places() {
+            mantissa *= 10;
+            places += 1;
+        }
+        (mantissa, without_last(other.mantissa(), other.places() - places), places)
+    }
+
+    /// Returns the sum, or none on overflow.
     pub fn checked_add(self, other: Self) -> Option<Self> {
-        let (a, b, scale) = self.aligned(other)?;
-        Self::new(a.checked_add(b)?, scale)
+        let (a, b, places) = self.aligned(other).unwrap_or_else(|| self.aligned_roughly(other));
+        Self::with_places(a.checked_add(b)?, places)
     }
 
-    /// The difference; none on overflow.
+    /// Returns the difference, or none on overflow.
     pub fn checked_sub(self, other: Self) -> Option<Self> {
-        let (a, b, scale) = self.aligned(other)?;
-        Self::new(a.checked_sub(b)?, scale)
+        let (a, b, places) = self.aligned(other).unwrap_or_else(|| self.aligned_roughly(other));
+        Self::with_places(a.checked_sub(b)?, places)
     }
 
-    /// The product; none on overflow or when it needs more than 18 digits after the point.
+    /// Returns the product, rounded half to even to 18 digits after the point and 38 in all, or
+    /// none on overflow.
     pub fn checked_mul(self, other: Self) -> Option<Self> {
-        Self::new(self.mantissa().checked_mul(other.mantissa())?, self.scale() + other.scale())
+        let Some(product) = self.mantissa().checked_mul(other.mantissa()) else {
+            return self.long_product(other);
+        };
+        let places = self.places() + other.places();
+        let over = (places - MAX_SCALE).max(0);
+        Self::with_places(without_last(product, over), places - over)
     }
 
-    /// The quotient, rounded half to even at 18 digits after the point or, where 38 digits do not
-    /// reach so far, at the most they do reach (6 at least); none on overflow or division by zero.
+    /// Returns a product whose digits have no room in an `i128`.
+    #[cold]
+    fn long_product(self, other: Self) -> Option<Self> {
+        const PART: u128 = 10_u128.pow(13);
+        let parts = |number: Self| {
+            let all = number.mantissa().unsigned_abs();
+            [all / PART / PART, all / PART % PART, all % PART]
+        };
+        let mut product = [0; 5];
+        for (at, a) in parts(self).into_iter().enumerate() {
+            for (after, b) in parts(other).into_iter().enumerate() {
+                product[at + after] += a * b;
+            }
+        }
+        for at in (1..product.len()).rev() {
+            product[at - 1] += product[at] / PART;
+            product[at] %= PART;
+        }
+        let [first, second, third, fourth, last] = product;
+        let digits = format!("{first:025}{second:013}{third:013}{fourth:013}{last:013}");
+        // As a fraction, the digits lose the zeros at their end, which need no room.
+        let exponent = 77 - self.places() - other.places();
+        parse(&format!("{}0.{digits}e{exponent}", self.sign_with(other)))
+    }
+
+    /// Returns the quotient, or none on overflow or division by zero. It is rounded half to even to
+    /// 18 digits after the point, or to as many as there is room for.
     pub fn checked_div(self, other: Self) -> Option<Self> {
-        let (a, b, _) = self.aligned(other)?;
-        if b == 0 {
+        if other == Self::ZERO {
             return None;
         }
+        self.short_quotient(other).or_else(|| self.long_quotient(other))
+    }
+
+    /// Returns the quotient if an `i128` has room for the dividend with 6 more digits.
+    fn short_quotient(self, other: Self) -> Option<Self> {
+        let (a, b, _) = self.aligned(other)?;
         (6..=MAX_SCALE).rev().find_map(|scale| {
-            let lifted = a.checked_mul(10_i128.checked_pow(scale)?)?;
-            let (quotient, rest) = (lifted / b, (lifted % b).unsigned_abs());
-            let half = rest.cmp(&(b.unsigned_abs() - rest));
-            let away = half == Ordering::Greater || half == Ordering::Equal && quotient % 2 != 0;
-            let step = if (a < 0) == (b < 0) { 1 } else { -1 };
-            Self::new(if away { quotient + step } else { quotient }, scale)
+            let lifted = a.checked_mul(10_i128.checked_pow(scale.unsigned_abs())?)?;
+            Self::with_places(quotient(lifted, b), scale)
         })
     }
 
-    /// The remainder with the sign of the dividend; none on overflow or division by zero.
+    /// Returns any quotient, by long division.
+    #[cold]
+    fn long_quotient(self, other: Self) -> Option<Self> {
+        let (a, b) = (self.mantissa().unsigned_abs(), other.mantissa().unsigned_abs());
+        let (whole, mut rest) = (a / b, a % b);
+        let mut fraction = String::new();
+        // Up to 38 zeros, 38 digits and the one that rounds them.
+        for _ in 0..=2 * MOST_DIGITS {
+            // Ten times the rest may have no room, so it is added up.
+            let (mut digit, mut sum) = (b'0', 0);
+            for _ in 0..10 {
+                sum += rest;
+                if sum >= b {
+                    sum -= b;
+                    digit += 1;
+                }
+            }
+            fraction.push(digit.into());
+            rest = sum;
+        }
+        // Any digit will do for those that follow: it shows that the others are not exactly half.
+        if rest > 0 {
+            fraction.push('1');
+        }
+        let exponent = other.places() - self.places();
+        parse(&format!("{}{whole}.{fraction}e{exponent}", self.sign_with(other)))
+    }
+
+    /// Returns the sign of the product and the quotient.
+    fn sign_with(self, other: Self) -> &'static str {
+        if (self.mantissa() < 0) == (other.mantissa() < 0) { "" } else { "-" }
+    }
+
+    /// Returns the remainder with the sign of the dividend, or none on overflow or division by
+    /// zero.
     pub fn checked_rem(self, other: Self) -> Option<Self> {
-        let (a, b, scale) = self.aligned(other)?;
-        Self::new(a.checked_rem(b)?, scale)
+        let (a, b, places) = self.aligned(other)?;
+        Self::with_places(a.checked_rem(b)?, places)
     }
 
-    /// The number without what stands after its point.
+    /// Returns the number without its fraction.
     pub fn trunc(self) -> Self {
-        Self { mantissa: (self.mantissa() / 10_i128.pow(self.scale())).to_le_bytes(), scale: 0 }
+        if self.places() <= 0 {
+            return self;
+        }
+        let whole = self.mantissa() / 10_i128.pow(self.scale());
+        Self { mantissa: whole.to_le_bytes(), places: [0; 2] }
     }
 
-    /// The number with `digits` after the point, rounded half away from zero as SQL's `round` does.
+    /// Returns the number rounded to `digits` after the point, half away from zero as SQL's `round`
+    /// does.
     pub fn round(self, digits: u32) -> Self {
         if digits >= self.scale() {
             return self;
         }
         let unit = 10_i128.pow(self.scale() - digits);
-        let half = if self.mantissa() < 0 { -(unit / 2) } else { unit / 2 };
-        Self::new((self.mantissa() + half) / unit, digits).unwrap_or(self)
+        let (whole, rest) = (self.mantissa() / unit, self.mantissa() % unit);
+        let step = if rest.abs() >= unit / 2 { rest.signum() } else { 0 };
+        Self::new(whole + step, digits).unwrap_or(self)
     }
+}
+
+/// Returns the number of digits of a mantissa.
+fn digits(mantissa: i128) -> i32 {
+    let digits = mantissa.unsigned_abs().checked_ilog10().map_or(1, |log| log + 1);
+    i32::try_from(digits).unwrap_or(0)
+}
+
+/// Returns a quotient, rounded half to even.
+const fn quotient(a: i128, b: i128) -> i128 {
+    let (quotient, rest) = (a / b, (a % b).unsigned_abs());
+    let other = b.unsigned_abs() - rest;
+    let is_away = rest > other || rest == other && quotient % 2 != 0;
+    let step = if (a < 0) == (b < 0) { 1 } else { -1 };
+    if is_away { quotient + step } else { quotient }
+}
+
+/// Returns a mantissa without its last `digits` digits, rounded half to even.
+fn without_last(mantissa: i128, digits: i32) -> i128 {
+    let unit = 10_i128.checked_pow(digits.unsigned_abs());
+    unit.map_or(0, |unit| quotient(mantissa, unit))
 }
 
 impl From<i64> for Decimal {
     fn from(number: i64) -> Self {
-        Self { mantissa: i128::from(number).to_le_bytes(), scale: 0 }
+        Self { mantissa: i128::from(number).to_le_bytes(), places: [0; 2] }
     }
 }
 
 impl FromStr for Decimal {
     type Err = DecimalError;
 
-    /// Reads a number as JSON writes it, exponent included.
+    /// Reads a number as JSON writes it, with or without an exponent. It is rounded half to even if
+    /// it has too many digits.
     fn from_str(text: &str) -> Result<Self, DecimalError> {
         parse(text).ok_or(DecimalError)
     }
 }
 
 fn parse(text: &str) -> Option<Decimal> {
-    let (digits, exponent) = match text.find(['e', 'E']) {
-        Some(at) => (&text[..at], text[at + 1..].parse::<i32>().ok()?),
+    let (number, exponent) = match text.find(['e', 'E']) {
+        Some(at) => (&text[..at], exponent(&text[at + 1..])?),
         None => (text, 0),
     };
-    let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
-    if whole.trim_start_matches('-').is_empty() {
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let is_negative = whole.starts_with('-');
+    let whole = whole.strip_prefix('-').unwrap_or(whole);
+    if whole.is_empty() {
         return None;
     }
     let fraction = fraction.trim_end_matches('0');
-    let negative = whole.starts_with('-');
-    let mut mantissa: i128 = 0;
-    for byte in whole.trim_start_matches('-').bytes().chain(fraction.bytes()) {
-        let digit = char::from(byte).to_digit(10)?;
-        mantissa = mantissa.checked_mul(10)?.checked_add(i128::from(digit))?;
+    let digit = |byte: u8| char::from(byte).to_digit(10).map(i128::from);
+    let sign = |mantissa: i128| if is_negative { -mantissa } else { mantissa };
+    let places = i32::try_from(fraction.len()).ok()?.saturating_sub(exponent);
+    let mut mantissa = Some(0_i128);
+    for byte in whole.bytes().chain(fraction.bytes()) {
+        let digit = digit(byte)?;
+        mantissa = mantissa.and_then(|mantissa| mantissa.checked_mul(10)?.checked_add(digit));
     }
-    if negative {
-        mantissa = -mantissa;
+    if let Some(mantissa) = mantissa
+        && let Some(exact) = Decimal::with_places(sign(mantissa), places)
+    {
+        return Some(exact);
     }
-    let scale = i32::try_from(fraction.len()).ok()?.checked_sub(exponent)?;
-    if mantissa == 0 {
-        return Some(Decimal::ZERO);
+    // Keep the first digits for which there is room, and round them by the others.
+    let all = || whole.bytes().chain(fraction.bytes()).skip_while(|byte| *byte == b'0');
+    let count = i32::try_from(all().count()).ok()?;
+    let over = (count - MOST_DIGITS).max(places.checked_sub(MAX_SCALE)?).max(0);
+    let Ok(kept) = usize::try_from(count - over) else { return Some(Decimal::ZERO) };
+    let mantissa = all().take(kept).filter_map(digit).fold(0, |number, digit| number * 10 + digit);
+    let next = all().nth(kept).unwrap_or(b'0');
+    let is_half = next == b'5' && all().skip(kept + 1).all(|byte| byte == b'0');
+    let is_up = if is_half { mantissa % 2 != 0 } else { next >= b'5' };
+    Decimal::with_places(sign(mantissa + i128::from(is_up)), places - over)
+}
+
+/// Reads an exponent. One beyond 32 bits becomes the nearest that fits: the number is zero or too
+/// large with either.
+fn exponent(text: &str) -> Option<i32> {
+    let (sign, digits) = match text.as_bytes() {
+        [b'-', digits @ ..] => (-1, digits),
+        [b'+', digits @ ..] | digits => (1, digits),
+    };
+    if digits.is_empty() {
+        return None;
     }
-    match u32::try_from(scale) {
-        Ok(scale) => Decimal::new(mantissa, scale),
-        Err(_) => {
-            Decimal::new(mantissa.checked_mul(10_i128.checked_pow(scale.unsigned_abs())?)?, 0)
-        }
-    }
+    digits.iter().try_fold(0_i32, |exponent, byte| {
+        let digit = i32::from(byte.checked_sub(b'0').filter(|digit| *digit < 10)?);
+        Some(exponent.saturating_mul(10).saturating_add(sign * digit))
+    })
 }
 
 impl PartialOrd for Decimal {
@@ -183,27 +376,39 @@ impl PartialOrd for Decimal {
 
 impl Ord for Decimal {
     fn cmp(&self, other: &Self) -> Ordering {
-        if let Some((a, b, _)) = self.aligned(*other) {
-            return a.cmp(&b);
+        let places = self.places().max(other.places());
+        match (self.lifted(places), other.lifted(places)) {
+            (Some(a), Some(b)) => a.cmp(&b),
+            // The number without room for the other's digits after the point is the one further
+            // from zero.
+            (None, _) => self.mantissa().cmp(&0),
+            (_, None) => 0_i128.cmp(&other.mantissa()),
         }
-        // One of them has no room for the other's digits after the point, so it is the larger in
-        // magnitude and its whole part alone decides.
-        let whole = |number: &Self| number.mantissa() / 10_i128.pow(number.scale());
-        whole(self).cmp(&whole(other))
     }
 }
 
 impl fmt::Display for Decimal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mantissa = self.mantissa();
-        if self.scale == 0 {
+        if self.places() == 0 {
             return write!(f, "{mantissa}");
         }
-        let unit = 10_u128.pow(self.scale());
         let sign = if mantissa < 0 { "-" } else { "" };
         let magnitude = mantissa.unsigned_abs();
+        if self.places() < 0 {
+            let after = digits(mantissa) - 1;
+            let unit = 10_u128.pow(after.unsigned_abs());
+            let (first, rest) = (magnitude / unit, magnitude % unit);
+            write!(f, "{sign}{first}")?;
+            if rest > 0 {
+                write!(f, ".{rest:0width$}", width = usize::try_from(after).unwrap_or(0))?;
+            }
+            return write!(f, "e{}", after - self.places());
+        }
+        let unit = 10_u128.pow(self.scale());
         let (whole, fraction) = (magnitude / unit, magnitude % unit);
-        write!(f, "{sign}{whole}.{fraction:0width$}", width = usize::from(self.scale))
+        let width = usize::try_from(self.scale()).unwrap_or(0);
+        write!(f, "{sign}{whole}.{fraction:0width$}")
     }
 }
 
@@ -223,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_is_printed_as_short_as_it_is_exact() {
+    fn a_number_is_printed_without_needless_zeros() {
         for (text, printed) in [
             ("1.50", "1.5"),
             ("-0.05", "-0.05"),
@@ -238,12 +443,60 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_kept_exactly_is_refused() {
-        for text in
-            ["", "-", "1e400", "1e-400", "1e99999999999", "0.1234567890123456789", "x", "1.2.3"]
-        {
+    fn a_text_that_is_not_a_number_or_too_large_is_refused() {
+        for text in ["", "-", "--1", "1e400", "-1e309", "1e99999999999", "x", "1.2.3", "1.x"] {
             assert!(text.parse::<Decimal>().is_err(), "{text}");
         }
+        for text in ["1e", "1e-", "1e+-1", "1e-99999999999x", "1e-9.9", "xe-99999999999"] {
+            assert!(text.parse::<Decimal>().is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_number_with_more_digits_than_fit_is_rounded_half_to_even() {
+        for (text, printed) in [
+            ("0.1234567890123456789", "0.123456789012345679"),
+            ("0.0000000000000000005", "0"),
+            ("0.0000000000000000015", "0.000000000000000002"),
+            ("-0.00000000000000000050000001", "-0.000000000000000001"),
+            ("1.2345678901234567e-5", "0.000012345678901235"),
+            ("5e-324", "0"),
+            ("1e-400", "0"),
+            ("1e-2147483648", "0"),
+            ("1e-99999999999", "0"),
+            ("0.99999999999999999999", "1"),
+            ("923456789012345678901234567890.123456789", "923456789012345678901234567890.12345679"),
+            (
+                "1234567890123456789012345678901234567891234",
+                "1.2345678901234567890123456789012345679e42",
+            ),
+            ("1.7976931348623157e308", "1.7976931348623157e308"),
+            ("-1e300", "-1e300"),
+            ("1e21", "1000000000000000000000"),
+        ] {
+            assert_eq!(decimal(text).to_string(), printed, "{text}");
+            assert_eq!(decimal(printed), decimal(text), "{text}");
+        }
+    }
+
+    #[test]
+    fn numbers_of_more_than_38_digits_can_be_calculated_with() {
+        let large = decimal("1.5e300");
+        assert_eq!(large.checked_add(decimal("0.1")), Some(large));
+        assert_eq!(decimal("0.1").checked_sub(large), Some(decimal("-1.5e300")));
+        assert_eq!(large.checked_add(large), Some(decimal("3e300")));
+        assert_eq!(large.checked_mul(decimal("1e200")), None);
+        assert_eq!(decimal("1e30").checked_add(decimal("1e-18")), Some(decimal("1e30")));
+        assert!(
+            large > decimal("1.4e300")
+                && large > decimal("7")
+                && decimal("-1e299") > decimal("-1e300")
+        );
+        assert!(
+            decimal("-1.5e300") < decimal("0.5")
+                && large.trunc() == large
+                && large.round(2) == large
+        );
     }
 
     #[test]
@@ -256,7 +509,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quotient_is_rounded_half_to_even_and_never_by_zero() {
+    fn a_quotient_is_rounded_half_to_even_and_none_by_zero() {
         assert_eq!(decimal("1").checked_div(decimal("3")), Some(decimal("0.333333333333333333")));
         assert_eq!(decimal("-2").checked_div(decimal("3")), Some(decimal("-0.666666666666666667")));
         assert_eq!(decimal("5").checked_div(decimal("2")), Some(decimal("2.5")));
@@ -264,10 +517,50 @@ mod tests {
     }
 
     #[test]
+    fn a_product_or_quotient_overflows_only_if_it_does_not_fit_itself() {
+        let most = "170141183460469231731687303715884105727";
+        let finest = "-170141183460469231731.687303715884105727";
+        for (a, b, product) in [
+            ("3333.333333333333333333", "0.333333333333333333", "1111.11111111111111"),
+            (most, most, "2.8948022309329048855892746252171976963e76"),
+            (finest, finest, "2.8948022309329048855892746252171976963e40"),
+            (finest, "0.00000000000000001", "-1701.411834604692317317"),
+            (
+                "1701411834604692317316873037158841057.27",
+                "10",
+                "17014118346046923173168730371588410572.7",
+            ),
+            ("1e30", "-1e20", "-1e50"),
+        ] {
+            assert_eq!(decimal(a).checked_mul(decimal(b)), Some(decimal(product)), "{a} * {b}");
+        }
+        for (a, b, quotient) in [
+            ("1000000000000000000000000000000000", "2", "500000000000000000000000000000000"),
+            ("1e33", "3", "333333333333333333333333333333333.33333"),
+            ("-2e37", "3", "-6666666666666666666666666666666666666.7"),
+            ("100000000000000000000000000000000000001", "2", "5e37"),
+            (
+                "100000000000000000000000000000000000003",
+                "2",
+                "50000000000000000000000000000000000002",
+            ),
+            ("1e300", most, "5.8774717541114375398436826861112283891e261"),
+        ] {
+            assert_eq!(decimal(a).checked_div(decimal(b)), Some(decimal(quotient)), "{a} / {b}");
+        }
+        assert_eq!(decimal(most).checked_mul(decimal("1e271")), None);
+        assert_eq!(decimal("1e300").checked_div(decimal("1e-9")), None);
+        assert_eq!(decimal("1e300").checked_div(Decimal::ZERO), None);
+    }
+
+    #[test]
     fn rounding_goes_away_from_zero() {
         assert_eq!(decimal("2.345").round(2), decimal("2.35"));
         assert_eq!(decimal("-2.5").round(0), decimal("-3"));
         assert_eq!(decimal("2.5").round(4), decimal("2.5"));
+        let long = "170141183460469231731.687303715884105727";
+        assert_eq!(decimal(long).round(1), decimal("170141183460469231731.7"));
+        assert_eq!(decimal(&["-", long].concat()).round(0), decimal("-170141183460469231732"));
     }
 
     #[test]

@@ -1,131 +1,133 @@
-//! Views as data: what a definitions file says, before an engine compiles it.
+//! Views as data: the content of a definitions file before an engine compiles it.
 //!
-//! The expressions in here are SQL text. They are checked when the definitions are given to an
-//! engine, which knows the columns; the file itself is read in `everview-protocol`.
+//! The expressions are SQL text. An engine checks them when it gets the definitions, because it
+//! knows the columns. `everview-protocol` reads the file itself.
+
+mod problem;
 
 use alloc::{string::String, vec::Vec};
 use core::time::Duration;
 
-/// The declared views, in the order they were written.
+pub use problem::{DefineError, DefineProblem, UpcasterProblem};
+
+/// The declared views, in the order of the file.
 ///
-/// The order of the columns of a view is the order in which its definition names them, so lists of
-/// pairs stand here where other formats have maps.
+/// The columns of a view are in the order in which its definition names them. That is why these
+/// types have lists of pairs where other formats have maps.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Definitions {
     /// Each view's name and definition. Names are unique.
     pub views: Vec<(String, ViewDefinition)>,
-    /// The indexes over their rows.
+    /// The indexes over the rows of the views.
     pub indexes: Vec<IndexDefinition>,
-    /// What lifts events of old versions before the views see them: each with the version that it
-    /// begins at. Names are unique.
+    /// The upcasters, each with the version that it starts from. They convert old events before the
+    /// views see them. The versions are unique.
     pub upcasters: Vec<(String, Upcaster)>,
 }
 
 impl Definitions {
-    /// The view of a name.
+    /// Returns the view with this name.
     pub fn view(&self, name: &str) -> Option<&ViewDefinition> {
         self.views.iter().find(|(known, _)| known == name).map(|(_, view)| view)
     }
 }
 
-/// An index over the rows of a view. It is made when it is first read.
+/// An index over the rows of a view. It is built when it is first read.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct IndexDefinition {
     /// The view.
     pub view: String,
-    /// The columns that the rows are in the order of, the first one first.
+    /// The columns by which the rows are sorted, the first one first.
     pub columns: Vec<String>,
-    /// Whether no two rows should be equal in the columns. The index does not keep such rows out,
-    /// it says which they are.
+    /// True if no two rows should be equal in these columns. The index does not reject such rows
+    /// but reports them.
     pub is_unique: bool,
 }
 
-/// How events of one version become those of the next.
+/// Converts events of one version to the next.
 ///
-/// A version is named as an event type is, such as `OrderPlaced.v1`. All expressions see the event
-/// as it was before; the parts are done in the order they stand here. Fields are those of the data,
-/// which must be an object (or null, which counts as an empty one).
+/// Versions are named like event types, for example `OrderPlaced.v1`. All expressions see the event
+/// as it was before the conversion, whose steps run in the order of the fields below. They change
+/// the fields of the event's data, which must be an object, or null, which counts as an empty one.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Upcaster {
-    /// The version that the events become: the type that projectors see, or that the next upcaster
-    /// begins at.
+    /// The version that the events get: the event type that projectors see, or the start of the
+    /// next upcaster.
     pub to: String,
-    /// Where the event tells its version, such as `data.version`: with it, the upcaster of
-    /// `OrderPlaced.v1` also lifts the events of type `OrderPlaced` for which this is 1.
+    /// The field that holds an event's version, such as `data.version`. With it, the upcaster of
+    /// `OrderPlaced.v1` also converts the events of type `OrderPlaced` for which this field is 1.
     pub version: Option<String>,
-    /// Fields that get another name: the old one and the new one.
+    /// Renamed fields: the old name and the new one.
     pub rename: Vec<(String, String)>,
-    /// Fields with texts that become several fields.
+    /// Text fields that are split into several fields.
     pub split: Vec<(String, Split)>,
-    /// Fields that get a value if they are missing or null.
+    /// Fields that get a value if they are missing or null, with the expression.
     pub default: Vec<(String, String)>,
-    /// Fields that get a value.
+    /// Fields that get a new value, with the expression.
     pub compute: Vec<(String, String)>,
-    /// Fields that go.
+    /// Fields that are removed.
     pub remove: Vec<String>,
 }
 
-/// How a text becomes several.
+/// How a text field is split.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Split {
-    /// What stands between the parts.
+    /// The separator.
     pub by: String,
-    /// The fields that the parts become. The last one takes the rest; those that there is no part
-    /// for are null.
+    /// The fields for the parts. The last one takes the rest of the text. A field without a part is
+    /// null.
     pub into: Vec<String>,
 }
 
-/// How one view is made.
+/// The definition of one view.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ViewDefinition {
-    /// A table view: events folded by key.
+    /// A table view: events folded into rows by key.
     Table(TableDefinition),
-    /// A derived view: the `SELECT` over other views that it always equals.
+    /// A derived view: its rows are always the result of this `SELECT` over other views.
     Query(String),
 }
 
-/// A table view: which row an event belongs to, and what it does there.
+/// A table view: which row an event belongs to, and how it changes that row.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TableDefinition {
-    /// The expressions whose values name the row, such as `subject` or `data.customer`.
+    /// The expressions that make up the row's key, such as `subject` or `data.customer`.
     pub key: Vec<String>,
-    /// The path of an array in the event's data, such as `data.items`: the event goes through its
-    /// clauses once for each element, which expressions know as `item`.
+    /// The path of an array in the event's data, such as `data.items`. The clauses then run once
+    /// for each element, which expressions refer to as `item`.
     pub each: Option<String>,
-    /// What is said of columns beyond what the clauses say.
+    /// The types and defaults of columns.
     pub columns: Vec<(String, ColumnDefinition)>,
-    /// What events do, in order: event types separated by commas, or `*` for every type, and a
-    /// clause. Types may come again with further clauses. Those of `*` go first.
+    /// The clauses by event type, in order. The type is `*` for every event, or a list of types
+    /// separated by commas. A type may occur several times. Clauses of `*` run first.
     pub on: Vec<(String, Clause)>,
-    /// Which rows leave by themselves; none do without.
+    /// The rows that are removed automatically; none by default.
     pub retain: Retain,
 }
 
-/// How long a table view keeps a row that no event changes any more.
+/// How long a table view keeps a row that no longer changes.
 ///
-/// With both, a row leaves as soon as either says so.
+/// With both limits, a row is removed as soon as one of them applies.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Retain {
-    /// How much time may pass since the last event that changed the row. The clock is the latest
-    /// time of all events so far, in the order of the log.
+    /// The longest time since the last event that changed the row. The clock is the latest time of
+    /// all events so far, in log order.
     pub time: Option<Duration>,
-    /// How many rows there may be. Beyond it, the one that was not changed for the most events
-    /// leaves.
+    /// The largest number of rows. If there are more, the row that has not changed for the most
+    /// events is removed.
     pub rows: Option<u64>,
 }
 
-/// What is said of a column of a table view.
+/// The type and the default of a column of a table view.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ColumnDefinition {
-    /// What its values must be, apart from NULL. An event that would make it anything else is
-    /// refused.
+    /// The type of the values other than NULL. An event that would store another type is refused.
     pub column_type: Option<ColumnType>,
-    /// What it is in a row in which nothing was put there yet, as a constant expression; without
-    /// one, NULL.
+    /// The value in a new row, as a constant expression. Without one it is NULL.
     pub default: Option<String>,
 }
 
-/// What the values of a column are.
+/// The type of a column's values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ColumnType {
@@ -137,16 +139,16 @@ pub enum ColumnType {
     Decimal,
     /// A text.
     Text,
-    /// A moment. Texts such as `2026-01-02T03:04:05+01:00` become the same moment in UTC.
+    /// A point in time. Texts such as `2026-01-02T03:04:05+01:00` are converted to UTC.
     Time,
 }
 
 impl ColumnType {
-    /// All of them.
+    /// All types.
     pub const ALL: [Self; 5] =
         [Self::Boolean, Self::Integer, Self::Decimal, Self::Text, Self::Time];
 
-    /// Its name in a definitions file.
+    /// Returns its name in a definitions file.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Boolean => "boolean",
@@ -157,44 +159,44 @@ impl ColumnType {
         }
     }
 
-    /// The type of that name.
+    /// Returns the type with this name.
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|column_type| column_type.name() == name)
     }
 }
 
-/// What an event of one type does to its row.
+/// How an event of one type changes its row.
 ///
-/// A row that is not there yet is made, unless the clause deletes. All its expressions see the row
-/// as it was before the clause.
+/// A missing row is created, unless the clause deletes. All expressions see the row as it was
+/// before the clause.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Clause {
-    /// The condition under which the rest applies; none is always.
+    /// The condition under which the rest applies. Without one it always does.
     pub when: Option<String>,
-    /// Columns and the expressions they become.
+    /// Columns and the expressions that they are set to.
     pub set: Vec<(String, String)>,
-    /// Columns and the expressions added to them; a missing number counts as 0.
+    /// Columns and the expressions that are added to them. A missing number counts as 0.
     pub add: Vec<(String, String)>,
-    /// Columns that keep the largest of their values; NULL is not one.
+    /// Columns that keep the largest of their values. NULL is ignored.
     pub max: Vec<(String, String)>,
-    /// Columns that keep the smallest of their values; NULL is not one.
+    /// Columns that keep the smallest of their values. NULL is ignored.
     pub min: Vec<(String, String)>,
-    /// Columns that are lists, and what each gets at its end.
+    /// List columns, and the element that each gets at its end.
     pub append: Vec<(String, Append)>,
     /// Removes the row.
     pub delete: bool,
 }
 
-/// What is appended to a list, which is kept as the text of a JSON array.
+/// An element that is appended to a list. The column holds the list as a JSON array.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Append {
     /// The expression of the element; NULL is not appended.
     pub value: String,
-    /// How many elements there are at most: the first ones leave. From 1 to [`Append::LONGEST`].
+    /// The most elements in the list, from 1 to [`Append::LONGEST`]. The first ones are removed.
     pub limit: u32,
 }
 
 impl Append {
-    /// The longest list that a column can be.
+    /// The most elements that any list may have.
     pub const LONGEST: u32 = 1_000;
 }

@@ -1,8 +1,9 @@
-//! The log, its views and the playhead, kept together.
+//! The engine: the event log, its views and the playhead.
 
 mod build;
 mod capsule;
 mod checkpoint;
+mod chronology;
 mod define;
 mod diff;
 mod excursion;
@@ -22,6 +23,7 @@ mod search;
 mod snapshot;
 mod stored;
 mod timeline;
+mod unmatched;
 mod why;
 
 use alloc::boxed::Box;
@@ -30,21 +32,21 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::cell::Dictionary;
-use crate::input::Limits;
-use crate::projection::{AnyProjector, Batch, BatchProjector, Declared, NameCells, Paths, Scratch};
+use crate::projection::{
+    AnyProjector, BatchProjector, Declared, EventBatch, NameCells, Paths, Scratch,
+};
 use crate::query::Query;
 use crate::reading::Index;
-use crate::table::{Change, Slot, Table};
+use crate::table::{CellChange, Slot, Table};
 use crate::upcast::{Coded, Upcasters};
 use crate::{
-    AppendError, ColumnType, Definitions, Digest, Epoch, EvaluateError, IndexDefinition, Key, Log,
-    NewEvent, Position, Projector, Row, Value,
+    AppendError, ColumnType, Definitions, Digest, Epoch, EvaluateError, IndexDefinition, Key,
+    Limits, Log, NewEvent, Notice, Position, Projector, Row, Value,
 };
 use build::Build;
 pub use build::{Progress, Rehearsal};
 pub use capsule::{Capsule, CapsuleError, Divergence};
 use checkpoint::Checkpoints;
-pub use define::{DefineError, DefineProblem};
 pub use diff::Diff;
 pub use fork::{CompareError, Edit, ForkError};
 pub use forks::{Fork, ForkPlan, Forks};
@@ -58,15 +60,15 @@ pub use quarantine::Quarantined;
 use reading::Subscriptions;
 use retaining::Retaining;
 pub use snapshot::RestoreError;
-pub(crate) use timeline::Recorder;
 use timeline::Timeline;
+pub use unmatched::Unmatched;
 pub use why::{Cause, Contribution, SourceRow, Why, WhyError};
 
-/// A log of events and the views over it, which can be taken to any position.
+/// An event log and the views over it, which can be moved to any position.
 ///
-/// Every change to a row is remembered with what it undid. So [`Engine::seek`] goes back and forth
-/// by swapping cells, [`Engine::rewind`] does the same and then forgets, and derived views follow
-/// from the changed rows either way.
+/// The engine records how to undo each change of a row. [`Engine::seek`] uses that to move back and
+/// forth. [`Engine::rewind`] moves back and then removes the later events. Derived views are
+/// updated from the changed rows in both cases.
 ///
 /// ```
 /// use everview_core::{
@@ -119,47 +121,49 @@ pub struct Engine {
     log: Log,
     limits: Limits,
     intake: Intake,
+    notices: Vec<Notice>,
     definitions: Definitions,
     program: Program,
     views: Views,
     timeline: Timeline,
-    /// Views that are being built, if any are.
+    /// The views that are being built, if there are any.
     building: Option<Box<Build>>,
-    /// The views as they were defined before, with the tables that nobody has taken over.
+    /// The previous definition of the views, with the tables that the current views did not take
+    /// over.
     previous: Option<Box<Build>>,
-    /// Indexes made on demand.
+    /// The indexes that were added with [`Engine::add_index`].
     indexes: Vec<IndexDefinition>,
     subscriptions: Subscriptions,
 }
 
-/// What is written in a program.
+/// The views and upcasters that are written in Rust.
 #[derive(Debug, Clone, Default)]
 struct Program {
     projectors: Vec<(String, Registered)>,
     upcasters: Vec<Coded>,
 }
 
-/// The views, compiled together.
+/// The views of one set of definitions.
 #[derive(Debug, Clone, Default)]
 struct Views {
     all: Vec<ViewState>,
-    /// Numbers of the derived views, each after its source.
+    /// The indexes of the derived views, each after those of its sources.
     derived: Vec<usize>,
-    /// What the declared views read of the data.
+    /// The paths in the data that the declared views use.
     paths: Paths,
-    /// The events that are being folded.
-    batch: Batch,
-    /// What the cells of all tables stand for.
+    /// The batch of events that is being folded.
+    batch: EventBatch,
+    /// The values of the cells in all tables.
     dictionary: Dictionary,
     names: NameCells,
     scratch: Scratch,
-    /// What the event that is being folded did to the view that is looked at.
-    changes: Vec<Change>,
+    /// The changes by the current event to the view that is being folded.
+    changes: Vec<CellChange>,
     kinds: Kinds,
     upcasters: Upcasters,
     retaining: Retaining,
     checkpoints: Checkpoints,
-    /// How many events that are set aside are kept to be shown, of each view.
+    /// The most refused events to keep for each view.
     kept: usize,
 }
 
@@ -169,27 +173,30 @@ struct ViewState {
     key_columns: usize,
     table: Table,
     fold: Fold,
-    /// That of the key first.
+    /// The indexes of the view. The first one is that of the key.
     indexes: Vec<Index>,
     quarantine: Quarantine,
-    /// Whether its table is with the views that answer, while this is one that is built beside them.
+    /// True if the current views have its table, while this view belongs to those being built.
     is_elsewhere: bool,
+    /// The derived view whose text contains this view, if it is a nested SELECT. Only that view can
+    /// read it.
+    outer_view: Option<String>,
 }
 
-/// A view that is written in a program.
+/// A view that is written in Rust.
 #[derive(Debug, Clone)]
 enum Registered {
     Each(Rc<dyn AnyProjector>),
     Batched(Rc<dyn BatchProjector>),
 }
 
-/// How a view follows from the log.
+/// The way in which a view is computed from the log.
 #[derive(Debug, Clone)]
 enum Fold {
     Declared(Declared),
     Projector(Rc<dyn AnyProjector>),
     Batched(Rc<dyn BatchProjector>),
-    /// With the numbers of the views it reads.
+    /// A derived view, with the indexes of the views that it reads.
     Query {
         sources: Vec<usize>,
         query: Box<Query>,
@@ -203,12 +210,13 @@ impl Default for Engine {
 }
 
 impl Engine {
-    /// An engine without events and views.
+    /// Creates an engine without events and views.
     pub fn new(limits: Limits) -> Self {
         Self {
             log: Log::with_window(limits.duplicate_window),
             limits,
             intake: Intake::default(),
+            notices: Vec::new(),
             definitions: Definitions::default(),
             program: Program::default(),
             views: Views::new(limits),
@@ -220,37 +228,47 @@ impl Engine {
         }
     }
 
-    /// The log.
+    /// Returns the log.
     pub const fn log(&self) -> &Log {
         &self.log
     }
 
-    /// What was read, dropped and refused so far.
+    /// Returns the log for changes that leave its events as they are.
+    pub(crate) const fn log_mut(&mut self) -> &mut Log {
+        &mut self.log
+    }
+
+    /// Returns the counts of events read, dropped and refused so far.
     pub const fn intake(&self) -> &Intake {
         &self.intake
     }
 
-    /// The limits it was made with.
+    /// Returns further notices about the inputs, at most [`Limits::kept`].
+    pub fn notices(&self) -> &[Notice] {
+        &self.notices
+    }
+
+    /// Returns the limits of the engine.
     pub const fn limits(&self) -> Limits {
         self.limits
     }
 
-    /// The last event's position.
+    /// Returns the position of the last event.
     pub fn head(&self) -> Position {
         self.log.head()
     }
 
-    /// The playhead: the position that the views are true at.
+    /// Returns the playhead: the position whose state the views show.
     pub const fn position(&self) -> Position {
         self.timeline.position
     }
 
-    /// Appends an event. With the playhead at the head, the views take it in and the playhead
-    /// follows; with the playhead in the past, the views stay there.
+    /// Appends an event. If the playhead is at the head, the views take in the event and the
+    /// playhead follows. Otherwise the playhead and the views stay where they are.
     ///
     /// # Errors
     ///
-    /// Why the log does not take it; nothing has changed.
+    /// Returns an error if the log does not accept the event. Nothing is changed then.
     pub fn append(&mut self, epoch: Epoch, event: &NewEvent) -> Result<Position, AppendError> {
         let follows = self.follows();
         let position = self.log.append(epoch, event)?;
@@ -264,29 +282,29 @@ impl Engine {
         self.timeline.position == self.log.head()
     }
 
-    /// Takes the playhead, and with it every view, to a position; one beyond the head means the
-    /// head, and one before what the log keeps means the first that it can show.
+    /// Moves the playhead and all views to a position. A position after the head means the head. A
+    /// position before the first one kept means that one.
     ///
-    /// Where a part of what was spilled cannot be read back, the playhead stops short of it, and stays
-    /// there: [`Engine::failure`].
+    /// If a part of the spilled data cannot be read back, the playhead stops before it and stays
+    /// there. See [`Engine::failure`].
     pub fn seek(&mut self, position: Position) {
         self.travel(position);
         self.settle();
     }
 
-    /// Lets derived views and subscriptions follow what changed.
+    /// Updates derived views and subscriptions from the changed rows.
     fn settle(&mut self) {
         self.views.settle();
         self.subscriptions.follow(&mut self.views);
     }
 
-    /// Whether the views have arrived.
+    /// Moves the views to a position without updating derived views. Returns true if they arrived.
     fn go(&mut self, position: Position) -> bool {
         let position = self.within_log(position);
         self.views.go(position, &self.log, &mut self.timeline)
     }
 
-    /// Forgets every event after `position`, in the log and in the views.
+    /// Removes all events after `position` from the log and the views.
     pub fn rewind(&mut self, position: Position) {
         let position = self.within_log(position);
         let playhead = self.timeline.position.min(position);
@@ -296,8 +314,8 @@ impl Engine {
         }
     }
 
-    /// Lets all views forget what events after a position did, also those that stand beside. Whether
-    /// what that takes could be read back.
+    /// Undoes the events after a position in all views, including those that are being built and
+    /// the previous ones. Returns false if the data for that could not be read back.
     fn rewind_views(&mut self, position: Position) -> bool {
         if self.failure().is_some() {
             return false;
@@ -313,23 +331,24 @@ impl Engine {
         is_done
     }
 
-    /// The views, in the order they were defined; those of a program come first.
+    /// Returns the views in the order of their definitions. Those written in Rust come first.
     pub fn views(&self) -> impl Iterator<Item = View<'_>> {
-        let dictionary = &self.views.dictionary;
-        self.views.all.iter().map(move |state| View { state, dictionary })
+        let Views { all, dictionary, .. } = &self.views;
+        let defined = all.iter().filter(|view| view.outer_view.is_none());
+        defined.map(move |state| View { state, all, dictionary })
     }
 
-    /// A view by its name.
+    /// Returns the view with this name.
     pub fn view(&self, name: &str) -> Option<View<'_>> {
         self.views().find(|view| view.name() == name)
     }
 
-    /// The declared views as they were defined.
+    /// Returns the current definitions.
     pub const fn definitions(&self) -> &Definitions {
         &self.definitions
     }
 
-    /// One digest for all the views, with their names.
+    /// Returns one digest of all views and their names.
     pub fn digest(&self) -> Digest {
         let of_view = |view: View<'_>| {
             let mut bytes: Vec<u8> = view.digest().to_u128().to_le_bytes().into();
@@ -339,10 +358,15 @@ impl Engine {
         self.views().map(of_view).fold(Digest::default(), Digest::with)
     }
 
-    /// How many events of the log are of types that no view reads.
+    /// Returns the number of events in the log whose types no view reads.
     pub fn ignored(&self) -> u64 {
-        let unread = |(event_type, _): &(&str, u64)| !self.views.reads(event_type);
-        self.log.types().filter(unread).map(|(_, count)| count).sum()
+        self.ignored_types().map(|(_, count)| count).sum()
+    }
+
+    /// The types of events that no view reads, each with the number of its events.
+    pub fn ignored_types(&self) -> impl Iterator<Item = (&str, u64)> {
+        let types = self.log.types();
+        types.filter(move |(event_type, count)| *count > 0 && !self.views.reads(event_type))
     }
 }
 
@@ -352,8 +376,9 @@ impl Views {
         Self { kept: limits.kept, checkpoints, ..Self::default() }
     }
 
-    /// Takes the views to a position of the log, folding what they have not seen yet. What cannot be
-    /// read back ends the way, or keeps them from setting out. Whether they have arrived.
+    /// Moves the views to a position of the log, and folds the events that they have not seen.
+    /// Returns true if they arrived. Data that cannot be read back stops them on the way or keeps
+    /// them from starting.
     fn go(&mut self, position: Position, log: &Log, timeline: &mut Timeline) -> bool {
         if !timeline.cross(position, &mut self.all) {
             return false;
@@ -370,7 +395,8 @@ impl Views {
         true
     }
 
-    /// Forgets what events after a position did. Whether what that takes could be read back.
+    /// Undoes the events after a position, and removes what was stored to undo them. Returns false
+    /// if the data for that could not be read back.
     fn rewind(&mut self, position: Position, log: &Log, timeline: &mut Timeline) -> bool {
         if !self.go(position.min(timeline.folded), log, timeline) {
             return false;
@@ -392,26 +418,35 @@ impl Views {
     }
 }
 
+impl ViewState {
+    /// Returns the name under which it was defined. For a nested SELECT, that is the name of the
+    /// outer view.
+    fn definition(&self) -> &str {
+        self.outer_view.as_ref().unwrap_or(&self.name)
+    }
+}
+
 /// A view at the playhead, borrowed from its engine.
 #[derive(Debug, Clone, Copy)]
 pub struct View<'a> {
     state: &'a ViewState,
+    all: &'a [ViewState],
     dictionary: &'a Dictionary,
 }
 
 impl<'a> View<'a> {
-    /// Its name.
+    /// Returns the name of the view.
     pub fn name(self) -> &'a str {
         &self.state.name
     }
 
-    /// The names of its columns.
+    /// Returns the names of the columns.
     pub fn columns(self) -> &'a [String] {
         &self.state.table.columns
     }
 
-    /// What the values of each column are, where the definition of a table view says it or it can be
-    /// told from the clauses.
+    /// Returns the type of each column, where the definition of a table view declares it or its
+    /// clauses imply it.
     pub fn column_types(self) -> impl Iterator<Item = Option<ColumnType>> + 'a {
         let declared = match &self.state.fold {
             Fold::Declared(declared) => declared.types.as_slice(),
@@ -421,44 +456,46 @@ impl<'a> View<'a> {
         declared.iter().copied().chain(unknown).take(self.columns().len())
     }
 
-    /// How many of its columns, the first ones, show the key. None do in a derived view.
+    /// Returns the number of columns that show the key. They are the first ones. A derived view has
+    /// none.
     pub fn key_columns(self) -> usize {
         self.state.key_columns
     }
 
-    /// Whether it is a query over another view.
+    /// Returns true if the view is a query over other views.
     pub fn is_derived(self) -> bool {
         matches!(self.state.fold, Fold::Query { .. })
     }
 
-    /// How many rows it has.
+    /// Returns the number of rows.
     pub fn len(self) -> usize {
         self.state.table.len()
     }
 
-    /// Whether it has no rows.
+    /// Returns true if the view has no rows.
     pub fn is_empty(self) -> bool {
         self.len() == 0
     }
 
-    /// A number that is equal for equal rows.
+    /// Returns a digest that is equal for equal rows.
     pub fn digest(self) -> Digest {
         self.state.table.digest(self.dictionary)
     }
 
-    /// The rows in the view's order: that of `ORDER BY` and then, or without one, that of the keys.
+    /// Returns the rows in the order of `ORDER BY`. Rows that are equal there, and rows of views
+    /// without `ORDER BY`, are in the order of their keys.
     pub fn rows(self) -> impl Iterator<Item = Row> + 'a {
         self.page(0, usize::MAX)
     }
 
-    /// As many of [`View::rows`] as `count`, from number `first` on, which is counted from 0.
+    /// Returns at most `count` of the [`View::rows`], beginning with the index `first`.
     pub fn page(self, first: usize, count: usize) -> impl Iterator<Item = Row> + 'a {
         let slots = self.slots().skip(first).take(count);
         slots.filter_map(move |slot| Some(self.dictionary.values(self.state.table.row(slot)?)))
     }
 
-    /// The rows of [`View::page`], each with the key that names it in [`View::get`],
-    /// [`Engine::why`] and [`Engine::history`]. In a derived view the key need not be among the
+    /// Returns the rows of [`View::page`] with their keys, for use with [`View::get`],
+    /// [`Engine::why`] and [`Engine::history`]. In a derived view, the key need not be among the
     /// columns.
     ///
     /// ```
@@ -470,7 +507,7 @@ impl<'a> View<'a> {
     /// }
     /// ```
     pub fn keyed(self, first: usize, count: usize) -> impl Iterator<Item = (Key, Row)> + 'a {
-        let Self { state: ViewState { table, .. }, dictionary } = self;
+        let Self { state: ViewState { table, .. }, dictionary, .. } = self;
         let entry = move |slot| {
             Some((dictionary.values(table.key(slot)), dictionary.values(table.row(slot)?)))
         };
@@ -486,19 +523,22 @@ impl<'a> View<'a> {
         ordered.into_iter().flatten().chain(by_key.into_iter().flatten())
     }
 
-    /// The row of a key: for a derived view the group's values, or the key of the source row.
+    /// Returns the row with this key. In a derived view, the key is the group's values or the key
+    /// of the source row.
     pub fn get(self, key: &[Value]) -> Option<Row> {
         let slot = self.state.table.find_values(key, self.dictionary)?;
         Some(self.dictionary.values(self.state.table.row(slot)?))
     }
 
-    /// Rows of a derived view that are left out because they could not be computed, by key.
+    /// Returns the errors of a derived view, with the keys of the rows that are left out because of
+    /// them. They include the errors of its nested SELECTs.
     pub fn errors(self) -> impl Iterator<Item = (&'a Key, &'a EvaluateError)> {
-        let query = match &self.state.fold {
+        let own = self.all.iter().filter(move |view| view.definition() == self.state.name);
+        let queries = own.filter_map(|view| match &view.fold {
             Fold::Query { query, .. } => Some(&**query),
             _ => None,
-        };
-        query.into_iter().flat_map(Query::errors)
+        });
+        queries.flat_map(Query::errors)
     }
 }
 

@@ -1,34 +1,55 @@
-//! Facts, as they are given to a log and as it gives them back.
+//! Events: before they are added to a log, and as a log returns them.
 
 use alloc::borrow::Cow;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
 
-use crate::json::quote;
-use crate::{ColumnType, Epoch, Position, Timestamp};
+use crate::input::cloud_event;
+use crate::json::{Json, quote};
+use crate::{ColumnType, Epoch, Position, RefuseReason, Timestamp};
 
-/// An event before a log has given it a place.
+/// An event that is not in a log yet.
 ///
-/// `source` and `id` together identify it: a log takes it once.
+/// `source` and `id` together identify it. A log adds it only once.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewEvent {
-    /// Its name, unique within the source.
+    /// The event's id, unique within the source.
     pub id: String,
-    /// Who says so, such as `/shop`.
+    /// The event's source, such as `/shop`.
     pub source: String,
-    /// What happened, such as `OrderPlaced`.
+    /// The event's type, such as `OrderPlaced`.
     pub event_type: String,
-    /// The stream it belongs to.
+    /// The stream that it belongs to.
     pub subject: String,
     /// When it happened, if that is known.
     pub time: Option<Timestamp>,
-    /// What is to be known about it: JSON text.
+    /// The event's data as JSON text.
     pub data: String,
 }
 
 impl NewEvent {
-    /// The event as one line of CloudEvents 1.0 JSON.
+    /// Reads an event from CloudEvents 1.0 JSON. Without `data`, its data is `null`. Without
+    /// `subject`, its stream is named like its source.
+    ///
+    /// ```
+    /// use everview_core::NewEvent;
+    ///
+    /// let json = r#"{"specversion":"1.0","id":"1","source":"/shop","type":"Paid","subject":"order-1"}"#;
+    /// let event = NewEvent::from_json(json)?;
+    /// assert_eq!((&*event.subject, &*event.data), ("order-1", "null"));
+    /// assert!(NewEvent::from_json("{}").is_err());
+    /// # Ok::<(), everview_core::RefuseReason>(())
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if it cannot be read.
+    pub fn from_json(json: &str) -> Result<Self, RefuseReason> {
+        cloud_event(json)
+    }
+
+    /// Returns the event as CloudEvents 1.0 JSON, in one line if its data is in one line.
     pub fn to_json(&self) -> String {
         let mut out = String::with_capacity(160 + self.data.len());
         out.push_str("{\"specversion\":\"1.0\"");
@@ -51,35 +72,36 @@ impl NewEvent {
     }
 }
 
-/// An event in its place in a log, which borrows its names from it.
+/// An event in a log.
 ///
-/// A log keeps its events packed, so their texts are put together when somebody asks for them.
+/// The log keeps events packed. Some texts are borrowed from it, and the others are put together
+/// when the event is read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Event<'a> {
-    /// Its place in the log.
+    /// The event's position in the log.
     pub position: Position,
-    /// The leadership term it was accepted in.
+    /// The leader's epoch in which the event was accepted.
     pub epoch: Epoch,
-    /// Its number in its stream, from 1.
+    /// The event's number in its stream, from 1.
     pub version: u64,
-    /// Its name, unique within the source.
+    /// The event's id, unique within the source.
     pub id: Cow<'a, str>,
-    /// Who says so.
+    /// The event's source.
     pub source: &'a str,
-    /// What happened.
+    /// The event's type.
     pub event_type: &'a str,
-    /// The stream it belongs to.
+    /// The stream that it belongs to.
     pub subject: &'a str,
     /// When it happened, if that is known.
     pub time: Option<Timestamp>,
-    /// What is to be known about it: valid JSON text.
+    /// The event's data as valid JSON text.
     pub data: Cow<'a, str>,
-    /// The whole record as it came in: valid JSON text.
+    /// The whole original record as valid JSON text.
     pub raw: Cow<'a, str>,
 }
 
 impl Event<'_> {
-    /// The event on its own, to be appended to another log.
+    /// Returns the event without its position, to be appended to another log.
     pub fn to_new(&self) -> NewEvent {
         NewEvent {
             id: (*self.id).into(),
@@ -91,23 +113,58 @@ impl Event<'_> {
         }
     }
 
-    /// The event as one line of CloudEvents 1.0 JSON, with its position as `sequence` and with its
-    /// `epoch`.
+    /// Returns the event as CloudEvents 1.0 JSON, with its position as `sequence` and with its
+    /// `epoch`. It is in one line if the event's data is. An event that came in as CloudEvents JSON
+    /// keeps all its attributes, including its own `sequence` and `epoch`.
     pub fn to_json(&self) -> String {
-        let mut out = self.to_new().to_json();
+        let mut out = self.original_cloud_event().unwrap_or_else(|| self.to_new().to_json());
+        let has = |name: &str| Json::from_checked(&out).get(name).is_some();
+        let (has_sequence, has_epoch) = (has("sequence"), has("epoch"));
         out.pop();
         // Writing to a String cannot fail.
-        let _ = write!(
-            out,
-            ",\"sequence\":\"{}\",\"epoch\":{}}}",
-            self.position.get(),
-            self.epoch.get()
-        );
+        if !has_sequence {
+            let _ = write!(out, ",\"sequence\":\"{}\"", self.position.get());
+        }
+        if !has_epoch {
+            let _ = write!(out, ",\"epoch\":{}", self.epoch.get());
+        }
+        out.push('}');
         out
+    }
+
+    /// Returns the original record in one line, if it is CloudEvents JSON with the same content as
+    /// this event.
+    fn original_cloud_event(&self) -> Option<String> {
+        const NAMES: [&str; 7] = ["specversion", "id", "source", "type", "subject", "time", "data"];
+        let mut found = [None; NAMES.len()];
+        // Of several members with one name, the last one counts.
+        for (name, value) in Json::from_checked(&self.raw).members() {
+            if let Some(index) = NAMES.iter().position(|known| *known == name) {
+                found[index] = Some(value);
+            }
+        }
+        let [version, id, source, event_type, subject, time, data] = found;
+        version?;
+        let is = |found: Option<Json<'_>>, value: &str| {
+            found.and_then(Json::as_str).is_some_and(|found| found == value)
+        };
+        let is_time = match time.filter(|time| !time.is_null()) {
+            Some(time) => time.as_str().and_then(|time| time.parse().ok()) == self.time,
+            None => self.time.is_none(),
+        };
+        let has_subject = subject.is_some_and(|subject| !subject.is_null());
+        let is_same = is(id, &self.id)
+            && is(source, self.source)
+            && is(event_type, self.event_type)
+            && (is(subject, self.subject) || !has_subject && self.subject == self.source)
+            && is_time
+            && data.unwrap_or(Json::NULL).text() == &*self.data;
+        // In valid JSON, line feeds are only between values.
+        is_same.then(|| self.raw.trim_ascii().replace(['\n', '\r'], " "))
     }
 }
 
-/// What expressions can name of an event beside its data.
+/// The parts of an event that expressions can name, besides its data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum EventField {
     Id,
@@ -121,7 +178,7 @@ pub(crate) enum EventField {
 }
 
 impl EventField {
-    /// All of them by their names.
+    /// All fields with their names.
     pub(crate) const ALL: [(&'static str, Self); 8] = [
         ("id", Self::Id),
         ("source", Self::Source),
@@ -146,13 +203,13 @@ impl EventField {
         }
     }
 
-    /// What an expression over an event can name.
+    /// Returns all names that an expression over an event can use.
     pub(crate) fn names() -> Vec<String> {
         Self::ALL.iter().map(|(name, _)| *name).chain(["data.…"]).map(String::from).collect()
     }
 }
 
-/// A count as expressions have it: far below 2^63.
+/// Returns a count as an integer for expressions. Counts are far below 2^63.
 pub(crate) fn whole(count: u64) -> i64 {
     i64::try_from(count).unwrap_or(i64::MAX)
 }

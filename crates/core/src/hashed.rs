@@ -1,17 +1,17 @@
-//! Finding numbered things by their hashes.
+//! A hash index: finds numbered items by their hashes.
 
 use alloc::vec;
 use alloc::vec::Vec;
 
-/// The numbers of things, by the hashes of these: four bytes for each, and the room between them.
+/// The numbers of items by their hashes, in slots of four bytes.
 ///
-/// Where a number lies there are also bits of the hash, so that what is not sought is hardly ever
-/// looked at. And it is all that lies there: looking for something ahead of need has the processor
-/// fetch what is read and, if it is not there, written when it is added.
+/// A slot also holds some bits of the hash, so an item is hardly ever compared with a wrong one. It
+/// holds nothing else: a lookup ahead of time ([`Hashed::touch`]) makes the processor fetch all
+/// that is read later, and written if the item is new.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Hashed {
-    /// A power of two of them, or none. 0 where nothing lies; elsewhere a number plus 1 in the bits
-    /// that an index has here, and those of the hash in the bits above.
+    /// The number of slots is 0 or a power of two. An empty slot is 0. In others, the low bits, as
+    /// many as an index has, are the item's number plus 1. The high bits are those of the hash.
     slots: Vec<u32>,
     len: usize,
 }
@@ -23,21 +23,21 @@ impl Hashed {
         self.len == 0
     }
 
-    /// What lies where looking for a thing begins: it is nobody's business, but from then on it is in
-    /// the processor's cache.
+    /// Reads the slot where the search for a hash begins, so that the processor's cache has it from
+    /// then on. The result means nothing but must be used, or the compiler leaves out the read.
     #[inline]
     pub(crate) fn touch(&self, hash: u32) -> u32 {
         let last = self.slots.len().wrapping_sub(1);
         self.slots.get(hash as usize & last).copied().unwrap_or_default()
     }
 
-    /// The number of a thing with this hash that is the one.
+    /// Returns the number of the item with this hash for which `is_it` returns true.
     #[inline]
     pub(crate) fn find(&self, hash: u32, is_it: impl Fn(u32) -> bool) -> Option<u32> {
         if self.is_empty() { None } else { self.seek(hash, is_it).1 }
     }
 
-    /// The slot where a thing belongs, and its number if it has one. There are slots that are free.
+    /// Returns the slot of an item, and its number if it has one. At least one slot must be free.
     #[inline]
     fn seek(&self, hash: u32, is_it: impl Fn(u32) -> bool) -> (usize, Option<u32>) {
         let last = self.slots.len() - 1;
@@ -55,8 +55,8 @@ impl Hashed {
         }
     }
 
-    /// Gives a thing a number, unless it has one: that is returned then. Numbers are less than the
-    /// count of things, this one included.
+    /// Adds an item with a number. If the item already has one, returns that instead. Numbers are
+    /// less than the count of items, this one included.
     #[inline]
     pub(crate) fn add(
         &mut self,
@@ -81,8 +81,8 @@ impl Hashed {
         self.slots[at] = hash & !mask | (number + 1);
     }
 
-    /// Makes room for so many things in all. Those that there are have the numbers from 0 on, and are
-    /// asked for their hashes in that order: the one that they lie in here is none in memory.
+    /// Makes room for `things` items in all. Existing items are numbered from 0 on, and `hash_of`
+    /// is called in that order: the order of the slots would jump about in memory.
     #[cold]
     pub(crate) fn reserve(&mut self, things: usize, hash_of: impl Fn(u32) -> u32) {
         let mut slots = self.slots.len().max(FEWEST_SLOTS);
@@ -100,7 +100,7 @@ impl Hashed {
         }
     }
 
-    /// Forgets a thing. Those behind it are found as if it had never been there.
+    /// Removes an item. Later items move up, so that they are still found.
     pub(crate) fn remove(&mut self, (hash, number): (u32, u32), hash_of: impl Fn(u32) -> u32) {
         if self.is_empty() {
             return;
@@ -126,19 +126,18 @@ impl Hashed {
         self.len -= 1;
     }
 
-    /// The bytes of memory it takes.
     pub(crate) fn memory(&self) -> usize {
         self.slots.capacity() * size_of::<u32>()
     }
 }
 
-/// How many things so many slots have room for: some have to be free, and with more that are, fewer
-/// are passed on the way.
+/// Returns the number of items for which these slots have room. The more slots stay free, the
+/// shorter the search.
 const fn room(slots: usize) -> usize {
     slots / 4 * 3
 }
 
-/// More than 2^32 things do not fit into memory by far.
+/// Memory has room for far fewer than 2^32 items.
 fn narrow(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
@@ -150,7 +149,7 @@ mod tests {
     use super::Hashed;
     use crate::Rng;
 
-    /// Hashes of which many are the same, or lie next to each other.
+    /// Hashes of which many are equal or lie next to each other.
     fn hash(thing: u64) -> u32 {
         let spread = u32::try_from(thing % 7).unwrap() << 28;
         spread | u32::try_from(thing % 50).unwrap()

@@ -1,206 +1,117 @@
-//! Events from bytes: NDJSON, a JSON array or CSV, in chunks of any size.
+//! Reads events from bytes: NDJSON, a JSON array or CSV, in chunks of any size.
 //!
-//! A [`Reader`] cuts the bytes into records and reads each record's envelope through a [`Mapping`].
-//! A record that cannot be read is refused with its line, its place and the reason, and the next
-//! one is read. Nothing here reads a file: shells feed the bytes, and unpack them before if need be.
+//! A [`Reader`] detects the input's [`Form`] from its first bytes, cuts the input into records and
+//! reads each record's envelope through a [`Mapping`]. A record that cannot be read is refused with
+//! its line, its offset and the reason, and reading goes on with the next one. Nothing here opens a
+//! file: callers pass in the bytes, already unpacked.
 
+mod ahead;
+mod batch;
+mod column;
 mod csv;
+mod encoding;
+mod form;
 mod frame;
+mod framed;
+mod guess;
 mod mapping;
+mod notice;
+mod payload;
+mod refusal;
+mod sampled;
+mod standard;
+mod table;
+mod times;
 
 use alloc::borrow::Cow;
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::json::JsonError;
-use crate::log::{EnvelopePaths, Record};
-use crate::{AppendError, DUPLICATE_WINDOW, TimestampError};
-use frame::{Cut, Cuts, Framer};
-pub(crate) use mapping::DEFAULT_TYPE;
+use crate::Limits;
+use crate::json::Json;
+use crate::log::{EnvelopePaths, Record, input_with};
+pub use encoding::text_of;
+use form::Form;
+use frame::{Framer, InputPiece, PieceSink};
+use framed::{Framed, RECORD_SEPARATOR};
 use mapping::Roles;
+pub(crate) use mapping::{DEFAULT_TYPE, cloud_event};
 pub use mapping::{Mapping, MappingError};
+pub(crate) use notice::note;
+pub use notice::{Notice, Remark};
+pub(crate) use payload::may_hold_json;
+pub(crate) use refusal::excerpt;
+pub use refusal::{RefuseReason, Refused};
+use sampled::Sampled;
+pub use sampled::sample;
+use table::{CsvTable, Line};
 
-/// How records follow each other.
+/// The format of an input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Format {
     /// A JSON object on each line.
     Ndjson,
     /// One JSON array of objects, such as a CloudEvents batch.
     JsonArray,
-    /// Lines of fields after a line with their names, as RFC 4180 has it; the fields may also be
-    /// separated by `;`, tab or `|`.
+    /// A header line with the names of the fields, then a line for each record, as in RFC 4180. The
+    /// separator may also be `;`, tab or `|`.
     Csv,
-}
-
-impl Format {
-    /// The format that some first bytes look like: an array after `[`, NDJSON after `{`, else CSV.
-    pub fn detect(bytes: &[u8]) -> Self {
-        let text = bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes).trim_ascii_start();
-        match text.first() {
-            Some(b'[') => Self::JsonArray,
-            Some(b'{') | None => Self::Ndjson,
-            Some(_) => Self::Csv,
-        }
-    }
 }
 
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// What an input may ask for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Limits {
-    /// The longest record, in bytes: 16 MiB.
-    pub record_bytes: usize,
-    /// The longest input, in bytes once unpacked: 4 GiB. A packed file that would unpack to more is
-    /// given up there; so is a snapshot.
-    pub input_bytes: u64,
-    /// Among how many of the latest events a repeated one is recognised: 16,777,216. Each takes
-    /// 17 to 23 bytes.
-    pub duplicate_window: usize,
-    /// How many refused records, gaps and quarantined events are kept to be shown; all are
-    /// counted: 1,000.
-    pub kept: usize,
-    /// How many events, at least, lie between two checkpoints of the views, from which a seek to a
-    /// position between them sets out: 32,768. There are 64 at most, so in a long log they lie
-    /// further apart.
-    pub checkpoint_events: u32,
-}
-
-impl Default for Limits {
-    fn default() -> Self {
-        Self {
-            record_bytes: 16 << 20,
-            input_bytes: 4 << 30,
-            duplicate_window: DUPLICATE_WINDOW,
-            kept: 1_000,
-            checkpoint_events: 1 << 15,
-        }
-    }
-}
-
-/// A record that was refused.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Refused {
-    /// The line it begins in, from 1.
-    pub line: u64,
-    /// Bytes before it in the unpacked input.
-    pub offset: u64,
-    /// Why.
-    pub reason: RefuseReason,
-    /// How it begins, with what is no text replaced.
-    pub excerpt: String,
-}
-
-/// Why a record was refused. The records around it are not affected.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum RefuseReason {
-    /// It is not well-formed JSON.
-    #[error("not JSON: {0}")]
-    Json(#[from] JsonError),
-    /// It is not UTF-8.
-    #[error("not UTF-8 at byte {offset}")]
-    Utf8 {
-        /// Bytes from the start of the record.
-        offset: usize,
-    },
-    /// It is JSON, but no object.
-    #[error("expected a JSON object, found {found}")]
-    NoObject {
-        /// What it is.
-        found: &'static str,
-    },
-    /// It is longer than [`Limits::record_bytes`].
-    #[error("longer than the {limit} bytes that a record may have")]
-    TooLong {
-        /// The limit.
-        limit: usize,
-    },
-    /// The input is longer than [`Limits::input_bytes`]; reading stops here.
-    #[error("the input goes on after the {limit} bytes that it may have; the rest is not read")]
-    InputTooLong {
-        /// The limit.
-        limit: u64,
-    },
-    /// The input ends within the record.
-    #[error("the input ends within this record")]
-    Unfinished,
-    /// A field of the envelope is missing.
-    #[error("no `{field}`, which is the event's {role}")]
-    Missing {
-        /// The field.
-        field: String,
-        /// What it would be.
-        role: &'static str,
-    },
-    /// A field of the envelope is of the wrong kind.
-    #[error("`{field}`: expected {expected}, found {found}")]
-    Field {
-        /// The field.
-        field: String,
-        /// What it should be.
-        expected: &'static str,
-        /// What it is.
-        found: String,
-    },
-    /// The time is none.
-    #[error("`{field}`: {error}")]
-    Time {
-        /// The field.
-        field: String,
-        /// Why.
-        error: TimestampError,
-    },
-    /// A CSV line with more or fewer fields than the header.
-    #[error("expected {expected} fields as in the header, found {found}")]
-    FieldCount {
-        /// Those of the header.
-        expected: usize,
-        /// Those of the line.
-        found: usize,
-    },
-    /// A CSV quote that is not closed, or stands within a field.
-    #[error("{problem} at byte {offset}")]
-    Quote {
-        /// What is wrong with it.
-        problem: &'static str,
-        /// Bytes from the start of the record.
-        offset: usize,
-    },
-    /// The log does not take it.
-    #[error("{0}")]
-    Append(AppendError),
-}
-
-/// Cuts bytes into records and reads their envelopes. It holds no more than one record.
+/// Cuts an input into records and reads their envelopes. It holds at most one record in memory,
+/// apart from the first bytes of the input, from which it detects the input's form.
 #[derive(Debug, Clone)]
 pub struct Reader {
     format: Format,
+    stage: Stage,
     framer: Framer,
     limits: Limits,
     roles: Roles,
-    /// What records are said to come from that do not say it themselves.
+    /// The input's name, which is the source of records that have no source field.
     source: String,
-    /// Records seen so far, refused ones too, the header of a CSV file not.
+    /// The number of records so far. Refused records count, the header of a CSV file does not.
     records: u64,
-    header: Option<csv::Header>,
+    table: CsvTable,
     is_full: bool,
+    /// The number of input bytes minus the bytes given to the framer. They differ while the first
+    /// bytes are held back, and in UTF-16. It may wrap below zero.
+    extra_bytes: u64,
 }
 
-/// Where a record begins.
+/// The progress of detecting an input's form.
+#[derive(Debug, Clone)]
+enum Stage {
+    /// The first bytes, which do not show the form yet.
+    Detecting(Vec<u8>),
+    Reading(Form),
+    /// The input holds no events, so the rest of it is skipped.
+    NoEvents,
+}
+
+/// The position where a record begins in the input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct InputPlace {
     pub(crate) line: u64,
     pub(crate) offset: u64,
 }
 
+impl InputPlace {
+    /// Returns the place after a text that begins here.
+    fn after(self, text: &str) -> Self {
+        let lines = memchr::memchr_iter(b'\n', text.as_bytes()).count();
+        Self { line: self.line + lines as u64, offset: self.offset + text.len() as u64 }
+    }
+}
+
 impl Reader {
-    /// A reader at the start of an input. `source` names the input, such as `/orders.csv`: it is
-    /// the source of events whose records do not name theirs.
+    /// Creates a reader for a new input. `source` names the input, such as `/orders.csv`. It is the
+    /// source of events whose records have no source field.
     ///
     /// # Errors
     ///
-    /// When a field of the mapping cannot be read.
+    /// Returns an error if a field of the mapping is not a valid path.
     pub fn new(
         format: Format,
         mapping: &Mapping,
@@ -209,125 +120,373 @@ impl Reader {
     ) -> Result<Self, MappingError> {
         Ok(Self {
             format,
+            stage: Stage::Detecting(Vec::new()),
             framer: Framer::new(format, limits.record_bytes),
             limits,
             roles: mapping.compile()?,
             source: source.into(),
             records: 0,
-            header: None,
+            table: CsvTable::default(),
             is_full: false,
+            extra_bytes: 0,
         })
     }
 
-    /// Whether the input was longer than its limit, so that nothing more is read from it.
+    /// Returns true if the input was longer than [`Limits::input_bytes`]. Nothing more is read from
+    /// it then.
     pub const fn is_full(&self) -> bool {
         self.is_full
     }
 
-    /// Bytes taken in so far.
+    /// Returns the number of bytes read so far.
     pub const fn bytes(&self) -> u64 {
-        self.framer.bytes()
+        self.framer.bytes().wrapping_add(self.extra_bytes)
     }
 
-    /// By which paths it reads its records, and what they come from that do not say it themselves.
-    pub(crate) fn kind(&self) -> (&EnvelopePaths, &str) {
-        (self.roles.paths(), &self.source)
+    /// Returns the paths of the mapping, and the input's name combined with the format of its
+    /// times.
+    pub(crate) fn kind(&self) -> (&EnvelopePaths, Cow<'_, str>) {
+        (self.roles.paths(), input_with(&self.source, self.roles.times.format))
     }
 
-    /// Takes in a chunk and tells `sink` of each record in it that is complete.
+    /// Returns the name of the input.
+    pub(crate) fn name(&self) -> &str {
+        &self.source
+    }
+
+    /// Returns the field that the mapping names for the stream, if some record had it and it is not
+    /// `subject`.
+    pub(crate) fn chosen_subject(&self) -> Option<String> {
+        self.roles.chosen_subject()
+    }
+
+    /// Reads a chunk and gives each record that is complete to `sink`.
     pub(crate) fn feed(&mut self, chunk: &[u8], sink: &mut impl Sink) {
         if self.is_full {
             return;
         }
         let room = usize::try_from(self.limits.input_bytes - self.bytes()).unwrap_or(usize::MAX);
         let taken = chunk.len().min(room);
-        let mut framer = core::mem::take(&mut self.framer);
-        framer.feed(&chunk[..taken], &mut Reading { reader: self, sink });
-        self.framer = framer;
+        self.take(&chunk[..taken], sink);
         if taken < chunk.len() {
+            self.read_held_back(sink);
             self.is_full = true;
             let reason = RefuseReason::InputTooLong { limit: self.limits.input_bytes };
             sink.refuse(self.framer.place(), reason, &[]);
         }
     }
 
-    /// Ends the input: what is left is a record or, if it is none, refused.
-    pub(crate) fn finish(&mut self, sink: &mut impl Sink) {
+    fn take(&mut self, chunk: &[u8], sink: &mut impl Sink) {
+        match &mut self.stage {
+            Stage::Reading(Form { utf16: None, is_return_only: false, .. }) => {
+                self.cut(chunk, sink);
+            }
+            Stage::Reading(form) => {
+                let text = form.text(chunk);
+                let more = (chunk.len() as u64).wrapping_sub(text.len() as u64);
+                self.extra_bytes = self.extra_bytes.wrapping_add(more);
+                self.cut(&text, sink);
+            }
+            Stage::NoEvents => self.extra_bytes += chunk.len() as u64,
+            Stage::Detecting(start) if start.is_empty() => {
+                if !self.start(chunk, false, sink) {
+                    self.extra_bytes += chunk.len() as u64;
+                    self.stage = Stage::Detecting(chunk.to_vec());
+                }
+            }
+            Stage::Detecting(start) => {
+                start.extend_from_slice(chunk);
+                self.extra_bytes += chunk.len() as u64;
+                let start = core::mem::take(start);
+                self.retry_start(start, false, sink);
+            }
+        }
+    }
+
+    /// Tries again to detect the form, now from all first bytes. `extra_bytes` already counts them,
+    /// so they are subtracted in case they are read now.
+    fn retry_start(&mut self, start: Vec<u8>, is_all: bool, sink: &mut impl Sink) {
+        let counted = self.extra_bytes;
+        self.extra_bytes = counted.wrapping_sub(start.len() as u64);
+        if !self.start(&start, is_all, sink) {
+            self.extra_bytes = counted;
+            self.stage = Stage::Detecting(start);
+        }
+    }
+
+    /// Reads the first bytes if they show the input's form. Returns false if more bytes are needed.
+    fn start(&mut self, start: &[u8], is_all: bool, sink: &mut impl Sink) -> bool {
+        match Form::of(self.format, start, is_all) {
+            None => return false,
+            Some(Ok(form)) => {
+                if form.is_multiline {
+                    self.framer.expect_values();
+                }
+                self.stage = Stage::Reading(form);
+            }
+            Some(Err(reason)) => {
+                self.stage = Stage::NoEvents;
+                sink.refuse(self.framer.place(), reason, &[]);
+            }
+        }
+        self.take(start, sink);
+        true
+    }
+
+    /// Reads the first bytes that were held back, now that no more follow.
+    fn read_held_back(&mut self, sink: &mut impl Sink) {
+        if let Stage::Detecting(start) = &mut self.stage
+            && !start.is_empty()
+        {
+            let start = core::mem::take(start);
+            self.retry_start(start, true, sink);
+        }
+    }
+
+    fn cut(&mut self, chunk: &[u8], sink: &mut impl Sink) {
         let mut framer = core::mem::take(&mut self.framer);
-        framer.finish(&mut Reading { reader: self, sink });
+        framer.feed(chunk, &mut ReaderAndSink { reader: self, sink });
         self.framer = framer;
     }
 
-    fn record(&mut self, place: Place, cut: Cut<'_>, sink: &mut impl Sink) {
-        let (bytes, text) = match cut {
-            Cut::Record(bytes) => (
-                bytes,
-                core::str::from_utf8(bytes)
-                    .map_err(|error| RefuseReason::Utf8 { offset: error.valid_up_to() }),
-            ),
-            Cut::Refused(bytes, reason) => (bytes, Err(reason)),
-        };
-        let json = match text {
-            Ok(line) if self.format == Format::Csv => match self.csv_object(line) {
-                Ok(Some(object)) => Ok(Cow::Owned(object)),
-                Ok(None) => return,
-                Err(reason) => Err(reason),
-            },
-            text => text.map(Cow::Borrowed),
-        };
-        self.records += 1;
-        let json = match &json {
-            Ok(json) => json.trim_ascii(),
-            Err(reason) => return sink.refuse(place, reason.clone(), bytes),
-        };
-        let end = |rest: &[u8]| rest.is_empty().then_some(0);
-        if sink.known(place, json.as_bytes(), (self.records, None), end).is_some() {
-            return;
+    /// Ends the input. The bytes that are left are read as a record or refused.
+    pub(crate) fn finish(&mut self, sink: &mut impl Sink) {
+        self.read_held_back(sink);
+        if let Stage::Reading(Form { utf16: Some(utf16), .. }) = &mut self.stage {
+            let rest = utf16.finish();
+            self.cut(rest, sink);
         }
-        match self.roles.read(json, &self.source, self.records) {
-            Ok(record) => sink.record(place, &record),
-            Err(reason) => sink.refuse(place, reason, bytes),
+        let mut framer = core::mem::take(&mut self.framer);
+        framer.finish(&mut ReaderAndSink { reader: self, sink });
+        self.framer = framer;
+        if self.records == 0
+            && let Some(problem) = self.table.only_header()
+        {
+            match problem {
+                Ok(remark) => sink.remark(InputPlace::default(), remark),
+                Err(reason) => sink.refuse(InputPlace::default(), reason, &[]),
+            }
+        }
+        for (field, role, closest) in self.roles.never_found() {
+            sink.remark(InputPlace::default(), Remark::NoField { field, role, closest });
         }
     }
 
-    /// The JSON object of a CSV line; nothing for the header.
-    fn csv_object(&mut self, line: &str) -> Result<Option<String>, RefuseReason> {
-        if let Some(header) = &self.header {
-            return header.object(line).map(Some);
+    fn record(&mut self, place: InputPlace, piece: InputPiece<'_>, sink: &mut impl Sink) {
+        let (bytes, text) = match piece {
+            InputPiece::Record(bytes) => {
+                (bytes, encoding::text(bytes).map_err(|offset| RefuseReason::Utf8 { offset }))
+            }
+            InputPiece::Refused(bytes, reason) => (bytes, Err(reason)),
+        };
+        let text = match text {
+            Ok(text) => text,
+            Err(reason) => {
+                self.records += 1;
+                return sink.refuse(place, reason, bytes);
+            }
+        };
+        if matches!(text, Cow::Owned(_)) {
+            sink.remark(place, Remark::Windows1252);
         }
-        self.header = Some(csv::Header::parse(line)?);
-        Ok(None)
+        if self.format == Format::Csv {
+            self.row(place, &text, sink);
+        } else {
+            self.json(place, &text, sink);
+        }
+    }
+
+    /// Reads a record of a CSV file. It has several lines if a quoted field does.
+    fn row(&mut self, place: InputPlace, line: &str, sink: &mut impl Sink) {
+        match self.table.take(line) {
+            Ok(Line::Row(object)) => {
+                for remark in self.table.remarks() {
+                    sink.remark(place, remark);
+                }
+                self.object(place, &object, sink);
+            }
+            Ok(Line::HeaderBelow) => sink.remark(place, Remark::Title),
+            Ok(Line::NoRow) => {}
+            // A quote that is not closed in its own line has swallowed the lines after it. With any
+            // other error, the quotes are closed, so the lines are one record.
+            Err(RefuseReason::Quote { .. }) if line.contains('\n') => {
+                let mut place = place;
+                for line in line.split_inclusive('\n') {
+                    let row = line.trim_end_matches(['\n', '\r']);
+                    if !row.trim_ascii().is_empty() {
+                        self.row(place, row, sink);
+                    }
+                    place = place.after(line);
+                }
+            }
+            Err(reason) => {
+                self.records += 1;
+                sink.refuse(place, reason, line.as_bytes());
+            }
+        }
+    }
+
+    /// Reads the JSON of a record, maybe after other text in its line: an object or an array of
+    /// objects.
+    fn json(&mut self, place: InputPlace, text: &str, sink: &mut impl Sink) {
+        let is_around =
+            |byte: char| byte.is_ascii_whitespace() || byte == char::from(RECORD_SEPARATOR);
+        let mut json = text.trim_matches(is_around);
+        loop {
+            let found = match json.as_bytes().first() {
+                None => return,
+                Some(b'{') => None,
+                Some(b'[') if Json::parse(json).is_ok() => {
+                    return self.list(place, json, Json::from_checked(json), sink);
+                }
+                Some(_) => Framed::of(json),
+            };
+            match found {
+                None => return self.object(place, json, sink),
+                // The data may begin with `data:` too, any number of times.
+                Some(Framed::Data(data)) => json = data.trim_matches(is_around),
+                Some(Framed::Object { before, json }) => {
+                    let text = before.chars().take(100).collect();
+                    sink.remark(place, Remark::TextBefore { text });
+                    return self.object(place, json, sink);
+                }
+                Some(Framed::Nothing) => return,
+            }
+        }
+    }
+
+    /// Reads each element of `list`, which is a part of `text`. `place` is where `text` begins.
+    fn list(&mut self, place: InputPlace, text: &str, list: Json<'_>, sink: &mut impl Sink) {
+        let (mut place, mut at) = (place, 0);
+        for element in list.elements() {
+            let start = element.text().as_ptr().addr() - text.as_ptr().addr();
+            place = place.after(&text[at..start]);
+            at = start;
+            self.object(place, element.text(), sink);
+        }
+    }
+
+    /// Reads an object, which is an event or contains a list of events.
+    fn object(&mut self, place: InputPlace, json: &str, sink: &mut impl Sink) {
+        let number = self.records + 1;
+        let end = |rest: &[u8]| rest.is_empty().then_some(0);
+        if sink.known(place, json.as_bytes(), (number, None), end).is_some() {
+            self.records = number;
+            return;
+        }
+        let read = self.roles.read(json, &self.source, number);
+        // The rows of a table hold no lists.
+        let is_checked =
+            !matches!(read, Err(RefuseReason::Json(_) | RefuseReason::NoObject { .. }));
+        if is_checked
+            && self.format != Format::Csv
+            && let Some(list) = self.roles.list_in(Json::from_checked(json))
+        {
+            return self.list(place, json, list, sink);
+        }
+        match read {
+            Err(RefuseReason::Json(_)) if json.contains("\n{") => {
+                self.split_objects(place, json, sink);
+            }
+            read => {
+                self.records = number;
+                match self.with_unpacked_json(json, &read) {
+                    Some(opened) => self.unpacked_object(place, opened, sink),
+                    None => send(place, read, json, sink),
+                }
+            }
+        }
+    }
+
+    /// Reads a record after a string in it was replaced by the JSON that the string holds. More
+    /// strings may be JSON too.
+    fn unpacked_object(&mut self, place: InputPlace, mut json: String, sink: &mut impl Sink) {
+        loop {
+            let read = self.roles.read(&json, &self.source, self.records);
+            let Some(opened) = self.with_unpacked_json(&json, &read) else {
+                return send(place, read, &json, sink);
+            };
+            json = opened;
+        }
+    }
+
+    /// Returns the record with a string replaced by the JSON that the string holds. The string is
+    /// the record's data, or a path of the mapping leads through it.
+    fn with_unpacked_json(
+        &self,
+        json: &str,
+        read: &Result<Record<'_>, RefuseReason>,
+    ) -> Option<String> {
+        let (record, data) = match read {
+            Ok(record) => (record.raw, Some(&record.data)),
+            Err(RefuseReason::Missing { .. }) => (json.trim_ascii(), None),
+            Err(_) => return None,
+        };
+        let string = self.roles.string_on_path(record);
+        let opened = string.and_then(|text| payload::unpacked(record, &text, false));
+        opened.or_else(|| payload::unpacked(record, data?, self.roles.is_cloud_events()))
+    }
+
+    /// Splits a text of several objects before each line that begins with `{`, and reads them one
+    /// by one. They were cut out as one text because the first object lacks a closing bracket.
+    fn split_objects(&mut self, place: InputPlace, json: &str, sink: &mut impl Sink) {
+        let (mut place, mut rest) = (place, json);
+        while !rest.is_empty() {
+            let end = rest.find("\n{").map_or(rest.len(), |end| end + 1);
+            let (object, after) = rest.split_at(end);
+            self.object(place, object.trim_ascii(), sink);
+            place = place.after(object);
+            rest = after;
+        }
     }
 }
 
-/// Whoever takes in the records of an input.
+fn send(
+    place: InputPlace,
+    read: Result<Record<'_>, RefuseReason>,
+    json: &str,
+    sink: &mut impl Sink,
+) {
+    match read {
+        Ok(record) => sink.record(place, &record),
+        Err(reason) => sink.refuse(place, reason, json.as_bytes()),
+    }
+}
+
+/// Receives the records of an input.
 pub(crate) trait Sink {
-    /// Takes the record that some bytes begin with, if its shape is known and what follows it is its
-    /// end, of so many bytes; the bytes of both. The record is number so and so in its input, and a
-    /// line of at most so many bytes where it was not cut out yet.
+    /// Takes the record at the start of `bytes` if its shape is known. Returns the number of bytes
+    /// of the record and its end, or none if the record was not taken.
+    ///
+    /// `end` gets the bytes after the record and returns the length of the record's end, or none if
+    /// the record goes on. The pair has the record's number in its input and, if the record was not
+    /// cut out yet, the greatest length of a line.
     fn known(
         &mut self,
-        place: Place,
+        place: InputPlace,
         bytes: &[u8],
         number_and_longest_line: (u64, Option<usize>),
         end: impl FnOnce(&[u8]) -> Option<usize>,
     ) -> Option<usize>;
 
     /// Takes a record.
-    fn record(&mut self, place: Place, record: &Record<'_>);
+    fn record(&mut self, place: InputPlace, record: &Record<'_>);
 
-    /// Hears of a record that cannot be read.
-    fn refuse(&mut self, place: Place, reason: RefuseReason, bytes: &[u8]);
+    /// Takes a record that cannot be read, with the reason.
+    fn refuse(&mut self, place: InputPlace, reason: RefuseReason, bytes: &[u8]);
+
+    /// Takes a remark about the input.
+    fn remark(&mut self, place: InputPlace, remark: Remark);
 }
 
-/// A reader and whom it reads for.
-struct Reading<'a, S> {
+/// A reader with the sink for its records.
+struct ReaderAndSink<'a, S> {
     reader: &'a mut Reader,
     sink: &'a mut S,
 }
 
-impl<S: Sink> Cuts for Reading<'_, S> {
-    fn line(&mut self, place: Place, rest: &[u8]) -> Option<usize> {
+impl<S: Sink> PieceSink for ReaderAndSink<'_, S> {
+    fn known_line(&mut self, place: InputPlace, rest: &[u8]) -> Option<usize> {
         let end_of_line = |rest: &[u8]| match rest {
             [b'\n', ..] => Some(1),
             [b'\r', b'\n', ..] => Some(2),
@@ -340,48 +499,9 @@ impl<S: Sink> Cuts for Reading<'_, S> {
         Some(taken)
     }
 
-    fn cut(&mut self, place: Place, cut: Cut<'_>) {
-        self.reader.record(place, cut, self.sink);
+    fn piece(&mut self, place: InputPlace, piece: InputPiece<'_>) {
+        self.reader.record(place, piece, self.sink);
     }
-}
-
-/// The first records of an input as JSON texts, to guess a mapping from and to show.
-///
-/// ```
-/// use everview_core::{Format, Mapping, sample};
-///
-/// let bytes = b"case,activity,at\n1,Placed,2026-01-01T10:00:00Z\n";
-/// let records = sample(Format::detect(bytes), bytes, 3);
-/// let mapping = Mapping::guess(&records[0]).unwrap();
-/// assert_eq!(mapping.event_type.as_deref(), Some("activity"));
-/// assert_eq!(mapping.subject.as_deref(), Some("case"));
-/// assert_eq!(mapping.time.as_deref(), Some("at"));
-/// ```
-pub fn sample(format: Format, bytes: &[u8], count: usize) -> Vec<String> {
-    let mut records = Vec::new();
-    let mut header = None;
-    let mut framer = Framer::new(format, Limits::default().record_bytes);
-    framer.feed(bytes, &mut |_: Place, cut: Cut<'_>| {
-        let Cut::Record(bytes) = cut else { return };
-        let Ok(text) = core::str::from_utf8(bytes) else { return };
-        if records.len() == count {
-            return;
-        }
-        if format != Format::Csv {
-            records.push(text.to_string());
-        } else if let Some(header) = &header {
-            records.extend(csv::Header::object(header, text));
-        } else {
-            header = csv::Header::parse(text).ok();
-        }
-    });
-    records
-}
-
-/// How an excerpt of a refused record is cut.
-pub(crate) fn excerpt(bytes: &[u8]) -> String {
-    const SHOWN: usize = 200;
-    String::from_utf8_lossy(&bytes[..bytes.len().min(SHOWN)]).into_owned()
 }
 
 #[cfg(test)]

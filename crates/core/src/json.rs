@@ -1,7 +1,7 @@
-//! JSON that is checked once and then read in place.
+//! Checks JSON once and then reads it in place.
 //!
-//! A text is scanned, not turned into a tree: [`Json`] borrows the bytes of one valid value, and
-//! what nobody asks for costs nothing more than the one pass that proved it well formed.
+//! No tree is built: [`Json`] borrows the text of one valid value. After the one pass that checks
+//! the text, only the values that are read cost anything.
 
 mod scan;
 mod walk;
@@ -14,10 +14,10 @@ pub use scan::{JsonError, JsonProblem};
 pub(crate) use scan::{Scanned, Scanner, is_inside_of_string, plain_text, starts_with};
 use walk::Walker;
 
-/// The deepest nesting that is read.
+/// The greatest depth of nested objects and arrays that is read.
 pub const MAX_DEPTH: usize = 128;
 
-/// One valid JSON value, borrowed from the text it stands in.
+/// A valid JSON value, which borrows its text.
 ///
 /// ```
 /// use everview_core::json::Json;
@@ -36,11 +36,12 @@ impl<'a> Json<'a> {
     /// The JSON `null`.
     pub const NULL: Self = Self { text: "null" };
 
-    /// Checks `text` from end to end.
+    /// Checks a whole text and returns its value.
     ///
     /// # Errors
     ///
-    /// Where and why it is not one JSON value, or one nested deeper than [`MAX_DEPTH`].
+    /// Returns an error with the offset if the text is not one JSON value, or if the value is
+    /// nested deeper than [`MAX_DEPTH`].
     pub fn parse(text: &'a str) -> Result<Self, JsonError> {
         let mut scanner = Scanner::new(text);
         scanner.space();
@@ -51,22 +52,22 @@ impl<'a> Json<'a> {
         Ok(Self { text: &text[start..end] })
     }
 
-    /// A value whose text was checked before, when it was scanned as a part of a record.
+    /// Returns the value of a text that was checked before, for example as a part of a record.
     pub(crate) const fn from_checked(text: &'a str) -> Self {
         Self { text }
     }
 
-    /// The value as it was written, without the space around it.
+    /// Returns the value's text, without the space around it.
     pub const fn text(self) -> &'a str {
         self.text
     }
 
-    /// Whether it is `null`.
+    /// Returns true if the value is `null`.
     pub fn is_null(self) -> bool {
         self.text == "null"
     }
 
-    /// The boolean, if it is one.
+    /// Returns the value if it is a boolean.
     pub fn as_bool(self) -> Option<bool> {
         match self.text {
             "true" => Some(true),
@@ -75,39 +76,67 @@ impl<'a> Json<'a> {
         }
     }
 
-    /// The integer, if it is one written without fraction or exponent and fits 64 bits.
+    /// Returns the value if it is a 64-bit integer, written without a fraction or an exponent.
     pub fn as_i64(self) -> Option<i64> {
         self.text.parse().ok()
     }
 
-    /// The string without its quotes and escapes, if it is one.
+    /// Returns the value if it is a string, without quotes and with its escapes replaced.
     pub fn as_str(self) -> Option<Cow<'a, str>> {
         if self.text.as_bytes().first() != Some(&b'"') {
             return None;
         }
         let inner = self.text.get(1..self.text.len() - 1)?;
-        // In a checked string nothing but a backslash does not stand for itself.
+        // In a checked string, only a backslash begins an escape.
         let is_escaped = scan::plain_bytes(inner.as_bytes()) < inner.len();
         Some(if is_escaped { Cow::Owned(unescape(inner)) } else { Cow::Borrowed(inner) })
     }
 
-    /// The value of a field, if this is an object that has it; the last one if it is there twice.
+    /// Returns the value of a field, if this is an object that has it. Of several fields with the
+    /// same name, the last one counts.
     pub fn get(self, field: &str) -> Option<Self> {
         self.members().filter(|(name, _)| name == field).map(|(_, value)| value).last()
     }
 
-    /// The fields of an object in the order they are written; nothing for any other value.
+    /// Returns the fields of an object in their order, or none for any other value.
     pub fn members(self) -> Members<'a> {
         Members { walker: Walker::inside(self.text, b'{') }
     }
 
-    /// The elements of an array; nothing for any other value.
+    /// Returns true if two values differ only in space, in the order of fields and in how strings
+    /// are escaped.
+    pub(crate) fn is_same(self, other: Self) -> bool {
+        if self.text == other.text {
+            return true;
+        }
+        let first = |json: Self| json.text.as_bytes().first().copied();
+        match (first(self), first(other)) {
+            (Some(b'{'), Some(b'{')) => {
+                let count = self.members().count();
+                // An object with so many fields comes from a program, which writes them in the same
+                // order each time. Comparing all orders would take too long.
+                count <= 100
+                    && other.members().count() == count
+                    && self.members().all(|(name, value)| {
+                        other.get(&name).is_some_and(|other| value.is_same(other))
+                    })
+            }
+            (Some(b'['), Some(b'[')) => {
+                self.elements().count() == other.elements().count()
+                    && self.elements().zip(other.elements()).all(|(a, b)| a.is_same(b))
+            }
+            (Some(b'"'), Some(b'"')) => self.as_str() == other.as_str(),
+            _ => false,
+        }
+    }
+
+    /// Returns the elements of an array, or none for any other value.
     pub fn elements(self) -> Elements<'a> {
         Elements { walker: Walker::inside(self.text, b'[') }
     }
 }
 
-/// The fields of an object, with their names unescaped.
+/// An iterator over the fields of an object, with their names unescaped.
 #[derive(Debug, Clone)]
 pub struct Members<'a> {
     walker: Walker<'a>,
@@ -123,7 +152,7 @@ impl<'a> Iterator for Members<'a> {
 }
 
 impl<'a> Members<'a> {
-    /// The next name, as it is written, and its value.
+    /// Returns the next field: its name with quotes and escapes, and its value.
     ///
     /// ```
     /// use everview_core::json::Json;
@@ -139,7 +168,7 @@ impl<'a> Members<'a> {
     }
 }
 
-/// The elements of an array.
+/// An iterator over the elements of an array.
 #[derive(Debug, Clone)]
 pub struct Elements<'a> {
     walker: Walker<'a>,
@@ -153,7 +182,7 @@ impl<'a> Iterator for Elements<'a> {
     }
 }
 
-/// Appends `text` to `out` as a JSON string, quotes and escapes included.
+/// Appends `text` to `out` as a JSON string, with quotes and escapes.
 ///
 /// ```
 /// let mut out = String::new();
@@ -179,7 +208,7 @@ pub fn quote(text: &str, out: &mut String) {
     out.push('"');
 }
 
-/// Takes the escapes out of the inside of a checked string.
+/// Replaces the escapes in a checked string, which is given without its quotes.
 pub(crate) fn unescape(inner: &str) -> String {
     let mut out = String::with_capacity(inner.len());
     let mut rest = inner;

@@ -4,6 +4,7 @@
 extern crate alloc;
 
 mod cell;
+mod closest;
 mod cold;
 pub mod command;
 mod decimal;
@@ -14,6 +15,7 @@ mod event;
 mod hashed;
 mod input;
 pub mod json;
+mod limits;
 mod list;
 mod log;
 mod order;
@@ -35,24 +37,28 @@ mod text;
 mod time;
 mod upcast;
 mod value;
+mod version;
 
 pub use cold::{ColdError, ColdFile, ColdStorage};
 pub use command::{Command, CommandBus, Decider, DispatchError, EventStore, Outcome};
 pub use decimal::{Decimal, DecimalError};
 pub use definition::{
-    Append, Clause, ColumnDefinition, ColumnType, Definitions, IndexDefinition, Retain, Split,
-    TableDefinition, Upcaster, ViewDefinition,
+    Append, Clause, ColumnDefinition, ColumnType, DefineError, DefineProblem, Definitions,
+    IndexDefinition, Retain, Split, TableDefinition, Upcaster, UpcasterProblem, ViewDefinition,
 };
 pub use digest::Digest;
 pub use engine::{
-    Capsule, CapsuleError, Cause, Checkpointed, CompareError, Contribution, DefineError,
-    DefineProblem, Diff, Divergence, Edit, Engine, Fork, ForkError, ForkPlan, Forks, InsertError,
-    Inserted, Intake, Memory, Progress, Quarantined, Rehearsal, RestoreError, RowHistory,
-    SourceRow, View, Why, WhyError, Written,
+    Capsule, CapsuleError, Cause, Checkpointed, CompareError, Contribution, Diff, Divergence, Edit,
+    Engine, Fork, ForkError, ForkPlan, Forks, InsertError, Inserted, Intake, Memory, Progress,
+    Quarantined, Rehearsal, RestoreError, RowHistory, SourceRow, Unmatched, View, Why, WhyError,
+    Written,
 };
 pub use event::{Event, NewEvent};
-pub use input::{Format, Limits, Mapping, MappingError, Reader, RefuseReason, Refused, sample};
-pub use log::{AppendError, DUPLICATE_WINDOW, Gap, Log, StoredError};
+pub use input::{
+    Format, Mapping, MappingError, Notice, Reader, RefuseReason, Refused, Remark, sample, text_of,
+};
+pub use limits::Limits;
+pub use log::{AppendError, DUPLICATE_WINDOW, Gap, Log, OutOfOrder, StoredError};
 pub use position::{Epoch, Position};
 pub use projection::{BatchProjector, ProjectError, Projector, RowChange, Rows};
 pub use reading::{
@@ -62,6 +68,6 @@ pub use rng::Rng;
 pub use sql::{EvaluateError, SqlError, SqlProblem};
 pub use table::Delta;
 pub(crate) use time::Civil;
-pub use time::{Timestamp, TimestampError};
-pub use upcast::{UpcastError, UpcastProblem, UpcasterProblem};
+pub use time::{TimeFormat, TimeFormatError, TimeProblem, Timestamp, TimestampError};
+pub use upcast::{UpcastError, UpcastProblem};
 pub use value::{Key, Row, Value};

@@ -1,4 +1,4 @@
-//! Long lists, of which many hold something of each row or stream.
+//! Long lists, such as those with an item for each row or stream.
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
@@ -7,15 +7,15 @@ use core::ops::{Index, IndexMut};
 
 use crate::pages;
 
-/// How many things lie in a page. What says whether it is shared lies at its beginning, and that of all
-/// pages of a long list is to stay near the processor.
+/// The number of items in a page. The reference count lies at the start of a page, and those of all
+/// pages of a long list should stay in the processor's cache.
 const PAGE: usize = 1 << 10;
 
-/// How many lie in the page of a list that is short. It doubles until it is as long as others.
+/// The page size of the shortest lists. It doubles until it is [`PAGE`].
 const FIRST: usize = 1 << 4;
 
-/// Things by number, in pages that copies share until one of them writes. There is room for a page at
-/// most that nothing needs, where a list that doubles has up to half of its room for nothing.
+/// A list in pages, which copies share until one of them writes. At most one page is unused; in a
+/// `Vec`, up to half of the memory is.
 #[derive(Debug, Clone)]
 pub(crate) struct List<T> {
     pages: Vec<Rc<[T]>>,
@@ -47,14 +47,14 @@ impl<T: Copy + Default> List<T> {
 
     pub(crate) fn pop(&mut self) -> Option<T> {
         let index = self.len.checked_sub(1)?;
-        // What comes there later begins blank.
+        // A later item at this index has to begin blank.
         let last = core::mem::take(&mut self[index]);
         self.len = index;
         self.pages.truncate(index.div_ceil(PAGE));
         Some(last)
     }
 
-    /// Sees to it that there are so many things: blank ones, where there were none.
+    /// Makes the list at least `len` items long. New items are blank.
     #[inline]
     pub(crate) fn cover(&mut self, len: usize) {
         if self.len < len {
@@ -78,7 +78,6 @@ impl<T: Copy + Default> List<T> {
         (0..self.len).map(|index| self[index])
     }
 
-    /// Shares with another list the pages that are the same.
     pub(crate) fn share(&mut self, other: &Self)
     where
         T: PartialEq,
@@ -86,7 +85,6 @@ impl<T: Copy + Default> List<T> {
         pages::share(&mut self.pages, &other.pages);
     }
 
-    /// The bytes of memory it takes.
     pub(crate) fn memory(&self) -> usize {
         self.pages.iter().map(|page| size_of_val(&**page)).sum::<usize>()
             + self.pages.capacity() * size_of::<Rc<[T]>>()
@@ -109,7 +107,7 @@ impl<T: Copy> IndexMut<usize> for List<T> {
     }
 }
 
-/// A page to write to, which is copied if others have it.
+/// Returns a page for writing. Copies it first if it is shared.
 #[inline]
 fn own<T: Copy>(page: &mut Rc<[T]>) -> &mut [T] {
     #[cold]
@@ -122,7 +120,7 @@ fn own<T: Copy>(page: &mut Rc<[T]>) -> &mut [T] {
     Rc::get_mut(page).unwrap_or_default()
 }
 
-/// A page that begins with these, and is blank from there on.
+/// Returns a page that begins with `known` and is blank from there on.
 fn blank<T: Copy + Default>(known: &[T], len: usize) -> Rc<[T]> {
     known.iter().copied().chain(iter::repeat(T::default())).take(len).collect()
 }
@@ -135,7 +133,7 @@ mod tests {
     use super::{List, PAGE};
 
     #[test]
-    fn a_copy_keeps_what_it_was_and_shares_what_is_the_same() {
+    fn a_copy_keeps_its_items_and_shares_equal_pages() {
         let mut list = List::default();
         (0..3 * PAGE).for_each(|number| list.push(number));
         let copy = list.clone();
@@ -152,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_popped_does_not_come_back() {
+    fn popped_items_do_not_come_back() {
         let mut list: List<u32> = List::default();
         let mut model = Vec::new();
         for len in [1, PAGE - 1, PAGE, PAGE + 1, 2 * PAGE + 5] {

@@ -1,11 +1,15 @@
-//! Events in the order they were accepted.
+//! The event log: events in the order in which they were accepted.
 
 mod ahead;
 mod append;
 mod arrange;
+mod chronology;
+mod earlier;
+mod fields;
 mod names;
 mod parts;
 mod read;
+mod receipts;
 mod seen;
 mod segment;
 mod shape;
@@ -19,31 +23,35 @@ use core::num::NonZeroU32;
 use core::ops::Range;
 
 use crate::cold::{ColdError, ColdStorage};
+use crate::command::Receipts;
 use crate::json::JsonError;
 use crate::list::List;
 use crate::{Epoch, Event, Position, Timestamp};
 use ahead::LookedAt;
-pub(crate) use arrange::Run;
-pub(crate) use names::Names;
-use parts::Part;
+pub(crate) use append::Unnamed;
+pub(crate) use arrange::EventRun;
+use chronology::Chronology;
+pub use chronology::OutOfOrder;
+pub(crate) use names::NameTable;
+use parts::LogPart;
 pub(crate) use read::{EventText, Glance};
-pub(crate) use seen::{Key, Seen};
+pub(crate) use seen::{EventKey, Seen};
 use segment::Entry;
-pub(crate) use segment::{Held, Holes, Kept, text};
+pub(crate) use segment::{HoleValue, Holes, Kept, json, text};
 pub(crate) use shape::KindCode;
 use shape::Shapes;
-pub(crate) use shape::{EnvelopePaths, Finding, Role, Shape};
+pub(crate) use shape::{EnvelopePaths, Finding, Role, Shape, input_with};
 pub use stored::StoredError;
 
-/// How many of the latest events a log recognises a repeated one among, unless
-/// [`crate::Limits::duplicate_window`] says otherwise.
+/// The default number of latest events among which a log recognises repeated ones.
+/// [`crate::Limits::duplicate_window`] changes it.
 pub const DUPLICATE_WINDOW: usize = 1 << 24;
 
 /// An append-only log in memory.
 ///
-/// It refuses an event that it has ([`AppendError::Duplicate`], by source and id, within the last
-/// [`DUPLICATE_WINDOW`] events), one from a leader that was deposed ([`AppendError::Fenced`]) and
-/// one whose source has gone back in its own count ([`AppendError::SequenceBack`]).
+/// It refuses an event that it already has ([`AppendError::Duplicate`]), by source and id among the
+/// last [`DUPLICATE_WINDOW`] events. It also refuses events of a leader that was deposed
+/// ([`AppendError::Fenced`]).
 ///
 /// ```
 /// use everview_core::{Epoch, Log, NewEvent, Position};
@@ -64,62 +72,84 @@ pub const DUPLICATE_WINDOW: usize = 1 << 24;
 /// ```
 #[derive(Debug, Clone, Default)]
 pub struct Log {
-    /// One and the same in all copies, and in no other log.
-    origin: Rc<Origin>,
-    /// The events up to here are not kept: a restored log begins after its snapshot.
+    /// Shared by all copies of this log, and by no other log.
+    origin: Rc<LogIdentity>,
+    /// The position before the first event kept. A restored log begins after its snapshot.
     base: Position,
-    /// The epoch that a restored log begins with.
+    /// The events before `base`, if the snapshot had them.
+    earlier: Option<Rc<Self>>,
+    /// The epoch at `base`.
     base_epoch: Epoch,
-    /// The epochs after that one, each with the index of its first event.
+    /// The later epochs, each with the index of its first event.
     epochs: Vec<(usize, Epoch)>,
-    parts: Vec<Part>,
-    /// Where segments are spilled to.
+    parts: Vec<LogPart>,
+    /// The storage to which segments are spilled.
     storage: Option<ColdStorage>,
-    /// How many events there are in all segments.
+    /// The number of events in all segments.
     len: usize,
     shapes: Shapes,
-    types: Names,
-    subjects: Names,
-    sources: Names,
-    /// Of each stream, its last event.
-    latest: List<Option<Index>>,
-    /// Of each source, the last sequence number it gave.
+    types: NameTable,
+    subjects: NameTable,
+    sources: NameTable,
+    /// The last event of each stream.
+    latest: List<Option<EventIndex>>,
+    /// The last sequence number of each source.
     sequences: Vec<Option<u64>>,
-    /// The events that came with a sequence number: index, source and the number before it.
+    /// The events that have a sequence number: the index, the source and the previous number of the
+    /// source.
     sequenced: Vec<(usize, u32, Option<u64>)>,
     seen: Seen,
     recognition: Recognition,
-    /// Of each source, what the keys of its events begin from.
+    /// The seed for the event keys of each source.
     seeds: Vec<u64>,
     ahead: LookedAt,
+    chronology: Chronology,
+    /// The receipts of the latest commands.
+    receipts: Rc<Receipts>,
 }
 
-/// Whether the log's own events are among those that repeated ones are recognised by.
+/// The state of the keys by which repeated events are recognised.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 enum Recognition {
+    /// All events kept have their keys in `seen`.
     #[default]
     Done,
-    /// Not before an event is to be appended: it is known that they differ.
+    /// The keys of the log's events are added when the next event is appended. The events are known
+    /// to differ from each other.
     Later,
-    /// Nor then: whoever appends has seen to it that the event is new.
+    /// Appending does not check for repeated events, because the caller has.
     Vouched,
 }
 
-/// By it, copies of a log are told from other logs.
-#[derive(Debug, Default)]
-struct Origin;
-
-/// The number of an event that a log keeps, plus 1 so that none takes no room.
-type Index = NonZeroU32;
-
-/// The number of the event that is the last of so many.
-#[inline]
-fn index_of(len: usize) -> Index {
-    let number = u32::try_from(len).unwrap_or(u32::MAX);
-    Index::new(number).unwrap_or(Index::MIN)
+/// Returns the smallest sequence number that may follow another.
+const fn sequence_after(last: u64) -> u64 {
+    last.saturating_add(1)
 }
 
-/// What a record says of itself, borrowed from its text.
+/// Identifies the copies of one log.
+#[derive(Debug, Default)]
+struct LogIdentity;
+
+/// The index of a kept event plus 1. Counting from 1 makes the `Option` as small as the number.
+type EventIndex = NonZeroU32;
+
+/// The most events that a log can keep, because indexes have 32 bits.
+const MOST_EVENTS: usize = u32::MAX as usize - 1;
+
+/// Returns the number of the last of `len` events.
+#[inline]
+fn index_of(len: usize) -> EventIndex {
+    let number = u32::try_from(len).unwrap_or(u32::MAX);
+    EventIndex::new(number).unwrap_or(EventIndex::MIN)
+}
+
+/// Returns the part of an event's version that is stored.
+#[expect(clippy::cast_possible_truncation, reason = "the upper bits follow from the last event's")]
+const fn version_bits(version: u64) -> u32 {
+    version as u32
+}
+
+/// The parts of a record, borrowed from its text.
 #[derive(Debug, Clone)]
 pub(crate) struct Record<'a> {
     pub(crate) id: Cow<'a, str>,
@@ -129,78 +159,85 @@ pub(crate) struct Record<'a> {
     pub(crate) time: Option<Timestamp>,
     pub(crate) sequence: Option<u64>,
     pub(crate) raw: &'a str,
-    /// The place of the data in `raw`; empty when there is none.
+    /// The range of the data in `raw`. It is empty if there is none.
     pub(crate) data: Range<usize>,
 }
 
-/// Numbers that a source left out before an event.
+/// A gap in the sequence numbers of a source.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Gap {
-    /// The event before which they are missing.
+    /// The position of the event after the gap.
     pub position: Position,
-    /// The source.
+    /// The source of the event.
     pub source: String,
-    /// The number that should have come.
+    /// The next number that the source should have used.
     pub expected: u64,
-    /// The number that came.
+    /// The number that the event has.
     pub found: u64,
 }
 
-/// An event was not taken. The log is as it was.
+/// An event was not accepted. The log is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum AppendError {
-    /// It is from a leader that was deposed.
+    /// The event comes from a leader that was deposed.
     #[error("expected an event of {expected} or later, found one of {found}: fenced")]
     Fenced {
-        /// The log's epoch.
+        /// The epoch of the log.
         expected: Epoch,
-        /// The event's.
+        /// The epoch of the event.
         found: Epoch,
     },
-    /// The log has an event with this source and id.
+    /// The log already has an event with this source and id.
     #[error("the event `{id}` of `{source_name}` is there already")]
     Duplicate {
-        /// Its source.
+        /// The source of the event.
         source_name: String,
-        /// Its id.
+        /// The id of the event.
         id: String,
     },
-    /// The source counted back.
+    /// The sequence number is lower than the previous one of the source.
     #[error("expected sequence {expected} or later from `{source_name}`, found {found}")]
     SequenceBack {
         /// The source.
         source_name: String,
-        /// The number after the last one it gave.
+        /// The next number of the source.
         expected: u64,
-        /// The number it gave now.
+        /// The number of the event.
         found: u64,
+    },
+    /// The log is full. An engine that is restored from a snapshot of its views
+    /// ([`crate::Engine::snapshot`]) can accept further events.
+    #[error("the log is full: it keeps {limit} events at most, and goes on from a snapshot")]
+    Full {
+        /// The most events that a log can keep.
+        limit: u64,
     },
     /// The data is not JSON.
     #[error("the data of the event `{id}` is not JSON: {error}")]
     InvalidData {
-        /// The event's id.
+        /// The id of the event.
         id: String,
-        /// Where and why.
+        /// The error in the data.
         error: JsonError,
     },
-    /// A part of the log cannot be read back, and nothing is added to what is not known.
+    /// A part of the log cannot be read back, so nothing can be added.
     #[error(transparent)]
     Cold(#[from] ColdError),
 }
 
 impl Log {
-    /// An empty log.
+    /// Creates an empty log.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// An empty log that recognises a repeated event among so many of the latest.
+    /// Creates an empty log that recognises repeated events among the latest `window` ones.
     pub(crate) fn with_window(window: usize) -> Self {
         Self { seen: Seen::new(window), ..Self::default() }
     }
 
-    /// A log that goes on after events it does not hold, as a snapshot left it.
+    /// Creates a log that continues after the events of a snapshot, which it does not hold.
     pub(crate) fn resumed(
         base: Position,
         epoch: Epoch,
@@ -220,18 +257,18 @@ impl Log {
         log
     }
 
-    /// The position before the first event that is kept: [`Position::START`], but for an engine
-    /// that was restored from a snapshot.
+    /// Returns the position before the first event kept. It is [`Position::START`] unless the
+    /// engine was restored from a snapshot.
     pub const fn base(&self) -> Position {
         self.base
     }
 
-    /// The position of the last event.
+    /// Returns the position of the last event.
     pub fn head(&self) -> Position {
         Position::new(self.base.get() + self.len as u64)
     }
 
-    /// The epoch of the last event: an event of an earlier one is refused.
+    /// Returns the epoch of the last event. Events of earlier epochs are refused.
     pub fn epoch(&self) -> Epoch {
         self.epochs.last().map_or(self.base_epoch, |(_, epoch)| *epoch)
     }
@@ -241,15 +278,23 @@ impl Log {
         later.checked_sub(1).map_or(self.base_epoch, |at| self.epochs[at].1)
     }
 
-    /// The epoch of the event at a position; where there is none, that of what came before the log.
+    /// Returns the epoch of the event at a position. Where no event is kept, returns the epoch
+    /// before the first one kept.
     pub fn epoch_at(&self, position: Position) -> Epoch {
         self.index(position).map_or(self.base_epoch, |index| self.epoch_of(index))
     }
 
-    /// The number of the event at a position in its stream.
+    /// Returns the version that the event at a position gave its stream.
     pub(crate) fn version_at(&self, position: Position) -> u64 {
         let entry = self.index(position).and_then(|index| self.entry(index));
-        entry.map_or(0, |entry| entry.version.into())
+        entry.map_or(0, |entry| self.version_of(entry))
+    }
+
+    /// Returns the version that an event gave its stream. Only 32 bits of it are stored. The rest
+    /// follows from the length of the stream, because the log itself holds fewer than 2^32 events.
+    fn version_of(&self, entry: Entry) -> u64 {
+        let count = self.subjects.count(entry.subject);
+        count - u64::from(version_bits(count).wrapping_sub(entry.version))
     }
 
     fn index(&self, position: Position) -> Option<usize> {
@@ -262,25 +307,32 @@ impl Log {
         segment.entries.get(within).copied()
     }
 
-    /// The events after `position`, in order.
+    /// Returns the events after `position`, in order.
     pub fn after(&self, position: Position) -> impl Iterator<Item = Event<'_>> {
         let first = position.max(self.base).get() + 1;
         (first..=self.head().get()).filter_map(|number| self.get(Position::new(number)))
     }
 
-    /// The events of one stream that are kept, in order. It takes time for these alone, not for
+    /// Returns the events of a stream that are kept, in order. They include those before
+    /// [`Log::base`] if the snapshot had them. The time depends on the length of the stream, not of
     /// the log.
     pub fn stream(&self, subject: &str) -> impl Iterator<Item = Event<'_>> {
+        let earlier = self.earlier.iter().flat_map(|earlier| earlier.own_stream(subject));
+        earlier.chain(self.own_stream(subject))
+    }
+
+    /// Returns the events of a stream after [`Log::base`].
+    fn own_stream(&self, subject: &str) -> impl Iterator<Item = Event<'_>> + use<'_> {
         let latest = self.subjects.code(subject).and_then(|code| self.latest[code as usize]);
-        let previous = |index: &Index| self.entry(index.get() as usize - 1)?.previous(*index);
-        let mut indices: Vec<Index> = core::iter::successors(latest, previous).collect();
+        let previous = |index: &EventIndex| self.entry(index.get() as usize - 1)?.previous(*index);
+        let mut indices: Vec<EventIndex> = core::iter::successors(latest, previous).collect();
         indices.reverse();
         let base = self.base.get();
-        let event = move |index: Index| self.get(Position::new(base + u64::from(index.get())));
+        let event = move |index: EventIndex| self.get(Position::new(base + u64::from(index.get())));
         indices.into_iter().filter_map(event)
     }
 
-    /// How many events a stream has.
+    /// Returns the number of events of a stream.
     pub fn version(&self, subject: &str) -> u64 {
         self.subjects.code(subject).map_or(0, |code| self.subjects.count(code))
     }
@@ -297,29 +349,29 @@ impl Log {
         self.subjects.name(code)
     }
 
-    /// The event types with the number of events of each, in the order they first appeared.
+    /// Returns the event types with their numbers of events, in the order of their first
+    /// appearance.
     pub fn types(&self) -> impl Iterator<Item = (&str, u64)> {
         self.types.iter()
     }
 
-    /// The streams with the number of events of each, in the order they first appeared.
+    /// Returns the streams with their numbers of events, in the order of their first appearance.
     pub fn streams(&self) -> impl Iterator<Item = (&str, u64)> {
         self.subjects.iter()
     }
 
-    /// The number that [`Log::types`] gives the type of the event at `position`.
+    /// Returns the index in [`Log::types`] of the type of the event at `position`.
     pub fn type_code(&self, position: Position) -> Option<u32> {
         Some(self.glance(position)?.event_type)
     }
 
-    /// The number that [`Log::streams`] gives the stream of the event at `position`.
+    /// Returns the index in [`Log::streams`] of the stream of the event at `position`.
     pub fn stream_code(&self, position: Position) -> Option<u32> {
         Some(self.entry(self.index(position)?)?.subject)
     }
 
-    /// Forgets every event after `last`, also of what epoch they were: what comes after a rewind may
-    /// rightly be of an earlier one than what was forgotten. Where a part of the log cannot be read
-    /// back, what is before it stays.
+    /// Removes all events after `last`, and their epochs: new events may then be of an earlier
+    /// epoch than the removed ones. If the part to remove cannot be read back, nothing is removed.
     pub fn truncate(&mut self, last: Position) {
         let kept = last.get().saturating_sub(self.base.get());
         let kept = usize::try_from(kept).unwrap_or(self.len);
@@ -327,6 +379,7 @@ impl Log {
         if self.bring_back(cut).is_err() {
             return;
         }
+        self.forget_receipts(last);
         while self.len > kept {
             let Some(Glance { event_type, source, .. }) = self.glance(self.head()) else { break };
             let Some(entry) = self.entry(self.len - 1) else { break };
@@ -348,11 +401,12 @@ impl Log {
         self.epochs.truncate(self.epochs.partition_point(|(first, _)| *first < kept));
     }
 
-    /// The bytes of memory it takes, without what repeated events are recognised by.
+    /// Returns the bytes of memory in use, without the keys of repeated events.
     pub(crate) fn memory(&self) -> usize {
-        let names = [&self.types, &self.subjects, &self.sources].map(Names::memory);
-        self.parts.iter().map(|part| part.place.memory()).sum::<usize>()
-            + self.parts.capacity() * size_of::<Part>()
+        let names = [&self.types, &self.subjects, &self.sources].map(NameTable::memory);
+        self.earlier.as_ref().map_or(0, |earlier| earlier.memory())
+            + self.parts.iter().map(|part| part.place.memory()).sum::<usize>()
+            + self.parts.capacity() * size_of::<LogPart>()
             + names.iter().sum::<usize>()
             + self.latest.memory()
             + self.sequenced.capacity() * size_of::<(usize, u32, Option<u64>)>()

@@ -1,18 +1,18 @@
-//! Sorting where the size of the code counts for more than the last bit of time: what is sorted are
-//! numbers, by one sort that is shared by all types.
+//! Sorting with little code: one sort is shared by all types, and it sorts indices. That takes
+//! slightly more time.
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::mem;
 
-/// The numbers below `count` in order; those that are equal stay as they are.
+/// Returns the numbers below `count` in order. Equal ones keep their order.
 pub(crate) fn order(count: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) -> Vec<usize> {
     let mut order: Vec<usize> = (0..count).collect();
     order.sort_by(|a, b| compare(*a, *b));
     order
 }
 
-/// Sorts; items that are equal stay as they are.
+/// Sorts items. Equal ones keep their order.
 pub(crate) fn sort<T>(items: &mut Vec<T>, mut compare: impl FnMut(&T, &T) -> Ordering) {
     if items.len() < 2 {
         return;
@@ -30,7 +30,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_sorted_is_in_order_and_equals_stay_as_they_are(
+        fn items_are_sorted_and_equal_ones_keep_their_order(
             items in prop::collection::vec((0_u8..5, any::<u8>()), 0..40),
         ) {
             let mut sorted = items.clone();

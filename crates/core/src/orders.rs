@@ -1,8 +1,8 @@
 //! The order domain: the worked example that the tests, the demo and the docs share.
 //!
-//! A shop takes orders: one stream for each, from placed over paid to shipped, or cancelled on the
-//! way. [`Orders`] decides the commands, [`OrderStream`] makes up a busy shop, and [`VIEWS`]
-//! declares what is shown of it.
+//! A shop takes orders. Each has a stream: it is placed, paid and shipped, or cancelled on the way.
+//! [`Orders`] decides the commands, [`OrderStream`] generates those of a busy shop, and [`VIEWS`]
+//! declares the views.
 //!
 //! ```
 //! use everview_core::command::{Command, CommandBus, Outcome};
@@ -47,37 +47,37 @@ pub use projector::{MinuteRows, OrderRows};
 /// `top_customers` and `orders_per_minute`.
 pub const VIEWS: &str = include_str!("orders/views.toml");
 
-/// The most of one thing that is sold at once.
+/// The largest quantity of an item.
 const MOST: i64 = 1_000;
-/// The highest price of one thing, in cents.
+/// The highest price of one article, in cents.
 const DEAREST: i64 = 100_000_000;
 
 /// Decides the commands of orders.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Orders;
 
-/// What the decisions about one order depend on.
+/// The state of an order, on which decisions depend.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Order {
-    /// How far it has come.
+    /// Its status.
     pub status: Status,
-    /// What its items cost together.
+    /// The price of all its items together.
     pub total_cents: i64,
-    /// How many lines of items it has.
+    /// The number of its items, whatever their quantities.
     pub lines: u64,
 }
 
-/// How far an order has come.
+/// The status of an order.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Status {
-    /// Nobody has placed it.
+    /// It was not placed.
     #[default]
     Unknown,
-    /// It is placed, and items can be added.
+    /// It was placed, and items can be added.
     Placed,
-    /// It is paid.
+    /// It was paid.
     Paid,
-    /// It is on its way.
+    /// It was shipped.
     Shipped,
     /// It was cancelled.
     Cancelled,
@@ -95,34 +95,34 @@ impl fmt::Display for Status {
     }
 }
 
-/// Why a command about an order is refused.
+/// The reason why a command for an order is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum OrderRejection {
-    /// The order has come too far for it, or not far enough.
+    /// The order does not have the status that the command needs.
     #[error("expected the order to be {expected}, found it {found}")]
     Status {
-        /// When it would be possible.
+        /// The status that the command needs.
         expected: &'static str,
-        /// How far the order has come.
+        /// The status of the order.
         found: Status,
     },
     /// There is nothing to pay.
     #[error("an order without items cannot be paid")]
     NoItems,
-    /// A text that must say something is empty.
+    /// A required text is empty.
     #[error("expected a {field}, found an empty text")]
     Empty {
-        /// Which one.
+        /// The name of the field.
         field: &'static str,
     },
-    /// Nobody sells so many, or so few.
+    /// The quantity is too small or too large.
     #[error("expected a quantity from 1 to {MOST}, found {found}")]
     Quantity {
         /// The quantity.
         found: i64,
     },
-    /// Nothing costs so much, or less than nothing.
+    /// The price is negative or too high.
     #[error("expected a price from 0 to {DEAREST} cents, found {found}")]
     Price {
         /// The price.

@@ -1,8 +1,8 @@
-//! Numbers in as few bytes as they need.
+//! Numbers of variable length.
 //!
-//! Seven bits to a byte, the lowest first, with the highest bit set on all but the last. What reads
-//! them never fails: bytes that end too early read as zeros, and whoever reads what comes from
-//! outside checks it as a whole before.
+//! A byte holds seven bits, the lowest first. The highest bit is set on all bytes but the last.
+//! Reading never fails: bytes that end too early read as zeros. Whoever reads bytes from outside
+//! checks them as a whole first.
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -17,8 +17,8 @@ pub(crate) fn put(out: &mut Vec<u8>, mut number: u64) {
     out.push(number.to_le_bytes()[0]);
 }
 
-/// Appends a part of some bytes. Most are few, and then calling a function that copies memory takes
-/// longer than copying eight at a time, and cutting off again what came with the last of them.
+/// Appends a part of some bytes. Most parts are so short that a call to a function that copies
+/// memory would take longer than this: copy eight bytes at a time, and cut off the surplus.
 #[inline]
 pub(crate) fn put_part(out: &mut Vec<u8>, bytes: &[u8], part: Range<usize>) {
     let words = bytes.get(part.start..part.start + part.len().next_multiple_of(8));
@@ -38,19 +38,19 @@ pub(crate) fn put_signed(out: &mut Vec<u8>, number: i64) {
     put(out, fold_sign(number));
 }
 
-/// Small numbers of either sign as small numbers without one.
+/// Maps small numbers of either sign to small numbers without a sign.
 #[inline]
 pub(crate) const fn fold_sign(number: i64) -> u64 {
     (number << 1 ^ number >> 63).cast_unsigned()
 }
 
-/// What [`fold_sign`] was given.
+/// Undoes [`fold_sign`].
 #[inline]
 pub(crate) const fn unfold_sign(number: u64) -> i64 {
     (number >> 1).cast_signed() ^ -((number & 1).cast_signed())
 }
 
-/// Reads along packed bytes.
+/// Reads packed numbers one after the other.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Unpacker<'a> {
     bytes: &'a [u8],
@@ -62,12 +62,11 @@ impl<'a> Unpacker<'a> {
         Self { bytes, at }
     }
 
-    /// Where the next number begins.
+    /// Returns the offset of the next number.
     pub(crate) const fn position(&self) -> usize {
         self.at
     }
 
-    /// The next number.
     #[inline]
     pub(crate) fn number(&mut self) -> u64 {
         let mut number = 0;
@@ -83,7 +82,7 @@ impl<'a> Unpacker<'a> {
         number
     }
 
-    /// The next number, if it is whole: one that comes from outside.
+    /// Reads a number that comes from outside. Returns none if it is cut off.
     #[inline]
     pub(crate) fn checked_number(&mut self) -> Option<u64> {
         if let Some(byte @ 0..0x80) = self.bytes.get(self.at) {
@@ -95,19 +94,19 @@ impl<'a> Unpacker<'a> {
         (self.at > start && self.bytes[self.at - 1] < 0x80).then_some(number)
     }
 
-    /// The next number, where one that may be negative was put.
+    /// Reads a number that [`put_signed`] appended.
     #[inline]
     pub(crate) fn signed(&mut self) -> i64 {
         unfold_sign(self.number())
     }
 
-    /// The next number, where an index or a count was put.
+    /// Reads an index or a count.
     #[inline]
     pub(crate) fn index(&mut self) -> usize {
         usize::try_from(self.number()).unwrap_or(usize::MAX)
     }
 
-    /// So many of the next bytes, or as many as there are.
+    /// Reads the next `count` bytes, or as many as there are.
     #[inline]
     pub(crate) fn bytes(&mut self, count: usize) -> &'a [u8] {
         let end = self.at.saturating_add(count).min(self.bytes.len());

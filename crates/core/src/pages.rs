@@ -1,22 +1,22 @@
 //! Rows of cells in pages that copies share until one of them writes.
 //!
-//! A copy takes time for the number of pages, and room for the pages that are written to afterwards.
-//! That is what makes a checkpoint cheap, and another future of the same log.
+//! A copy takes time for the number of pages, and memory for the pages that are written to
+//! afterwards. That makes checkpoints and forks cheap.
 
 use alloc::rc::Rc;
 use alloc::vec;
 use alloc::vec::Vec;
 
-/// How many rows lie in a page. More would be copied for one row that is written; with less, copies
-/// would be lists of pages and nothing else.
+/// The number of rows in a page. In larger pages, writing to one row would copy more. With smaller
+/// ones, a copy would consist of little more than the list of its pages.
 const ROWS: usize = 64;
 
-/// Rows of one width, by their numbers.
+/// Rows of the same width, by number.
 #[derive(Debug, Clone)]
 pub(crate) struct Pages<T> {
     width: usize,
     all: Vec<Rc<[T]>>,
-    /// A page that nobody wrote to.
+    /// A page that was never written to.
     blank: Option<Rc<[T]>>,
 }
 
@@ -25,14 +25,14 @@ impl<T: Copy + Default> Pages<T> {
         Self { width, all: Vec::new(), blank: None }
     }
 
-    /// A row, if it is in one of the pages.
+    /// Returns a row, if there is a page for it.
     #[inline]
     pub(crate) fn get(&self, row: usize) -> Option<&[T]> {
         let start = row % ROWS * self.width;
         self.all.get(row / ROWS)?.get(start..start + self.width)
     }
 
-    /// A row to write to, which is made if it is not there.
+    /// Returns a row for writing. Adds its page if there is none.
     #[inline]
     pub(crate) fn get_mut(&mut self, row: usize) -> &mut [T] {
         if self.all.len() <= row / ROWS {
@@ -42,7 +42,7 @@ impl<T: Copy + Default> Pages<T> {
         &mut Rc::make_mut(&mut self.all[row / ROWS])[start..start + self.width]
     }
 
-    /// Makes the rows up to this number.
+    /// Adds the pages for the first `rows` rows.
     pub(crate) fn cover(&mut self, rows: usize) {
         let pages = rows.div_ceil(ROWS);
         if pages > self.all.len() {
@@ -53,12 +53,11 @@ impl<T: Copy + Default> Pages<T> {
         }
     }
 
-    /// The rows in all pages, and so some after the last one.
+    /// Returns the rows of all pages, which may be more than were asked for.
     pub(crate) fn rows(&self) -> impl Iterator<Item = &[T]> {
         self.all.iter().flat_map(|page| page.chunks_exact(self.width.max(1)))
     }
 
-    /// Shares with others the pages that are the same.
     pub(crate) fn share(&mut self, others: &Self)
     where
         T: PartialEq,
@@ -66,7 +65,7 @@ impl<T: Copy + Default> Pages<T> {
         share(&mut self.all, &others.all);
     }
 
-    /// The numbers of the rows in pages that are not shared with others.
+    /// Returns the numbers of the rows in pages that are not shared with others.
     pub(crate) fn unshared(&self, others: &Self) -> impl Iterator<Item = usize> {
         let is_shared = |number: &usize| match (self.all.get(*number), others.all.get(*number)) {
             (Some(page), Some(other)) => Rc::ptr_eq(page, other),
@@ -76,21 +75,21 @@ impl<T: Copy + Default> Pages<T> {
         unshared.flat_map(|number| number * ROWS..(number + 1) * ROWS)
     }
 
-    /// The bytes of memory of the pages that are not shared with others.
+    /// Returns the memory of the pages that are not shared with others, in bytes.
     pub(crate) fn memory_beside(&self, others: &Self) -> usize {
         let is_shared = |(page, other): &(&Rc<[T]>, &Rc<[T]>)| Rc::ptr_eq(page, other);
         let shared = self.all.iter().zip(&others.all).filter(is_shared).count();
         (self.all.len() - shared) * ROWS * self.width * size_of::<T>()
     }
 
-    /// The bytes of memory that the pages take, be they shared with others or not.
+    /// Returns the memory of all pages in bytes, shared or not.
     pub(crate) fn memory(&self) -> usize {
         let page = ROWS * self.width * size_of::<T>();
         self.all.len() * page + self.all.capacity() * size_of::<Rc<[T]>>()
     }
 }
 
-/// Has one copy of what is the same in both, in the same place.
+/// Makes both share the parts that are equal and in the same place.
 pub(crate) fn share<T: PartialEq + ?Sized>(mine: &mut [Rc<T>], others: &[Rc<T>]) {
     for (part, other) in mine.iter_mut().zip(others) {
         if !Rc::ptr_eq(part, other) && part == other {
@@ -106,7 +105,7 @@ mod tests {
     use super::{Pages, ROWS};
 
     #[test]
-    fn a_copy_keeps_what_it_was_and_shares_what_nobody_wrote_to() {
+    fn a_copy_keeps_its_rows_and_shares_the_pages_without_writes() {
         let mut pages = Pages::new(2);
         for row in 0..3 * ROWS {
             pages.get_mut(row).copy_from_slice(&[row, row * 2]);

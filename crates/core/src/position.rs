@@ -1,8 +1,8 @@
-//! Where in a log, and in whose term.
+//! Positions in a log, and the epochs of leaders.
 
 use core::fmt;
 
-/// A place in a log: 1 for the first event, without gaps. 0 is the place before the first.
+/// The position of an event in a log: 1 for the first event, without gaps. 0 is before the first.
 ///
 /// ```
 /// use everview_core::Position;
@@ -14,25 +14,25 @@ use core::fmt;
 pub struct Position(u64);
 
 impl Position {
-    /// Before the first event.
+    /// The position before the first event.
     pub const START: Self = Self(0);
 
-    /// The position with this number.
+    /// Returns the position with this number.
     pub const fn new(number: u64) -> Self {
         Self(number)
     }
 
-    /// Its number.
+    /// Returns its number.
     pub const fn get(self) -> u64 {
         self.0
     }
 
-    /// The position after this one.
+    /// Returns the position after this one.
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
     }
 
-    /// The position before this one; [`Position::START`] has none and stays.
+    /// Returns the position before this one. [`Position::START`] has none and stays.
     pub const fn previous(self) -> Self {
         Self(self.0.saturating_sub(1))
     }
@@ -44,18 +44,18 @@ impl fmt::Display for Position {
     }
 }
 
-/// A leadership term. It only grows, and is the fencing token: a log refuses an epoch lower than
-/// the highest it has seen.
+/// The term of a leader. Epochs only grow, and fence off deposed leaders: a log refuses an epoch
+/// lower than the highest it has seen.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Epoch(u64);
 
 impl Epoch {
-    /// The epoch with this number.
+    /// Returns the epoch with this number.
     pub const fn new(number: u64) -> Self {
         Self(number)
     }
 
-    /// Its number.
+    /// Returns its number.
     pub const fn get(self) -> u64 {
         self.0
     }

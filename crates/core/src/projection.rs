@@ -1,8 +1,8 @@
-//! Table views: events folded into rows by key.
+//! Table views, which fold events into rows.
 //!
 //! A table view is declared as data ([`crate::TableDefinition`]) or written in Rust as a
-//! [`Projector`]. Either way what one event does to the view is decided as a whole and only then
-//! goes through the table's door: an event that is refused leaves no trace.
+//! [`Projector`]. The changes of an event are computed completely before any of them is applied. So
+//! an event that is refused changes nothing.
 
 mod batch;
 mod batched;
@@ -17,51 +17,51 @@ use alloc::string::String;
 use crate::command::MessageError;
 use crate::sql::EvaluateError;
 use crate::{Position, UpcastError};
-pub(crate) use batch::{BATCH_EVENTS, Batch, BatchEvent, KindOf, Reading};
+pub(crate) use batch::{BATCH_EVENTS, BatchEvent, BatchSource, EventBatch, KindOf};
 pub use batched::{BatchProjector, RowChange};
-pub(crate) use batched::{Batched, Pending};
+pub(crate) use batched::{Batched, PendingEvent};
 pub(crate) use declared::{Declared, Scratch, Traced};
 pub(crate) use field::Paths;
 pub(crate) use projector::AnyProjector;
 pub use projector::{Projector, Rows};
 pub(crate) use scope::{EventScope, NameCells};
 
-/// Why an event was not folded into a view. The view is as it was before the event.
+/// The reason why an event was not folded into a view. The view is as it was before the event.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ProjectError {
-    /// An expression has no value for it.
+    /// An expression could not be evaluated.
     #[error("{place}: {error}")]
     Evaluate {
         /// The clause and column, such as `on.OrderPlaced.set.total`.
         place: String,
-        /// Why.
+        /// The error.
         error: EvaluateError,
     },
-    /// The key is NULL, so there is no row that it belongs to.
+    /// The key is NULL, so the event belongs to no row.
     #[error("the key is NULL")]
     NullKey,
-    /// What one element of the unnested array does.
+    /// An element of the unnested array was refused.
     #[error("element {index}: {error}")]
     Element {
-        /// Its place in the array, from 0.
+        /// The index of the element, from 0.
         index: usize,
-        /// Why.
+        /// The reason.
         error: Box<ProjectError>,
     },
     /// An earlier event of the same key was refused.
     #[error("it waits behind the event at {first}")]
     Waiting {
-        /// That event.
+        /// The position of the refused event.
         first: Position,
     },
-    /// The event is of an old version and could not be lifted.
+    /// An upcaster could not convert the event to its current version.
     #[error("{0}")]
     Upcast(#[from] UpcastError),
-    /// The event's data is not what the projector reads.
+    /// The data of the event does not have the form that the projector reads.
     #[error("{0}")]
     Message(#[from] MessageError),
-    /// A row of another width than the view has columns.
+    /// The projector wrote a row whose length is not the number of columns.
     #[error("expected a row of {expected} values, found {found}")]
     Width {
         /// The number of columns.
@@ -69,18 +69,27 @@ pub enum ProjectError {
         /// The number of values.
         found: usize,
     },
-    /// The projector says no.
+    /// The projector refused the event, for this reason.
     #[error("{0}")]
     Refused(String),
 }
 
 impl ProjectError {
-    /// The refused event of the same key that the event waits behind.
+    /// Returns the position of the refused event with the same key, if the event waits for it.
     pub const fn behind(&self) -> Option<Position> {
         match self {
             Self::Waiting { first } => Some(*first),
             Self::Element { error, .. } => error.behind(),
             _ => None,
+        }
+    }
+
+    /// Returns true if the reason is a number that is too large to be kept.
+    pub(crate) fn is_number(&self) -> bool {
+        match self {
+            Self::Evaluate { error, .. } => matches!(error, EvaluateError::Number { .. }),
+            Self::Element { error, .. } => error.is_number(),
+            _ => false,
         }
     }
 }

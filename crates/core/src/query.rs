@@ -1,15 +1,16 @@
-//! Derived views: a `SELECT` over views, kept up from their deltas.
+//! Derived views: a `SELECT` over views, updated from the changes of their rows.
 //!
-//! A query is a small tree of operators. Changes of rows go in at the sources, through the joins, to
-//! what makes result rows of them, one for each or one for a group, and from there, sorted and cut
-//! if need be, through the door of the result's table. What a row gave can be computed again from
-//! the row as it was, so a change takes that back and puts the new in, and nothing is counted anew.
+//! A query is a small tree of operators. Changes of rows enter at the sources and pass the joins.
+//! Then they become result rows: one for each row, or one for each group. These are sorted and
+//! limited if necessary, and written to the result's table. A change takes back what the old row
+//! contributed and adds what the new one does, so nothing is computed from scratch.
 
 mod aggregate;
 mod bind;
 mod explain;
 mod group;
 mod join;
+mod over;
 mod result;
 mod stream;
 mod top;
@@ -23,15 +24,15 @@ use crate::Key;
 use crate::cell::{Cell, Dictionary};
 use crate::sql::{EvaluateError, Expr, Scope};
 use crate::table::{Slot, Table};
-pub(crate) use bind::{Shape, bind, sources};
+pub(crate) use bind::{SourceShape, bind, sources};
 pub(crate) use explain::{Origin, OriginRow};
 use group::{Group, GroupState};
 use join::{Join, JoinState};
 use result::{Items, ResultRows, ResultState};
-use stream::{Change, Stream};
+use stream::{Stream, StreamChange};
 pub(crate) use top::Term;
 
-/// What an expression of a query takes a value from.
+/// The source of a value in an expression of a query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Operand {
     /// A column of the row, by number.
@@ -39,43 +40,43 @@ pub(crate) enum Operand {
     Constant(Cell),
 }
 
-/// A derived view at work.
+/// The state of a derived view's query.
 #[derive(Debug, Clone)]
 pub(crate) struct Query {
-    /// The parts of a UNION ALL, or one.
+    /// The parts of a UNION ALL, or a single one.
     branches: Vec<Branch>,
-    /// Of each source the branch that reads it, and which of the branch's sources it is.
+    /// For each source, the branch that reads it, and its number in that branch.
     inputs: Vec<(usize, usize)>,
     result: ResultRows,
     errors: Rc<Errors>,
-    /// Whether it has not seen the rows of its sources yet.
+    /// True until it has read the rows of its sources.
     is_new: bool,
 }
 
 /// A `SELECT … FROM … WHERE … GROUP BY …`.
 #[derive(Debug, Clone)]
 struct Branch {
-    /// Of each source the columns that matter.
+    /// For each source, the columns that are used.
     reads: Vec<Vec<usize>>,
-    /// The first joins the first source with the second, the next what that gives with the third.
+    /// The first join combines the first two sources. Each further one adds the next source.
     joins: Vec<Join>,
-    plan: Plan,
+    plan: ResultPlan,
     items: Items,
     prefix: Vec<Cell>,
     key_width: usize,
-    /// What errors of its stages are noted under.
+    /// The number of its first stage, under which errors are noted.
     stage: u16,
 }
 
 #[derive(Debug, Clone)]
-enum Plan {
+enum ResultPlan {
     /// A result row for each source row, with the key of the source row.
     Each(Option<Expr<Operand>>),
     /// A result row for each group, with the group's values as its key.
     Group(Box<Group>),
 }
 
-/// What rows that come and go change of a query, at a moment when nothing is on its way through it.
+/// The state of a query that depends on the rows of its sources, taken when no change is under way.
 #[derive(Debug, Clone)]
 pub(crate) struct QueryState {
     branches: Vec<(Vec<JoinState>, Option<GroupState>)>,
@@ -83,19 +84,19 @@ pub(crate) struct QueryState {
     errors: Rc<Errors>,
 }
 
-/// Rows that could not be computed, by the stage and their key there.
+/// The rows that could not be computed, by stage and key.
 type Errors = BTreeMap<(u16, Key), EvaluateError>;
 
-/// What operators share.
+/// The data that all operators use.
 struct Context<'a> {
-    /// The result's.
+    /// The table of the result.
     table: &'a mut Table,
     dictionary: &'a mut Dictionary,
     errors: &'a mut Errors,
 }
 
 impl Context<'_> {
-    /// Notes why a row could not be computed at a stage, or that it could.
+    /// Notes why a row could not be computed at a stage. Without an error, removes an earlier one.
     #[inline]
     fn record(&mut self, stage: u16, error: Option<EvaluateError>, key: &[&[Cell]]) {
         if error.is_some() || !self.errors.is_empty() {
@@ -114,40 +115,39 @@ impl Context<'_> {
     }
 }
 
-/// Stages of a branch where errors are noted; joins have those after.
+/// The stages of a branch under which errors are noted. Those of the joins come after them.
 const EACH: u16 = 0;
 const GROUPED: u16 = 1;
 const JOINED: u16 = 2;
 
-/// How many changes go through the joins at a time.
+/// The number of changes that pass the joins together.
 const BATCH: usize = 1_024;
 
 impl Query {
-    /// How many cells the key of its rows has.
     pub(crate) fn key_width(&self) -> usize {
         self.branches.first().map_or(0, |branch| branch.key_width)
     }
 
-    /// The rows in the order of the query, if it sorts or cuts.
+    /// Returns the rows in the order of the query, if it sorts or limits them.
     pub(crate) fn ordered(&self) -> Option<impl Iterator<Item = Slot>> {
         self.result.ordered()
     }
 
-    /// The columns that it sorts by, if it sorts, and by no more than its columns.
+    /// Returns the columns that it sorts by. Returns none if it does not sort, or not by its
+    /// columns alone.
     pub(crate) fn terms(&self) -> Option<&[Term]> {
         self.result.terms()
     }
 
-    /// Rows that are left out because they could not be computed, with the reason.
+    /// Returns the rows that are left out because they could not be computed, with the error.
     pub(crate) fn errors(&self) -> impl Iterator<Item = (&Key, &EvaluateError)> {
         self.errors.iter().map(|((_, key), error)| (key, error))
     }
 
-    /// Brings a new, empty result up to empty sources: without GROUP BY, an aggregate has its one
-    /// row from the start.
+    /// Prepares a new, empty result. Without GROUP BY, an aggregate has its one row from the start.
     pub(crate) fn begin(&mut self, table: &mut Table, dictionary: &mut Dictionary) {
         for branch in &mut self.branches {
-            if let Plan::Group(group) = &mut branch.plan {
+            if let ResultPlan::Group(group) = &mut branch.plan {
                 group.begin(table);
             }
         }
@@ -155,16 +155,16 @@ impl Query {
         self.is_new = true;
     }
 
-    /// What it has come to. A copy shares with it what neither of them changes.
-    pub(crate) fn keep(&self) -> QueryState {
+    /// Returns the current state. Copies share what neither of them changes.
+    pub(crate) fn checkpoint(&self) -> QueryState {
         QueryState {
-            branches: self.branches.iter().map(Branch::keep).collect(),
-            result: self.result.keep(),
+            branches: self.branches.iter().map(Branch::checkpoint).collect(),
+            result: self.result.checkpoint(),
             errors: Rc::clone(&self.errors),
         }
     }
 
-    /// Goes back to what it had come to.
+    /// Goes back to an earlier state.
     pub(crate) fn restore(&mut self, kept: &QueryState) {
         for (branch, kept) in self.branches.iter_mut().zip(&kept.branches) {
             branch.restore(kept);
@@ -173,7 +173,8 @@ impl Query {
         self.errors.clone_from(&kept.errors);
     }
 
-    /// Takes in the net changes of a source, told by its number; at first, all of its rows.
+    /// Takes in the net changes of the source with the number `input`. The first time, takes all
+    /// its rows.
     pub(crate) fn take(
         &mut self,
         input: usize,
@@ -200,7 +201,7 @@ impl Query {
         });
         if branch.joins.is_empty() {
             for (slot, before, after) in changes {
-                let change = Change { slot, key: source.key(slot), before, after };
+                let change = StreamChange { slot, key: source.key(slot), before, after };
                 branch.change(change, &mut self.result, &mut context);
             }
         } else {
@@ -224,19 +225,19 @@ impl Query {
         branch.reads[input] = reads;
     }
 
-    /// Brings the result up to what was taken in.
+    /// Updates the result with the changes that were taken in.
     pub(crate) fn finish(&mut self, table: &mut Table, dictionary: &mut Dictionary) {
         let errors = Rc::make_mut(&mut self.errors);
         let mut context = Context { table, dictionary, errors };
         for branch in &mut self.branches {
             branch.finish(&mut self.result, &mut context);
         }
+        self.result.finish(&mut context);
         self.is_new = false;
     }
 }
 
 impl QueryState {
-    /// Shares with another state what is the same.
     pub(crate) fn share(&mut self, other: &Self) {
         for ((joins, group), (other_joins, other)) in self.branches.iter_mut().zip(&other.branches)
         {
@@ -252,24 +253,24 @@ impl QueryState {
 }
 
 impl Branch {
-    fn keep(&self) -> (Vec<JoinState>, Option<GroupState>) {
+    fn checkpoint(&self) -> (Vec<JoinState>, Option<GroupState>) {
         let group = match &self.plan {
-            Plan::Group(group) => Some(group.keep()),
-            Plan::Each(_) => None,
+            ResultPlan::Group(group) => Some(group.checkpoint()),
+            ResultPlan::Each(_) => None,
         };
-        (self.joins.iter().map(Join::keep).collect(), group)
+        (self.joins.iter().map(Join::checkpoint).collect(), group)
     }
 
     fn restore(&mut self, (joins, group): &(Vec<JoinState>, Option<GroupState>)) {
         for (join, kept) in self.joins.iter_mut().zip(joins) {
             join.restore(kept);
         }
-        if let (Plan::Group(group), Some(kept)) = (&mut self.plan, group) {
+        if let (ResultPlan::Group(group), Some(kept)) = (&mut self.plan, group) {
             group.restore(kept);
         }
     }
 
-    /// Takes changes of a source through the joins.
+    /// Passes the changes of a source through the joins.
     fn join(
         &mut self,
         input: usize,
@@ -297,11 +298,16 @@ impl Branch {
         }
     }
 
-    /// Takes in a change of a row that all sources made.
-    fn change(&mut self, change: Change<'_>, result: &mut ResultRows, context: &mut Context<'_>) {
+    /// Takes in a change of a row that has passed the joins.
+    fn change(
+        &mut self,
+        change: StreamChange<'_>,
+        result: &mut ResultRows,
+        context: &mut Context<'_>,
+    ) {
         let error = match &mut self.plan {
-            Plan::Group(group) => group.change(change, context),
-            Plan::Each(filter) => {
+            ResultPlan::Group(group) => group.change(change, context),
+            ResultPlan::Each(filter) => {
                 let computed = change.after.map_or(Ok(false), |row| {
                     let mut scope = RowScope { row, dictionary: context.dictionary };
                     Ok(passes(filter.as_ref(), "WHERE", &mut scope)?
@@ -318,9 +324,9 @@ impl Branch {
         context.record(self.stage + EACH, error, &[change.key]);
     }
 
-    /// Makes the rows of the groups that changed.
+    /// Computes the rows of the groups that changed.
     fn finish(&mut self, result: &mut ResultRows, context: &mut Context<'_>) {
-        let Plan::Group(group) = &mut self.plan else { return };
+        let ResultPlan::Group(group) = &mut self.plan else { return };
         let mut row = Vec::new();
         while let Some(slot) = group.next_changed() {
             let dictionary = &mut *context.dictionary;
@@ -347,7 +353,7 @@ fn apart(computed: Result<bool, EvaluateError>) -> (bool, Option<EvaluateError>)
     }
 }
 
-/// A row that an expression is computed over.
+/// The row for which an expression is computed.
 pub(crate) struct RowScope<'a> {
     pub(crate) row: &'a [Cell],
     pub(crate) dictionary: &'a mut Dictionary,

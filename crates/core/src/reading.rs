@@ -1,8 +1,8 @@
 //! Reading views: queries over their rows, by key, index, order and page.
 //!
-//! A [`Read`] is plain data. It is compiled against the columns of its view, the conjuncts of its
-//! condition are matched with the indexes, and what no index serves is checked row by row. Indexes
-//! follow from the same row deltas as everything else, so they are right at any position.
+//! A [`Read`] is plain data. It is compiled against the columns of its view. The parts of its
+//! condition are matched with the indexes, and the rest is checked row by row. Indexes are updated
+//! from the same changes of rows as everything else, so they are right at any position.
 
 mod aggregate;
 mod cursor;
@@ -25,7 +25,7 @@ pub use cursor::CursorError;
 pub(crate) use index::Index;
 pub use index::Violation;
 pub use plan::{Access, Explain};
-pub(crate) use run::{Compiled, Source, find};
+pub(crate) use run::{Compiled, ReadSource, find};
 pub use subscription::Batch;
 pub(crate) use subscription::Subscription;
 
@@ -45,101 +45,102 @@ pub(crate) use subscription::Subscription;
 /// ```
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Read {
-    /// The view.
+    /// The name of the view.
     pub view: String,
-    /// The condition that its rows must meet: an SQL expression over its columns. None is all rows.
+    /// The condition that the rows must meet: an SQL expression over the view's columns. Without
+    /// one, all rows are returned.
     pub filter: Option<String>,
-    /// The columns to sort by, as after `ORDER BY`. None is the view's own order; rows that are
-    /// equal in it come by their keys.
+    /// The columns to sort by, as after `ORDER BY`. Without them, the rows are in the view's own
+    /// order. Equal rows are in the order of their keys.
     pub order: Option<String>,
-    /// How many rows at most.
+    /// The most rows to return.
     pub limit: Option<usize>,
-    /// [`Answer::next`] of the page before.
+    /// [`Answer::next`] of the previous page.
     pub after: Option<String>,
 }
 
-/// The rows that a query found, and what they are true at.
+/// The rows that a query found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answer {
-    /// What it is true at.
+    /// The position that the answer reflects, and its age.
     pub as_of: AsOf,
     /// The names of the columns.
     pub columns: Arc<[String]>,
-    /// The rows in the order wanted.
+    /// The rows in the requested order.
     pub rows: Vec<Row>,
-    /// The cursor to read on after, if there are more rows.
+    /// The cursor for the next page, if there are more rows.
     pub next: Option<String>,
-    /// With a cursor: what the page before was true at.
+    /// After a cursor: the position of the previous page, and whether the view has changed since.
     pub since: Option<Since>,
-    /// Rows that were looked at and left out because the condition has no value for them.
+    /// The rows that were left out because the condition could not be computed for them.
     pub errors: Vec<(Key, EvaluateError)>,
-    /// How the rows were found.
+    /// The way in which the rows were found.
     pub explain: Explain,
 }
 
-/// What an answer is true at, and how old that is.
+/// The position that an answer reflects, and its age.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AsOf {
     /// The position of the last event in it.
     pub position: Position,
-    /// The leadership term of that event.
+    /// The epoch of that event.
     pub epoch: Epoch,
     /// The view's digest.
     pub digest: Digest,
-    /// The last event that is known: events from `position` to it are not in the answer.
+    /// The position of the last known event. The answer lacks those after `position`.
     pub head: Position,
-    /// When the event at `position` happened, if it says so.
+    /// The time of the event at `position`, if it has one.
     pub time: Option<Timestamp>,
-    /// Milliseconds from `time` to the reader's now, if both are known; 0 where the event is ahead
-    /// of the reader's clock.
+    /// The milliseconds from `time` to the reader's time, if both are known. 0 if the event is
+    /// ahead of the reader's clock.
     pub age_millis: Option<u64>,
 }
 
-/// What the page before was true at.
+/// The state of the previous page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Since {
-    /// Its position.
+    /// The position that it reflected.
     pub position: Position,
-    /// Whether the view's rows differ from those it had then.
+    /// True if the rows of the view have changed since then.
     pub has_changed: bool,
 }
 
-/// A query that has no answer. Nothing was changed.
+/// A query that cannot be answered. Nothing was changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReadError {
-    /// No view of that name.
+    /// There is no view of this name.
     #[error("no view `{name}`; there are {known}")]
     UnknownView {
         /// The name.
         name: String,
-        /// The views that are.
+        /// The names of all views.
         known: String,
     },
-    /// A condition, an order or an aggregate that is not understood.
+    /// The condition, the order or an aggregate is invalid.
     #[error("{place}: {problem}")]
     Sql {
-        /// Which of them.
+        /// The invalid part.
         place: &'static str,
-        /// What is wrong there.
+        /// The error.
         problem: SqlError,
     },
-    /// A cursor that it cannot go on after.
+    /// The cursor does not fit the query, or is damaged.
     #[error(transparent)]
     Cursor(#[from] CursorError),
-    /// No subscription of that number.
+    /// There is no subscription with this number.
     #[error("no subscription {number}")]
     UnknownSubscription {
         /// The number.
         number: u64,
     },
-    /// A subscription that would begin after a cursor. It is about all rows, or the first so many.
+    /// A subscription cannot begin after a cursor. It is for all rows, or for the first ones.
     #[error("a subscription begins at the first row, not after a cursor")]
     SubscribeAfter,
-    /// An aggregate that has no value for the rows.
+    /// An aggregate cannot be computed for the rows.
     #[error("{0}")]
     Evaluate(#[from] EvaluateError),
-    /// A part of the past cannot be read back from where it was spilled to.
+    /// Spilled data cannot be read back.
     #[error(transparent)]
     Cold(#[from] ColdError),
 }

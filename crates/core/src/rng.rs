@@ -1,4 +1,4 @@
-//! Seeded randomness that is the same on every platform.
+//! Random numbers from a seed, the same on every platform.
 
 /// A random number generator (`SplitMix64`): the same seed gives the same numbers everywhere.
 ///
@@ -16,12 +16,12 @@ pub struct Rng {
 }
 
 impl Rng {
-    /// A generator that starts from `seed`.
+    /// Creates a generator that starts from `seed`.
     pub const fn new(seed: u64) -> Self {
         Self { state: seed }
     }
 
-    /// The next 64 random bits.
+    /// Returns the next 64 random bits.
     pub const fn next_u64(&mut self) -> u64 {
         self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.state;
@@ -30,23 +30,24 @@ impl Rng {
         z ^ (z >> 31)
     }
 
-    /// A number from 0 up to, not including, `bound`; 0 when `bound` is 0.
+    /// Returns a number from 0 up to but not including `bound`, or 0 if `bound` is 0.
     pub fn below(&mut self, bound: u64) -> u64 {
         let scaled = u128::from(self.next_u64()) * u128::from(bound);
         (scaled >> 64) as u64
     }
 
-    /// A number from `low` up to and including `high`.
+    /// Returns a number from `low` up to and including `high`.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         low + self.below(high.saturating_sub(low).saturating_add(1))
     }
 
-    /// True `per_million` times in a million.
+    /// Returns true `per_million` times in a million.
     pub fn chance(&mut self, per_million: u64) -> bool {
         self.below(1_000_000) < per_million
     }
 
-    /// A generator of its own for a part of the work, so that one part's draws do not move another's.
+    /// Returns a separate generator for a part of the work, whose draws do not affect those of this
+    /// one.
     pub const fn fork(&mut self) -> Self {
         Self::new(self.next_u64())
     }

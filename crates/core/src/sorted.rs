@@ -1,4 +1,4 @@
-//! Things in an order that whoever holds them knows.
+//! Small items in an order that the caller defines.
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
@@ -6,22 +6,22 @@ use core::cmp::Ordering;
 
 use crate::pages;
 
-/// The most things in a block. Blocks are small enough to be moved about in, and so few that a list
-/// of them is.
+/// The most items in a block. At this size, it is cheap both to move the items of a block and to
+/// move the list of blocks.
 const BLOCK: usize = 256;
 
-/// Small things in order, in blocks that copies share until one of them writes. What the order is, is
-/// told with each call, since it may rest on what lies elsewhere.
+/// Small items in order, in blocks that copies share until one of them writes. Each call brings the
+/// comparison, because it may depend on data elsewhere.
 #[derive(Debug, Clone)]
 pub(crate) struct Sorted<T> {
-    /// None of them is empty.
+    /// No block is empty.
     blocks: Vec<Rc<Vec<T>>>,
     len: usize,
 }
 
-/// Where a thing is, or would be.
+/// The place where an item is, or would be.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct SortedPlace {
     block: usize,
     index: usize,
 }
@@ -33,7 +33,7 @@ impl<T> Default for Sorted<T> {
 }
 
 impl<T: Copy> FromIterator<T> for Sorted<T> {
-    /// Of things that are in order.
+    /// Takes items that are already in order.
     fn from_iter<I: IntoIterator<Item = T>>(things: I) -> Self {
         let mut sorted = Self::default();
         let mut block = Vec::new();
@@ -52,7 +52,6 @@ impl<T: Copy> FromIterator<T> for Sorted<T> {
 }
 
 impl<T: Copy> Sorted<T> {
-    /// Shares with another order the blocks that are the same.
     pub(crate) fn share(&mut self, other: &Self)
     where
         T: PartialEq,
@@ -60,27 +59,29 @@ impl<T: Copy> Sorted<T> {
         pages::share(&mut self.blocks, &other.blocks);
     }
 
-    /// How many things there are.
     pub(crate) const fn len(&self) -> usize {
         self.len
     }
 
-    /// Where the thing is that `order` calls equal or, failing that, where it belongs. `order` says
-    /// how a thing here stands to the one that is looked for.
-    pub(crate) fn find(&self, mut order: impl FnMut(T) -> Ordering) -> Result<Place, Place> {
+    /// Returns the place of the item that `order` calls equal, or else the place where it belongs.
+    /// `order` compares an item of the list with the searched one.
+    pub(crate) fn find(
+        &self,
+        mut order: impl FnMut(T) -> Ordering,
+    ) -> Result<SortedPlace, SortedPlace> {
         let after = self.blocks.partition_point(|block| order(block[0]).is_le());
         let block = after.saturating_sub(1);
         let Some(things) = self.blocks.get(block) else {
-            return Err(Place { block: 0, index: 0 });
+            return Err(SortedPlace { block: 0, index: 0 });
         };
         match things.binary_search_by(|thing| order(*thing)) {
-            Ok(index) => Ok(Place { block, index }),
-            Err(index) => Err(Place { block, index }),
+            Ok(index) => Ok(SortedPlace { block, index }),
+            Err(index) => Err(SortedPlace { block, index }),
         }
     }
 
-    /// Puts a thing where it belongs.
-    pub(crate) fn insert(&mut self, place: Place, thing: T) {
+    /// Inserts an item at the place that [`Sorted::find`] returned.
+    pub(crate) fn insert(&mut self, place: SortedPlace, thing: T) {
         if self.blocks.is_empty() {
             self.blocks.push(Rc::default());
         }
@@ -93,8 +94,7 @@ impl<T: Copy> Sorted<T> {
         }
     }
 
-    /// Takes a thing out.
-    pub(crate) fn remove(&mut self, place: Place) {
+    pub(crate) fn remove(&mut self, place: SortedPlace) {
         let block = Rc::make_mut(&mut self.blocks[place.block]);
         block.remove(place.index);
         self.len -= 1;
@@ -110,28 +110,32 @@ impl<T: Copy> Sorted<T> {
         }
     }
 
-    /// The thing in a place; one after the end of a block is the first of the next.
-    pub(crate) fn get(&self, place: Place) -> Option<T> {
+    /// Returns the item at a place. After the end of a block comes the first item of the next one.
+    pub(crate) fn get(&self, place: SortedPlace) -> Option<T> {
         let block = self.blocks.get(place.block)?;
         let next = || self.blocks.get(place.block + 1)?.first();
         block.get(place.index).or_else(next).copied()
     }
 
-    pub(crate) fn get_mut(&mut self, place: Place) -> Option<&mut T> {
+    pub(crate) fn get_mut(&mut self, place: SortedPlace) -> Option<&mut T> {
         Rc::make_mut(self.blocks.get_mut(place.block)?).get_mut(place.index)
     }
 
-    /// The thing before a place.
-    pub(crate) fn before(&self, place: Place) -> Option<T> {
+    pub(crate) fn before(&self, place: SortedPlace) -> Option<T> {
         if place.index > 0 {
             return self.blocks.get(place.block)?.get(place.index - 1).copied();
         }
         self.blocks.get(place.block.checked_sub(1)?)?.last().copied()
     }
 
-    /// The thing after the one in a place.
-    pub(crate) fn after(&self, place: Place) -> Option<T> {
-        self.get(Place { index: place.index + 1, ..place })
+    pub(crate) fn after(&self, place: SortedPlace) -> Option<T> {
+        self.get(SortedPlace { index: place.index + 1, ..place })
+    }
+
+    /// Returns the items from a place on.
+    pub(crate) fn iter_from(&self, place: SortedPlace) -> impl Iterator<Item = T> {
+        let blocks = self.blocks.get(place.block..).unwrap_or_default();
+        blocks.iter().flat_map(|block| block.iter()).copied().skip(place.index)
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = T> {
@@ -147,7 +151,7 @@ mod tests {
     use alloc::vec::Vec;
 
     #[test]
-    fn things_are_found_in_order_however_they_came_and_went() {
+    fn items_are_found_in_order_after_any_inserts_and_removals() {
         let mut rng = Rng::new(7);
         let (mut sorted, mut expected) = (Sorted::default(), BTreeSet::new());
         for round in 0..20_000 {

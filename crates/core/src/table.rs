@@ -1,8 +1,9 @@
-//! Rows by key, and the one door through which they change.
+//! Tables: rows by key. All their changes go through one function.
 
 mod aside;
 mod away;
 mod history;
+mod recorder;
 mod retention;
 mod slots;
 
@@ -20,24 +21,25 @@ use crate::pages::Pages;
 use crate::sorted::Sorted;
 use crate::{Digest, Key, Position, Row, Value};
 use aside::Aside;
-pub(crate) use history::{Change, History};
+pub(crate) use history::{CellChange, History};
+pub(crate) use recorder::Recorder;
 pub(crate) use retention::{Clock, Moment, Retention};
 use slots::Slots;
 
-/// One row's net change: what it was and what it is. None is no row.
+/// The net change of one row. A row that does not exist is none.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Delta {
-    /// The row's name in its view.
+    /// The key of the row.
     pub key: Key,
-    /// Before.
+    /// The row before.
     pub before: Option<Row>,
-    /// After.
+    /// The row after.
     pub after: Option<Row>,
 }
 
 impl Delta {
-    /// The numbers of the columns that are not the same before and after: all of them for a row that
-    /// comes or goes.
+    /// Returns the numbers of the columns that differ. In a row that was added or removed, these
+    /// are all columns.
     ///
     /// ```
     /// use everview_core::{Delta, Value};
@@ -58,39 +60,38 @@ impl Delta {
     }
 }
 
-/// The number of a row in its table. It stays the row's own, whether the row is there or not.
+/// The number of a row in its table. A key keeps its slot while it has no row.
 pub(crate) type Slot = u32;
 
-/// The rows of a view. Every change goes through [`Table::put`] or, to undo one and do it again,
-/// [`Table::cross`]; both keep what a row was for the next [`Table::settle`].
+/// The rows of a view. Every change goes through [`Table::put`] or, to undo events and do them
+/// again, through [`Table::cross`]. Both note the rows before, for the next [`Table::settle`].
 #[derive(Debug, Clone)]
 pub(crate) struct Table {
     pub(crate) columns: Arc<[String]>,
     key_width: usize,
     slots: Slots,
     keys: Pages<Cell>,
-    /// What events did to the rows.
     pub(crate) history: History,
-    /// The rows one after the other, each with a cell before its columns that is TRUE while the row
-    /// is there. The cells of one that is not are all NULL.
+    /// The rows one after the other, each after a cell that is TRUE while the row exists. All cells
+    /// of a missing row are NULL.
     cells: Pages<Cell>,
-    /// The rows that changed since the last settling, with what they were before.
+    /// The rows that changed since the last settling, as they were then.
     touched: Changes,
     /// The net changes that the last settling found.
     settled: Changes,
     is_touched: List<bool>,
-    /// How many rows there were at the last settling.
+    /// The number of rows at the last settling.
     len: usize,
-    /// All slots in the order of their keys: made when it is first asked for, and kept up from then on.
-    /// It does not change when rows come and go.
+    /// All slots in the order of their keys. It is built when it is first needed, and kept up to
+    /// date from then on. Rows that are added or removed do not change it.
     every: OnceCell<Sorted<Slot>>,
-    /// Those of them that had rows at the last settling, where that are few.
-    order: Order,
-    /// Of the rows at the last settling; made and kept up as the order is.
+    /// The slots that had rows at the last settling. It is only used if they are few.
+    order: KeyOrder,
+    /// The digest of the rows at the last settling. It is computed and kept up to date like the
+    /// order.
     digest: Changing<Option<Digest>>,
-    /// The keys whose events are set aside.
     pub(crate) aside: Aside,
-    /// Which rows leave by themselves, if any do.
+    /// The rule by which old rows are removed, if there is one.
     pub(crate) retention: Option<Retention>,
 }
 
@@ -100,21 +101,20 @@ pub(crate) struct TableState {
     cells: Pages<Cell>,
     len: usize,
     digest: Option<Digest>,
-    /// How many changes of the history it shows.
+    /// The number of changes in the history that it includes.
     applied: usize,
 }
 
-/// Rows in the order of their keys, once somebody has asked for it.
-type Order = OnceCell<Sorted<Slot>>;
+/// The slots of rows in the order of their keys, once that was needed.
+type KeyOrder = OnceCell<Sorted<Slot>>;
 
 impl TableState {
-    /// Shares with another state what is the same.
     pub(crate) fn share(&mut self, other: &Self) {
         self.cells.share(&other.cells);
     }
 
-    /// Makes sure that it has a digest: told from what it does not share with a state that has one or,
-    /// without such a state, from all of it.
+    /// Computes the digest if there is none. If another state is given, which must have one, only
+    /// the pages that are not shared with it are read.
     pub(crate) fn with_digest(mut self, other: Option<&Self>, dictionary: &Dictionary) -> Self {
         let mut buffer = Vec::new();
         let mut of = |row: Option<&[Cell]>| match row.and_then(present) {
@@ -142,7 +142,7 @@ impl TableState {
     }
 }
 
-/// Rows by number, with the cells that each had.
+/// Rows by slot, with the cells that they had.
 #[derive(Debug, Clone, Default)]
 struct Changes {
     slots: Vec<Slot>,
@@ -155,7 +155,7 @@ impl Changes {
         self.slots.iter().copied().zip(self.before.chunks_exact(stride))
     }
 
-    /// Adds a row as it is, unless it is there already.
+    /// Adds a row as it is now, unless it was already added.
     #[inline]
     fn note(&mut self, slot: Slot, is_there: &mut List<bool>, cells: &Pages<Cell>) {
         if !core::mem::replace(&mut is_there[slot as usize], true) {
@@ -170,7 +170,7 @@ impl Changes {
 
     #[inline]
     fn clear(&mut self) {
-        // What many events changed at once took room that few will need again.
+        // Free the memory that a large change needed, because few others will need it.
         const KEPT: usize = 1 << 12;
         if self.slots.capacity() > KEPT {
             *self = Self::default();
@@ -180,13 +180,13 @@ impl Changes {
     }
 }
 
-/// The columns of a row's cells, if the row is there.
+/// Returns the columns of a row's cells, if the row exists.
 fn present(cells: &[Cell]) -> Option<&[Cell]> {
     let (is_there, columns) = cells.split_first()?;
     (*is_there == Cell::TRUE).then_some(columns)
 }
 
-/// Whether so many changes are too many to keep up with one by one what can be made anew.
+/// Returns true if building anew takes less time than applying so many changes.
 const fn is_bulk(changes: usize, rows: usize) -> bool {
     changes > rows / 4
 }
@@ -212,7 +212,6 @@ impl Table {
         }
     }
 
-    /// How many cells of a key there are.
     pub(crate) const fn key_width(&self) -> usize {
         self.key_width
     }
@@ -226,7 +225,7 @@ impl Table {
         self.cells.get(slot as usize).unwrap_or_default()
     }
 
-    /// The columns of a row, if it is there.
+    /// Returns the columns of a row, if it exists.
     #[inline]
     pub(crate) fn row(&self, slot: Slot) -> Option<&[Cell]> {
         present(self.cells_of(slot))
@@ -237,12 +236,11 @@ impl Table {
         self.keys.get(slot as usize).unwrap_or_default()
     }
 
-    /// The slot of a key, if it ever had one.
     pub(crate) fn find(&self, key_cells: &[Cell]) -> Option<Slot> {
         self.slots.find(key_cells, |slot| self.key(slot))
     }
 
-    /// The slot of a key, which gets one if it has none.
+    /// Returns the slot of a key, which gets one if it has none.
     #[inline]
     pub(crate) fn slot(&mut self, key_cells: &[Cell]) -> Slot {
         self.find(key_cells).unwrap_or_else(|| self.add_slot(key_cells))
@@ -259,8 +257,8 @@ impl Table {
         next
     }
 
-    /// What events made of a row up to where the table is, the latest first: the event's number in the
-    /// history, the row before and the row after.
+    /// Returns the changes of a row by events, up to the table's current state and the latest
+    /// first: the event's number in the history, the row before and the row after.
     pub(crate) fn row_history(
         &self,
         slot: Slot,
@@ -270,20 +268,19 @@ impl Table {
         changes.map(move |change| (change.event, row(change.before), row(change.after)))
     }
 
-    /// How many rows there were at the last settling.
+    /// Returns the number of rows at the last settling.
     pub(crate) const fn len(&self) -> usize {
         self.len
     }
 
-    /// The door: the row in `slot` becomes `after`. `changed` is told of each cell that does.
+    /// Writes a row, or removes it if `after` is none. Calls `changed` for each cell that changes.
     #[inline]
     pub(crate) fn put(
         &mut self,
         slot: Slot,
         after: Option<&[Cell]>,
-        changed: &mut impl FnMut(Change),
+        changed: &mut impl FnMut(CellChange),
     ) {
-        // The cells of a row that is not there are all NULL.
         if self.row(slot) == after {
             return;
         }
@@ -294,7 +291,7 @@ impl Table {
         let mut set = |index: usize, at: &mut Cell, after: Cell| {
             let before = core::mem::replace(at, after);
             if before != after {
-                changed(Change { slot, index, before, after });
+                changed(CellChange { slot, index, before, after });
             }
         };
         set(0, is_there, if after.is_some() { Cell::TRUE } else { Cell::NULL });
@@ -312,12 +309,12 @@ impl Table {
         }
     }
 
-    /// Undoes a change that was not kept in the history yet.
-    pub(crate) fn take_back(&mut self, change: Change) {
+    /// Undoes a change that is not in the history yet.
+    pub(crate) fn take_back(&mut self, change: CellChange) {
         self.cells.get_mut(change.slot as usize)[change.index] = change.before;
     }
 
-    /// Takes the rows to where they were after an event, by its number in the history.
+    /// Moves the rows to their state after an event, given by its number in the history.
     pub(crate) fn cross(&mut self, event: u32) {
         let Self { history, touched, is_touched, cells, .. } = self;
         history.cross(event, |slot, index, difference| {
@@ -327,24 +324,23 @@ impl Table {
         });
     }
 
-    /// Takes the order of the keys away, which is not kept up then.
-    pub(crate) fn take_order(&mut self) -> Order {
+    /// Takes away the order of the keys, which is then not kept up to date.
+    pub(crate) fn take_order(&mut self) -> KeyOrder {
         core::mem::take(&mut self.order)
     }
 
-    /// Puts it back once the rows are those again that it is of.
-    pub(crate) fn put_order(&mut self, order: Order) {
+    /// Puts the order back. The rows must be the same as when it was taken.
+    pub(crate) fn put_order(&mut self, order: KeyOrder) {
         self.order = order;
     }
 
-    /// The rows as the last settling left them. A copy shares with them what neither of them changes.
-    pub(crate) fn keep(&self) -> TableState {
+    /// Returns the rows as the last settling left them. Copies share what neither of them changes.
+    pub(crate) fn checkpoint(&self) -> TableState {
         let (cells, digest) = (self.cells.clone(), self.digest.get());
         TableState { cells, len: self.len, digest, applied: self.history.applied() }
     }
 
-    /// Takes the rows to where they were. Unless somebody asks what changes by that, it is settled
-    /// at once.
+    /// Goes back to an earlier state. It is settled at once, unless its changes are needed.
     pub(crate) fn restore(&mut self, kept: &TableState, is_followed: bool) {
         let mut cells = kept.cells.clone();
         cells.cover(self.is_touched.len());
@@ -370,13 +366,13 @@ impl Table {
         self.digest.set(kept.digest);
     }
 
-    /// Shares with another table what is the same, apart from the rows.
+    /// Shares equal data with another table, apart from the rows.
     pub(crate) fn share(&mut self, other: &Self) {
         self.history.share(&other.history);
         self.is_touched.share(&other.is_touched);
     }
 
-    /// Forgets what events after a position did, apart from the rows.
+    /// Drops what it keeps of the events after a position, apart from the rows.
     pub(crate) fn truncate(&mut self, last: Position) {
         self.aside.truncate(last);
         if let Some(retention) = &mut self.retention {
@@ -388,7 +384,8 @@ impl Table {
         self.touched.note(slot, &mut self.is_touched, &self.cells);
     }
 
-    /// Finds the net changes since the last settling and brings what readers see up to them.
+    /// Finds the net changes since the last settling, and brings the order and the digest up to
+    /// date.
     pub(crate) fn settle(&mut self, dictionary: &Dictionary) {
         let stride = self.stride();
         let Self { touched, settled, is_touched, cells, len, .. } = self;
@@ -467,26 +464,27 @@ impl Table {
         }));
     }
 
-    /// The net changes that the last settling found: slot, before and after.
+    /// Returns the net changes that the last settling found: the slot, the row before and the row
+    /// after.
     #[inline]
     pub(crate) fn changes(&self) -> impl Iterator<Item = (Slot, Option<&[Cell]>, Option<&[Cell]>)> {
         let change = |(slot, before)| (slot, present(before), self.row(slot));
         self.settled.iter(self.stride()).map(change)
     }
 
-    /// Whether the last settling found any.
+    /// Returns true if the last settling found changes.
     pub(crate) const fn has_changes(&self) -> bool {
         !self.settled.slots.is_empty()
     }
 
-    /// Every row as a change: it is new.
+    /// Returns every row as a change that adds it.
     pub(crate) fn rows(&self) -> impl Iterator<Item = (Slot, Option<&[Cell]>, Option<&[Cell]>)> {
         (0..)
             .zip(self.cells.rows())
             .filter_map(|(slot, cells)| Some((slot, None, Some(present(cells)?))))
     }
 
-    /// The digest at the last settling.
+    /// Returns the digest of the rows at the last settling.
     pub(crate) fn digest(&self, dictionary: &Dictionary) -> Digest {
         if let Some(digest) = self.digest.get() {
             return digest;
@@ -499,7 +497,7 @@ impl Table {
         digest
     }
 
-    /// The rows at the last settling, in the order of their keys.
+    /// Returns the rows at the last settling, in the order of their keys.
     pub(crate) fn ordered(&self, dictionary: &Dictionary) -> impl Iterator<Item = Slot> {
         let every = self.every.get_or_init(|| {
             let mut every: Vec<Slot> = slots(0..self.is_touched.len()).collect();
@@ -507,7 +505,7 @@ impl Table {
             every.into_iter().collect()
         });
         let is_there = |slot: &Slot| self.row(*slot).is_some();
-        // Where most slots have no row, they are not gone through each time.
+        // If most slots have no row, a second list saves going through all of them each time.
         let is_sparse = self.len < every.len() / 4;
         let order = if is_sparse {
             self.order.get_or_init(|| every.iter().filter(is_there).collect())
@@ -517,7 +515,7 @@ impl Table {
         order.iter().filter(is_there)
     }
 
-    /// The bytes of memory that its rows take.
+    /// Returns the memory of its rows in bytes.
     pub(crate) fn memory(&self) -> usize {
         let changes = |changes: &Changes| {
             changes.slots.capacity() * size_of::<Slot>()
@@ -531,19 +529,19 @@ impl Table {
             + changes(&self.settled)
     }
 
-    /// The bytes of memory of the rows of a state that are not those of the table, or of a later state.
+    /// Returns the memory of a state's rows that neither the table nor a later state shares, in
+    /// bytes.
     pub(crate) fn memory_beside(&self, state: &TableState, later: Option<&TableState>) -> usize {
         state.cells.memory_beside(later.map_or(&self.cells, |later| &later.cells))
     }
 
-    /// The slot of a key of values, if it ever had one.
+    /// Returns the slot of a key that is given as values, if it has one.
     pub(crate) fn find_values(&self, values: &[Value], dictionary: &Dictionary) -> Option<Slot> {
         let cell = |value: &Value| dictionary.find(&value.canonical());
         self.find(&values.iter().map(cell).collect::<Option<Vec<_>>>()?)
     }
 }
 
-/// The fingerprint of a row.
 fn row_digest(row: &[Cell], dictionary: &Dictionary, buffer: &mut Vec<u8>) -> Digest {
     buffer.clear();
     for cell in row {
@@ -552,7 +550,7 @@ fn row_digest(row: &[Cell], dictionary: &Dictionary, buffer: &mut Vec<u8>) -> Di
     Digest::of(buffer)
 }
 
-/// Slots by their numbers, of which there are fewer than 2^32.
+/// Returns the slots with these numbers. There are fewer than 2^32.
 fn slots(numbers: Range<usize>) -> impl Iterator<Item = Slot> {
     numbers.map(|number| Slot::try_from(number).unwrap_or(Slot::MAX))
 }

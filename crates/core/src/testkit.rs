@@ -1,4 +1,4 @@
-//! Testing a decider in a sentence: given these events, when this command, then those events.
+//! Tests a decider in one sentence: given these events, when this command, then those events.
 //!
 //! ```
 //! use everview_core::orders::{OrderCommand, OrderEvent, Orders};
@@ -20,14 +20,14 @@ use core::fmt::Debug;
 
 use crate::command::Decider;
 
-/// A decider and the state that past events put a stream in.
+/// A decider, and the state of a stream after past events.
 #[must_use = "nothing is checked before `then`"]
 pub struct Given<'a, D: Decider> {
     decider: &'a D,
     state: D::State,
 }
 
-/// What a decider made of a command.
+/// The decision on a command.
 #[must_use = "nothing is checked before `then`"]
 pub struct Decided<D: Decider>(Result<Vec<D::Event>, D::Rejection>);
 
@@ -41,7 +41,7 @@ pub fn given<D: Decider>(decider: &D, events: impl IntoIterator<Item = D::Event>
 }
 
 impl<D: Decider> Given<'_, D> {
-    /// Lets the command be decided.
+    /// Decides the command.
     pub fn when(self, command: D::Command) -> Decided<D> {
         Decided(self.decider.decide(&self.state, command))
     }
@@ -52,7 +52,7 @@ impl<D: Decider<Event: Debug + PartialEq>> Decided<D> {
     ///
     /// # Panics
     ///
-    /// When there were others, or a rejection.
+    /// If there were other events, or a rejection.
     #[track_caller]
     pub fn then(self, events: impl IntoIterator<Item = D::Event>) {
         let expected: Vec<D::Event> = events.into_iter().collect();
@@ -66,7 +66,7 @@ impl<D: Decider<Event: Debug + PartialEq>> Decided<D> {
     ///
     /// # Panics
     ///
-    /// When the reason was another, or there were events.
+    /// If there was another reason, or if there were events.
     #[track_caller]
     pub fn then_rejected(self, reason: &str) {
         match self.0 {

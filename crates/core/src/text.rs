@@ -1,4 +1,4 @@
-//! Texts that recur, kept once each.
+//! Recurring texts, each stored once.
 
 use alloc::rc::Rc;
 use alloc::string::String;
@@ -10,29 +10,29 @@ use crate::hashed::Hashed;
 use crate::json::starts_with;
 use crate::list::List;
 
-/// Texts by code, numbered from 0 in the order they first came.
+/// Texts by code. Codes count from 0, in the order in which the texts were added.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Texts {
-    /// The first of them, which copies share.
+    /// The first texts, which copies share.
     shared: Rc<Layer>,
-    /// Those after them.
+    /// The texts after them.
     own: Layer,
 }
 
-/// Some of them, by their numbers among these.
+/// Some of the texts, numbered from 0.
 ///
-/// They lie one after the other in chunks, so that a short text costs little more than its bytes,
-/// and a chunk that is full never moves.
+/// They lie one after the other in chunks. So a short text costs little more than its bytes, and a
+/// full chunk never moves.
 #[derive(Debug, Clone, Default)]
 struct Layer {
     chunks: Vec<String>,
-    places: List<Place>,
+    places: List<TextSpan>,
     codes: Hashed,
 }
 
-/// Where a text lies.
+/// The place of a text in the chunks.
 #[derive(Debug, Clone, Copy, Default)]
-struct Place {
+struct TextSpan {
     chunk: u32,
     start: u16,
     /// [`WHOLE`] for a text that has a chunk of its own.
@@ -43,17 +43,14 @@ const CHUNK_BYTES: usize = 1 << 16;
 const WHOLE: u16 = u16::MAX;
 
 impl Texts {
-    /// How many there are.
     pub(crate) fn len(&self) -> usize {
         self.shared.len() + self.own.len()
     }
 
-    /// Makes room for so many more.
     pub(crate) fn reserve(&mut self, texts: usize) {
         self.own.reserve(self.own.len() + texts);
     }
 
-    /// The text with this code.
     #[inline]
     pub(crate) fn get(&self, code: usize) -> &str {
         match code.checked_sub(self.shared.len()) {
@@ -62,30 +59,29 @@ impl Texts {
         }
     }
 
-    /// The code of a text, if it has one.
     pub(crate) fn find(&self, text: &str) -> Option<usize> {
         self.find_hashed(hash(text.as_bytes()), text.as_bytes())
     }
 
-    /// The same of a text with this hash, by its bytes.
+    /// Returns the code of a text in bytes, which has this hash.
     #[inline]
     pub(crate) fn find_hashed(&self, hash: u32, text: &[u8]) -> Option<usize> {
         let own = || Some(self.shared.len() + self.own.find(hash, text)?);
         self.shared.find(hash, text).or_else(own)
     }
 
-    /// Sees to it that a text with this hash is found more quickly, as [`Hashed::touch`] does.
+    /// Fetches the entries of a hash into the processor's cache, see [`Hashed::touch`].
     #[inline]
     pub(crate) fn touch(&self, hash: u32) -> u32 {
         self.shared.codes.touch(hash) ^ self.own.codes.touch(hash)
     }
 
-    /// The code of a text, which gets one if it has none.
+    /// Returns the code of a text, which gets one if it has none.
     pub(crate) fn add(&mut self, text: &str) -> usize {
         self.add_bytes(text.as_bytes())
     }
 
-    /// The code of a text by its bytes. What is no text counts as an empty one.
+    /// Does the same for a text in bytes. Bytes that are not UTF-8 count as an empty text.
     #[inline]
     pub(crate) fn add_bytes(&mut self, text: &[u8]) -> usize {
         let hash = hash(text);
@@ -93,7 +89,6 @@ impl Texts {
         shared.find(hash, text).unwrap_or_else(|| shared.len() + own.add(hash, text))
     }
 
-    /// Forgets all but the first so many.
     pub(crate) fn truncate(&mut self, len: usize) {
         if len < self.shared.len() {
             self.own = (*core::mem::take(&mut self.shared)).clone();
@@ -101,9 +96,9 @@ impl Texts {
         self.own.truncate(len - self.shared.len());
     }
 
-    /// Lets copies share what there is: what is added afterwards is each one's own.
+    /// Lets copies share the current texts. Each copy adds later ones for itself.
     pub(crate) fn share(&mut self) {
-        // A few are rather copied each time than all the others once.
+        // It is cheaper to copy a few texts each time than to copy all others once.
         if self.own.len() > self.shared.len() / 4 {
             let own = core::mem::take(&mut self.own);
             if self.shared.len() == 0 {
@@ -118,12 +113,10 @@ impl Texts {
         }
     }
 
-    /// The texts by code.
     pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = &str> {
         (0..self.len()).map(|code| self.get(code))
     }
 
-    /// The bytes of memory it takes.
     pub(crate) fn memory(&self) -> usize {
         self.shared.memory() + self.own.memory()
     }
@@ -154,7 +147,7 @@ impl Layer {
         if let Some(known) = codes.add((hash, code(next)), is_it, hash_of) {
             return known as usize;
         }
-        places.push(keep(chunks, core::str::from_utf8(text).unwrap_or_default()));
+        places.push(store(chunks, core::str::from_utf8(text).unwrap_or_default()));
         next
     }
 
@@ -169,7 +162,7 @@ impl Layer {
             let last = code(places.len() - 1);
             let hash_of = |code: u32| hash_at(chunks, places[code as usize]);
             codes.remove((hash_of(last), last), hash_of);
-            if let Some(Place { chunk, start, .. }) = places.pop() {
+            if let Some(TextSpan { chunk, start, .. }) = places.pop() {
                 chunks.truncate(chunk as usize + 1);
                 chunks[chunk as usize].truncate(start.into());
             }
@@ -184,7 +177,7 @@ impl Layer {
 }
 
 #[inline]
-fn text_at(chunks: &[String], Place { chunk, start, len }: Place) -> &str {
+fn text_at(chunks: &[String], TextSpan { chunk, start, len }: TextSpan) -> &str {
     let chunk = &chunks[chunk as usize];
     match len {
         WHOLE => chunk,
@@ -192,12 +185,12 @@ fn text_at(chunks: &[String], Place { chunk, start, len }: Place) -> &str {
     }
 }
 
-fn hash_at(chunks: &[String], place: Place) -> u32 {
+fn hash_at(chunks: &[String], place: TextSpan) -> u32 {
     hash(text_at(chunks, place).as_bytes())
 }
 
 #[inline]
-fn is_at(chunks: &[String], place: Place, text: &[u8]) -> bool {
+fn is_at(chunks: &[String], place: TextSpan, text: &[u8]) -> bool {
     let chunk = chunks[place.chunk as usize].as_bytes();
     match place.len {
         WHOLE => chunk == text,
@@ -211,15 +204,15 @@ fn is_at(chunks: &[String], place: Place, text: &[u8]) -> bool {
 }
 
 /// Puts a text at the end of the chunks.
-fn keep(chunks: &mut Vec<String>, text: &str) -> Place {
+fn store(chunks: &mut Vec<String>, text: &str) -> TextSpan {
     let is_whole = text.len() >= usize::from(WHOLE);
-    // A chunk that is longer is that of a long text alone.
+    // A longer chunk belongs to a single long text.
     let has_room = |last: &String| {
         let is_open = !is_whole && last.len() < usize::from(WHOLE);
         is_open && last.len() + text.len() <= CHUNK_BYTES.min(last.capacity())
     };
     if !chunks.last().is_some_and(has_room) {
-        // The first chunk is small: many a table of texts holds a few names only.
+        // The first chunk is small, because many tables of texts hold only a few names.
         let room = if chunks.is_empty() { CHUNK_BYTES / 64 } else { CHUNK_BYTES };
         chunks.push(String::with_capacity(room.max(text.len())));
     }
@@ -228,15 +221,14 @@ fn keep(chunks: &mut Vec<String>, text: &str) -> Place {
     let start = u16::try_from(chunk.len()).unwrap_or(0);
     chunk.push_str(text);
     let len = if is_whole { WHOLE } else { u16::try_from(text.len()).unwrap_or(WHOLE) };
-    Place { chunk: u32::try_from(index).unwrap_or(u32::MAX), start, len }
+    TextSpan { chunk: u32::try_from(index).unwrap_or(u32::MAX), start, len }
 }
 
-/// More than 2^32 of them do not fit into memory by far.
+/// Returns a number as a code. Memory has room for far fewer than 2^32 texts.
 fn code(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
-/// By what a text is found.
 #[inline]
 #[expect(clippy::cast_possible_truncation, reason = "half of the bits are enough")]
 pub(crate) fn hash(text: &[u8]) -> u32 {

@@ -1,11 +1,21 @@
-//! Time as a number that is told, never asked for.
+//! Timestamps, and how they are read from text and printed. Nothing here reads a clock: callers
+//! pass in the current time.
+
+mod format;
+pub(crate) mod moment;
+pub(crate) mod written;
 
 use alloc::string::{String, ToString as _};
 use core::fmt;
 
-/// A moment: microseconds since 1970-01-01T00:00:00Z, within the years 0000 to 9999.
+pub(crate) use format::{DateOrder, TimeUnit, digits, number_in, whole};
+pub use format::{TimeFormat, TimeFormatError, TimeProblem};
+pub(crate) use written::{DateNumbers, WrittenTime};
+
+/// A moment in microseconds since 1970-01-01T00:00:00Z, within the years 0000 to 9999.
 ///
-/// Digits finer than a microsecond are cut off when a text is read; the event keeps its own text.
+/// Digits finer than a microsecond are cut off when a text is read. The event keeps the original
+/// text.
 ///
 /// ```
 /// use everview_core::Timestamp;
@@ -25,10 +35,11 @@ impl Timestamp {
     /// The last microsecond of the year 9999.
     pub const MAX: Self = Self(253_402_300_799_999_999);
 
-    /// The moment that many milliseconds after 1970-01-01T00:00:00Z, held within
+    /// Returns the moment `millis` milliseconds after 1970-01-01T00:00:00Z, limited to
     /// [`Timestamp::MIN`] and [`Timestamp::MAX`].
     pub const fn from_millis(millis: i64) -> Self {
-        // That no number overflows is found out by comparing: WebAssembly multiplies 64 bits only.
+        // This compares first instead of using a checked multiplication, which needs 128 bits.
+        // WebAssembly multiplies only 64 bits at once.
         if millis < Self::MIN.millis() {
             Self::MIN
         } else if millis > Self::MAX.millis() {
@@ -38,7 +49,7 @@ impl Timestamp {
         }
     }
 
-    /// The moment that many microseconds after 1970-01-01T00:00:00Z, held within
+    /// Returns the moment `micros` microseconds after 1970-01-01T00:00:00Z, limited to
     /// [`Timestamp::MIN`] and [`Timestamp::MAX`].
     pub const fn from_micros(micros: i64) -> Self {
         if micros < Self::MIN.0 {
@@ -50,28 +61,30 @@ impl Timestamp {
         }
     }
 
-    /// Whole milliseconds since 1970-01-01T00:00:00Z.
+    /// Returns the whole milliseconds since 1970-01-01T00:00:00Z.
     pub const fn millis(self) -> i64 {
         self.0.div_euclid(1_000)
     }
 
-    /// Microseconds since 1970-01-01T00:00:00Z.
+    /// Returns the microseconds since 1970-01-01T00:00:00Z.
     pub const fn micros(self) -> i64 {
         self.0
     }
 
-    /// The moment that many milliseconds later.
+    /// Returns the moment `millis` milliseconds later, limited to [`Timestamp::MIN`] and
+    /// [`Timestamp::MAX`].
     pub const fn plus_millis(self, millis: i64) -> Self {
         Self::from_micros(self.0.saturating_add(millis.saturating_mul(1_000)))
     }
 
-    /// Milliseconds from `earlier` to this moment; negative when this one is the earlier.
+    /// Returns the milliseconds from `earlier` to this moment. They are negative if this moment is
+    /// the earlier one.
     pub const fn millis_since(self, earlier: Self) -> i64 {
         (self.0 - earlier.0).div_euclid(1_000)
     }
 }
 
-/// A text that is no date and time. Nothing was changed.
+/// A text that is not a date or time.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("expected a time such as 2026-11-22T10:00:00Z, found `{found}`")]
 pub struct TimestampError {
@@ -82,27 +95,34 @@ pub struct TimestampError {
 impl core::str::FromStr for Timestamp {
     type Err = TimestampError;
 
-    /// Reads RFC 3339, also with a space for the `T`, without seconds' fraction, offset or time of
-    /// day (then UTC and midnight are meant).
+    /// Reads RFC 3339, also with a space instead of the `T`. The fraction, the seconds, the offset
+    /// and the time of day may be missing: UTC and midnight are the defaults. Other texts are read
+    /// if they are unambiguous, such as `Fri, 02 Jan 2026 15:17:31 GMT` or `2026/01/02 15:17`.
     fn from_str(text: &str) -> Result<Self, TimestampError> {
-        Self::from_bytes(text.as_bytes()).ok_or_else(|| TimestampError { found: text.to_string() })
+        let other = || match written::read(text.as_bytes()) {
+            Some(WrittenTime::Moment(time)) => Some(time),
+            _ => None,
+        };
+        let time = Self::from_plain(text.as_bytes()).or_else(other);
+        time.ok_or_else(|| TimestampError { found: text.to_string() })
     }
 }
 
 impl Timestamp {
-    /// The same of bytes, if they are such a text.
+    /// Reads a text in RFC 3339 or nearly so.
     #[inline]
-    pub(crate) fn from_bytes(text: &[u8]) -> Option<Self> {
+    pub(crate) fn from_plain(text: &[u8]) -> Option<Self> {
         match text.try_into() {
-            Ok(text) => usual(text).or_else(|| parse(text)),
+            Ok(text) => parse_usual(text).or_else(|| parse(text)),
             Err(_) => parse(text),
         }
     }
 }
 
-/// The moment of a text such as `2026-11-22T10:00:00.000Z`, as most are.
+/// Reads a text such as `2026-11-22T10:00:00.000Z`, as most are. Returns none for any other, which
+/// [`parse`] may still read.
 #[inline]
-fn usual(text: &[u8; 24]) -> Option<Timestamp> {
+fn parse_usual(text: &[u8; 24]) -> Option<Timestamp> {
     let [y1, y2, y3, y4, b'-', m1, m2, b'-', d1, d2, b'T', rest @ ..] = *text else { return None };
     let [h1, h2, b':', n1, n2, b':', s1, s2, b'.', f1, f2, f3, b'Z'] = rest else { return None };
     let digits = [y1, y2, y3, y4, m1, m2, d1, d2, h1, h2, n1, n2, s1, s2, f1, f2, f3];
@@ -116,7 +136,7 @@ fn usual(text: &[u8; 24]) -> Option<Timestamp> {
     let (day, hour) = (d1 * 10 + d2, h1 * 10 + h2);
     let (minute, second) = (n1 * 10 + n2, s1 * 10 + s2);
     let millis = (f1 * 10 + f2) * 10 + f3;
-    // The last days of months and leap seconds are looked at more closely.
+    // [`parse`] checks the last days of months and leap seconds.
     if !(1..=12).contains(&month)
         || !(1..=28).contains(&day)
         || hour > 23
@@ -149,7 +169,7 @@ fn parse(text: &[u8]) -> Option<Timestamp> {
     (Timestamp::MIN.0..=Timestamp::MAX.0).contains(&micros).then_some(Timestamp(micros))
 }
 
-/// Microseconds from midnight UTC of `13:45:40.276+02:00`.
+/// Returns the microseconds since midnight UTC of a text such as `13:45:40.276+02:00`.
 fn time_of_day(text: &[u8]) -> Option<i64> {
     let hour = number(text, 0, 2)?;
     let minute = number(text, 3, 2)?;
@@ -172,7 +192,7 @@ fn time_of_day(text: &[u8]) -> Option<i64> {
             at = 9 + digits;
         }
     }
-    // A leap second is read as the last second of its minute: the scale has none.
+    // Timestamps have no leap seconds, so one is read as the second before it.
     if second > 60 {
         return None;
     }
@@ -223,8 +243,8 @@ fn days_in_month(year: i64, month: i64) -> i64 {
     }
 }
 
-/// Days since 1970-01-01 in the proleptic Gregorian calendar, counted from March so that the leap
-/// day comes last.
+/// Returns the days since 1970-01-01 in the proleptic Gregorian calendar. Years are counted from
+/// March, so the leap day comes last.
 fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
     let year = if month <= 2 { year - 1 } else { year };
     let era = year.div_euclid(400);
@@ -233,7 +253,8 @@ fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
     era * 146_097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year - 719_468
 }
 
-/// Of the days of any number of microseconds. Dividing numbers of 32 bits is much quicker.
+/// Returns the year, month and day of a number of days since 1970-01-01, which a timestamp in
+/// microseconds can have. It divides numbers of 32 bits, which is much quicker than with 64.
 fn civil_from_days(days: i64) -> (i64, i64, i64) {
     let shifted = i32::try_from(days + 719_468).unwrap_or_default();
     let era = shifted.div_euclid(146_097);
@@ -248,7 +269,7 @@ fn civil_from_days(days: i64) -> (i64, i64, i64) {
     (year, month.into(), day.into())
 }
 
-/// A date with the time of its day, in UTC.
+/// A date and a time of day in UTC.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Civil {
     pub(crate) year: i64,
@@ -259,7 +280,7 @@ pub(crate) struct Civil {
 }
 
 impl Civil {
-    /// The date of so many microseconds since 1970.
+    /// Returns the date and time of a number of microseconds since 1970.
     pub(crate) fn of(micros: i64) -> Self {
         let (year, month, day) = civil_from_days(micros.div_euclid(MICROS_PER_DAY));
         Self { year, month, day, micros: micros.rem_euclid(MICROS_PER_DAY) }
@@ -269,33 +290,33 @@ impl Civil {
         days_from_civil(self.year, self.month, self.day)
     }
 
-    /// Microseconds since 1970.
+    /// Returns the microseconds since 1970.
     pub(crate) fn micros_since_1970(self) -> i64 {
         self.days() * MICROS_PER_DAY + self.micros
     }
 
-    /// From Sunday, which is 0.
+    /// Returns the day of the week. Sunday is 0.
     pub(crate) fn weekday(self) -> i64 {
         (self.days() + 4).rem_euclid(7)
     }
 
-    /// From the first of January, which is 1.
+    /// Returns the day of the year. The first of January is 1.
     pub(crate) fn day_of_year(self) -> i64 {
         self.days() - days_from_civil(self.year, 1, 1) + 1
     }
 }
 
-/// The longest text of a moment: with microseconds.
+/// The length of the longest text that is printed, with microseconds.
 pub(crate) const TEXT_BYTES: usize = 27;
 
 impl Timestamp {
-    /// The moment as it is printed, in `text`.
+    /// Writes the moment into `text` and returns the part that is used.
     pub(crate) fn write(self, text: &mut [u8; TEXT_BYTES]) -> &str {
         let days = self.0.div_euclid(MICROS_PER_DAY);
         let (year, month, day) = civil_from_days(days);
         let micros = self.0 - days * MICROS_PER_DAY;
         let seconds = micros / 1_000_000;
-        // Written digit by digit: views read the time of many an event.
+        // This writes digit by digit, because views print the times of many events.
         let [year, month, day, fraction, seconds] =
             [year, month, day, micros - seconds * 1_000_000, seconds]
                 .map(|number| u32::try_from(number).unwrap_or_default());
@@ -346,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn other_writings_mean_the_same_moment() {
+    fn a_moment_may_be_written_in_several_ways() {
         let moment: Timestamp = "2011-10-11T11:45:00.000Z".parse().unwrap();
         for text in [
             "2011-10-11 13:45+02:00",
@@ -363,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_time_is_refused_with_its_text() {
+    fn a_text_that_is_not_a_time_is_refused_and_quoted() {
         for text in [
             "",
             "today",

@@ -1,8 +1,8 @@
-//! Lifting events of old versions to what projectors read.
+//! Upcasting: converts events of old versions to those that projectors read.
 //!
-//! A version of an event is named as an event type: `OrderPlaced.v1`. An [`Upcaster`] leads from one
-//! such name to another, and an event goes from one to the next until no upcaster begins where it
-//! is. The log keeps what came in; only what projectors see is lifted.
+//! Versions are named like event types, for example `OrderPlaced.v1`. An [`Upcaster`] leads from
+//! one version to another, and an event goes on until no upcaster starts from its version. The log
+//! keeps what was recorded; only projectors see the converted event.
 
 mod chain;
 mod recipe;
@@ -18,99 +18,65 @@ use crate::cell::{Cell, Dictionary};
 use crate::event::{EventField, whole};
 use crate::json::{Json, JsonError};
 use crate::order;
-use crate::sql::{EvaluateError, Expr, Leaf, Name, Scope, SqlError, Step, parse_expr};
-use crate::{DefineProblem, Event, Upcaster, Value};
+use crate::sql::{EvaluateError, Expr, Leaf, Name, PathStep, Scope, SqlError, parse_expr};
+use crate::{DefineProblem, Event, Upcaster, UpcasterProblem, Value};
 use recipe::Recipe;
 
-/// An upcaster that cannot be used: the version it begins at, the part of it and what is wrong
-/// there.
+/// An upcaster that cannot be used: the version that it starts from, and what is wrong.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Unusable {
     pub(crate) from: String,
     pub(crate) wrong: Wrong,
 }
 
-/// A part of an upcaster, such as `.compute.total`, or none, and what is wrong with it.
+/// The part of an upcaster that is wrong, such as `.compute.total`, and the problem. The part is
+/// empty if it is the whole upcaster.
 pub(crate) type Wrong = (String, DefineProblem);
 
-/// What is wrong with an upcaster.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum UpcasterProblem {
-    /// A version between two others from which no upcaster leads on.
-    #[error("expected an upcaster from `{from}` towards `{to}`, found none")]
-    Gap {
-        /// The version that nothing lifts.
-        from: String,
-        /// The next version that is known.
-        to: String,
-    },
-    /// Versions that are lifted to each other without end.
-    #[error("`{from}` is lifted to `{to}`, which is lifted to `{from}` again")]
-    Cycle {
-        /// A version.
-        from: String,
-        /// The next one.
-        to: String,
-    },
-    /// A second upcaster from the same version.
-    #[error("a second upcaster from this version")]
-    Again,
-    /// A field that is made in two ways.
-    #[error("the field `{field}` is made twice")]
-    SameField {
-        /// The field.
-        field: String,
-    },
-    /// A version that is read from the event, of an upcaster whose name has no number.
-    #[error("expected a name such as `OrderPlaced.v1`, whose number `version` is compared with")]
-    NoNumber,
-}
-
-/// An event could not be lifted to the version that projectors read.
+/// An event that could not be converted to the version that projectors read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("from `{from}` to `{to}`: {problem}")]
 pub struct UpcastError {
-    /// The version it had.
+    /// The version of the event.
     pub from: String,
-    /// The version it should have got.
+    /// The version that it should have got.
     pub to: String,
-    /// Why it did not.
+    /// The reason.
     pub problem: Box<UpcastProblem>,
 }
 
-/// Why an event could not be lifted.
+/// The reason why an event could not be converted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum UpcastProblem {
-    /// An expression has no value for it.
+    /// An expression has no value for the event.
     #[error("{place}: {error}")]
     Evaluate {
         /// The part, such as `compute.total`.
         place: String,
-        /// Why.
+        /// The error.
         error: EvaluateError,
     },
-    /// Its data is no object.
+    /// The event's data is no object.
     #[error("expected data that is an object")]
     NotObject,
-    /// A field that is to be split is no text.
+    /// A field that should be split is no text.
     #[error("split.{field}: expected a text, found {found}")]
     NotText {
         /// The field.
         field: String,
-        /// How its value begins.
+        /// The start of its value.
         found: String,
     },
-    /// An upcaster written in Rust gave data that is not JSON.
+    /// An upcaster written in Rust returned data that is not JSON.
     #[error("the new data is not JSON: {0}")]
     NotJson(JsonError),
-    /// An upcaster written in Rust says no.
+    /// An upcaster written in Rust refused the event.
     #[error("{0}")]
     Refused(String),
 }
 
-/// From an event to its data in the next version, as JSON text.
+/// Returns an event's data in the next version, as JSON text.
 pub(crate) type Code = Rc<dyn Fn(&Event<'_>) -> Result<String, String>>;
 
 /// An upcaster written in Rust.
@@ -127,22 +93,22 @@ impl fmt::Debug for Coded {
     }
 }
 
-/// All upcasters of an engine, checked and ready.
+/// All upcasters of an engine, compiled.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Upcasters {
     steps: Vec<Lift>,
-    /// Of each type of event that may be lifted, the steps it may begin with: those that read the
-    /// version from the event first.
+    /// For each event type that may be converted, the possible first upcasters. Those that read the
+    /// version from the event come first.
     first: BTreeMap<String, Vec<usize>>,
 }
 
-/// One upcaster at work.
+/// A compiled upcaster.
 #[derive(Clone)]
 struct Lift {
     from: String,
     to: String,
-    /// Where an event tells its version, and which one is meant.
-    version: Option<(Expr<Source>, i64)>,
+    /// The field with an event's version, and the number that it must have.
+    version: Option<(Expr<Lookup>, i64)>,
     how: How,
 }
 
@@ -158,23 +124,23 @@ impl fmt::Debug for Lift {
     }
 }
 
-/// What became of an event.
+/// An event after its conversion.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Lifted {
     pub(crate) event_type: String,
-    /// Valid JSON text.
+    /// The data, as valid JSON text.
     pub(crate) data: String,
 }
 
-/// Where an expression takes a value from.
+/// A value that an expression looks up in an event.
 #[derive(Debug, Clone, PartialEq)]
-enum Source {
+enum Lookup {
     Event(EventField),
     Data(Name),
 }
 
 impl Lifted {
-    /// The event as it was lifted.
+    /// Returns the event after its conversion.
     pub(crate) fn event<'a>(&'a self, recorded: &Event<'a>) -> Event<'a> {
         let (event_type, data) = (&*self.event_type, (&*self.data).into());
         Event { event_type, data, ..recorded.clone() }
@@ -217,12 +183,12 @@ impl Upcasters {
         Ok(Self { steps, first })
     }
 
-    /// Whether events of this type may be lifted.
+    /// Returns true if events of this type may be converted.
     pub(crate) fn concern(&self, event_type: &str) -> bool {
         self.first.contains_key(event_type)
     }
 
-    /// The versions that events of this type may end at.
+    /// Returns the versions that events of this type may get in the end.
     pub(crate) fn ends(&self, event_type: &str) -> Vec<&str> {
         let firsts = self.first.get(event_type).map_or(&[][..], Vec::as_slice);
         let end = |index: &usize| {
@@ -238,15 +204,15 @@ impl Upcasters {
         ends
     }
 
-    /// The types of events that are lifted with the upcaster from a version, and those that they may
-    /// end at.
+    /// Returns the event types that the upcaster from a version applies to, and those that they may
+    /// get in the end.
     pub(crate) fn around(&self, from: &str) -> Vec<String> {
         let name = chain::numbered(from).map_or(from, |(name, _)| name);
         let ends = [from, name].into_iter().flat_map(|name| self.ends(name));
         ends.chain([from, name]).map(Into::into).collect()
     }
 
-    /// Lifts an event as far as upcasters lead; none if it is of the latest version.
+    /// Converts an event as far as upcasters lead. Returns none if no upcaster applies.
     pub(crate) fn lift(&self, event: &Event<'_>) -> Result<Option<Lifted>, UpcastError> {
         let Some(mut step) = self.begin(event) else { return Ok(None) };
         let mut lifted: Option<Lifted> = None;
@@ -258,7 +224,8 @@ impl Upcasters {
                 Some(lifted) => lifted.event(event),
             };
             let data = match how {
-                // A text that only this event has is of no use to the next.
+                // Each event gets a dictionary of its own, because the next one has no use for its
+                // texts.
                 How::Declared(recipe) => recipe.apply(&now, &mut Dictionary::default()),
                 How::Code(code) => by_code(code, &now),
             };
@@ -275,7 +242,7 @@ impl Upcasters {
         }
     }
 
-    /// The first upcaster of an event. A version that cannot be read is none of those known.
+    /// Returns the first upcaster for an event. A version that cannot be read fits none.
     fn begin(&self, event: &Event<'_>) -> Option<usize> {
         let firsts = self.first.get(event.event_type)?;
         firsts.iter().copied().find(|index| {
@@ -285,7 +252,7 @@ impl Upcasters {
                 return true;
             }
             let mut dictionary = Dictionary::default();
-            let found = version.evaluate(&mut EventScope { event, dictionary: &mut dictionary });
+            let found = version.evaluate(&mut UpcastScope { event, dictionary: &mut dictionary });
             found.is_ok_and(|cell| dictionary.value(cell) == Value::Int(*number))
         })
     }
@@ -297,18 +264,18 @@ fn by_code(code: &Code, event: &Event<'_>) -> Result<String, UpcastProblem> {
     Ok(checked.text().to_string())
 }
 
-fn version(from: &str, text: &str) -> Result<(Expr<Source>, i64), Wrong> {
+fn version(from: &str, text: &str) -> Result<(Expr<Lookup>, i64), Wrong> {
     let (_, number) = chain::numbered(from).ok_or_else(|| wrong(UpcasterProblem::NoNumber))?;
     Ok((compile(".version", text)?, whole(number)))
 }
 
-/// What is wrong with an upcaster as a whole.
+/// Returns a problem with an upcaster as a whole.
 fn wrong(problem: UpcasterProblem) -> Wrong {
     (String::new(), problem.into())
 }
 
-/// An expression over an event.
-fn compile(place: &str, text: &str) -> Result<Expr<Source>, Wrong> {
+/// Compiles an expression over an event.
+fn compile(place: &str, text: &str) -> Result<Expr<Lookup>, Wrong> {
     let bind = |expr: &Expr<Leaf>| {
         expr.try_map(&mut |node| match node {
             Expr::Leaf(Leaf::Name(name)) => source(name).map(|source| Some(Expr::Leaf(source))),
@@ -322,36 +289,36 @@ fn compile(place: &str, text: &str) -> Result<Expr<Source>, Wrong> {
     bound.map_err(|error| (place.to_string(), error.into()))
 }
 
-fn source(name: &Name) -> Result<Source, SqlError> {
+fn source(name: &Name) -> Result<Lookup, SqlError> {
     match name.steps.as_slice() {
-        [Step::Field(first), ..] if first.eq_ignore_ascii_case("data") => {
-            Some(Source::Data(name.clone()))
+        [PathStep::Field(first), ..] if first.eq_ignore_ascii_case("data") => {
+            Some(Lookup::Data(name.clone()))
         }
-        [Step::Field(first)] => EventField::find(first).map(Source::Event),
+        [PathStep::Field(first)] => EventField::find(first).map(Lookup::Event),
         _ => None,
     }
     .ok_or_else(|| SqlError::unknown_column(name, &EventField::names()))
 }
 
 /// An event as the expressions of an upcaster see it.
-struct EventScope<'a> {
+struct UpcastScope<'a> {
     event: &'a Event<'a>,
     dictionary: &'a mut Dictionary,
 }
 
-impl Scope<Source> for EventScope<'_> {
-    fn leaf(&mut self, source: &Source) -> Result<Cell, EvaluateError> {
+impl Scope<Lookup> for UpcastScope<'_> {
+    fn leaf(&mut self, source: &Lookup) -> Result<Cell, EvaluateError> {
         let Self { event, dictionary } = self;
         Ok(match source {
-            Source::Event(EventField::Id) => dictionary.text(&event.id),
-            Source::Event(EventField::Source) => dictionary.text(event.source),
-            Source::Event(EventField::Subject) => dictionary.text(event.subject),
-            Source::Event(EventField::Type) => dictionary.text(event.event_type),
-            Source::Event(EventField::Time) => event.time.map_or(Cell::NULL, Dictionary::moment),
-            Source::Event(EventField::Position) => dictionary.integer(whole(event.position.get())),
-            Source::Event(EventField::Epoch) => dictionary.integer(whole(event.epoch.get())),
-            Source::Event(EventField::StreamVersion) => dictionary.integer(whole(event.version)),
-            Source::Data(name) => {
+            Lookup::Event(EventField::Id) => dictionary.text(&event.id),
+            Lookup::Event(EventField::Source) => dictionary.text(event.source),
+            Lookup::Event(EventField::Subject) => dictionary.text(event.subject),
+            Lookup::Event(EventField::Type) => dictionary.text(event.event_type),
+            Lookup::Event(EventField::Time) => event.time.map_or(Cell::NULL, Dictionary::moment),
+            Lookup::Event(EventField::Position) => dictionary.integer(whole(event.position.get())),
+            Lookup::Event(EventField::Epoch) => dictionary.integer(whole(event.epoch.get())),
+            Lookup::Event(EventField::StreamVersion) => dictionary.integer(whole(event.version)),
+            Lookup::Data(name) => {
                 let Some(json) = part(event, name) else { return Ok(Cell::NULL) };
                 let value = Value::from_json(json).ok_or_else(|| EvaluateError::Number {
                     path: name.to_string(),
@@ -367,11 +334,11 @@ impl Scope<Source> for EventScope<'_> {
     }
 }
 
-/// What a path leads to in an event's data.
+/// Returns the value at a path in an event's data.
 fn part<'e>(event: &'e Event<'_>, name: &Name) -> Option<Json<'e>> {
     name.steps[1..].iter().try_fold(Json::from_checked(&event.data), |json, step| match step {
-        Step::Field(field) => json.get(field),
-        Step::Element(index) => json.elements().nth(*index),
+        PathStep::Field(field) => json.get(field),
+        PathStep::Element(index) => json.elements().nth(*index),
     })
 }
 

@@ -1,5 +1,6 @@
-//! What a cell of a row holds.
+//! The values in the rows of views.
 
+use alloc::string::ToString as _;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
@@ -8,14 +9,16 @@ use core::hash::{Hash, Hasher};
 
 use crate::Decimal;
 use crate::json::Json;
+use crate::time::moment;
 
-/// A value of a row: never a binary float.
+/// A value of a row. Numbers are exact, never binary floats.
 ///
-/// Values are ordered as `SQLite` orders them, NULL first, then numbers, then texts by their bytes,
-/// with booleans after NULL. `1` and `1.0` are equal.
+/// Values are ordered as in SQLite: NULL first, then numbers, then texts by their bytes. Booleans
+/// come between NULL and the numbers. `1` and `1.0` are equal. Texts that are a date with a time of
+/// day are ordered by their moments.
 #[derive(Debug, Clone, Default)]
 pub enum Value {
-    /// Nothing known.
+    /// No value.
     #[default]
     Null,
     /// True or false.
@@ -31,17 +34,18 @@ pub enum Value {
 /// A row of a view: the key's columns first, then the others.
 pub type Row = Arc<[Value]>;
 
-/// What names a row within its view.
+/// The key of a row, which is unique in its view.
 pub type Key = Arc<[Value]>;
 
 impl Value {
-    /// A text.
+    /// Returns a text as a value.
     pub fn text(text: &str) -> Self {
         Self::Text(text.into())
     }
 
-    /// The value of a JSON value; none for a number that cannot be kept exactly: an integer beyond
-    /// 64 bits or a decimal beyond what [`Decimal`] holds. Objects and arrays become their text.
+    /// Returns a JSON value as a value of a row, or none if it is a number too large for a
+    /// [`Decimal`]. An integer beyond 64 bits becomes a [`Decimal`], and so does a number with a
+    /// fraction or exponent, which may be rounded. Objects and arrays become their text.
     pub fn from_json(json: Json<'_>) -> Option<Self> {
         let text = json.text();
         Some(match text.as_bytes().first()? {
@@ -53,25 +57,28 @@ impl Value {
                 if text.bytes().any(|byte| matches!(byte, b'.' | b'e' | b'E')) {
                     Self::Decimal(text.parse().ok()?)
                 } else {
-                    Self::Int(text.parse().ok()?)
+                    match text.parse() {
+                        Ok(number) => Self::Int(number),
+                        Err(_) => Self::Decimal(text.parse().ok()?),
+                    }
                 }
             }
             _ => Self::text(text),
         })
     }
 
-    /// Whether it is NULL.
+    /// Returns true if the value is NULL.
     pub const fn is_null(&self) -> bool {
         matches!(self, Self::Null)
     }
 
-    /// Whether two values are the same in every respect, be they equal or not: `1` and `1.0` are
-    /// equal, but not the same.
+    /// Returns true if two values are equal and of the same kind. `1` and `1.0` are equal, but not
+    /// of the same kind.
     pub(crate) fn is_same(&self, other: &Self) -> bool {
         self == other && self.kind() == other.kind()
     }
 
-    /// The name of its kind, as messages say it.
+    /// Returns the name of the value's kind, for messages.
     pub const fn kind(&self) -> &'static str {
         match self {
             Self::Null => "NULL",
@@ -82,7 +89,7 @@ impl Value {
         }
     }
 
-    /// The number it is, if it is one.
+    /// Returns the value if it is a number. A boolean counts as 0 or 1.
     pub fn as_decimal(&self) -> Option<Decimal> {
         match self {
             Self::Bool(truth) => Some(i64::from(*truth).into()),
@@ -92,8 +99,8 @@ impl Value {
         }
     }
 
-    /// Appends bytes that are equal for equal values and differ for different ones, also when
-    /// values follow each other.
+    /// Appends a code that is the same for equal values and different for all others. This also
+    /// holds for the codes of several values in a row.
     pub(crate) fn encode(&self, out: &mut Vec<u8>) {
         match self {
             Self::Null => out.push(0),
@@ -102,7 +109,7 @@ impl Value {
             Self::Int(_) | Self::Decimal(_) => {
                 let number = self.as_decimal().unwrap_or(Decimal::ZERO);
                 out.push(1);
-                out.extend_from_slice(&number.scale().to_le_bytes());
+                out.extend_from_slice(&number.places().to_le_bytes());
                 out.extend_from_slice(&number.mantissa().to_le_bytes());
             }
         }
@@ -120,7 +127,8 @@ impl Value {
         out.extend_from_slice(text.as_bytes());
     }
 
-    /// The one of its equals that stands for all: the integer for a decimal that is one.
+    /// Returns the value that represents all equal ones: an integer instead of a decimal without a
+    /// fraction.
     pub(crate) fn canonical(&self) -> Self {
         match self {
             Self::Decimal(number) => number.to_i64().map_or_else(|| self.clone(), Self::Int),
@@ -138,10 +146,24 @@ impl Value {
     }
 }
 
+/// Returns the number in a text, if the text is written exactly as that number is printed.
+pub(crate) fn number_of(text: &str) -> Option<Value> {
+    let digits = text.strip_prefix('-').unwrap_or(text).as_bytes();
+    if !digits.first()?.is_ascii_digit() || text.len() > 40 {
+        return None;
+    }
+    if digits.iter().all(u8::is_ascii_digit) && digits.len() < 19 {
+        let is_printed = digits[0] != b'0' || text == "0";
+        return text.parse().ok().filter(|_| is_printed).map(Value::Int);
+    }
+    let number: Decimal = text.parse().ok()?;
+    (number.to_string() == text).then(|| Value::Decimal(number).canonical())
+}
+
 impl PartialEq for Value {
     fn eq(&self, other: &Self) -> bool {
         match (self, other) {
-            // Names that recur are shared, so most equal texts are one text.
+            // Recurring texts are shared, so most equal texts have the same address.
             (Self::Text(a), Self::Text(b)) => Arc::ptr_eq(a, b) || a == b,
             _ => self.cmp(other).is_eq(),
         }
@@ -160,7 +182,7 @@ impl Ord for Value {
     fn cmp(&self, other: &Self) -> Ordering {
         match (self, other) {
             (Self::Int(a), Self::Int(b)) => a.cmp(b),
-            (Self::Text(a), Self::Text(b)) => a.cmp(b),
+            (Self::Text(a), Self::Text(b)) => moment::compare(a, b),
             _ => match (self.rank(), other.rank()) {
                 (a, b) if a == b => self.as_decimal().cmp(&other.as_decimal()),
                 (a, b) => a.cmp(&b),
@@ -262,10 +284,13 @@ mod tests {
     }
 
     #[test]
-    fn json_becomes_a_value_or_nothing_but_never_another_number() {
+    fn json_becomes_a_value_and_only_a_number_that_is_too_large_does_not() {
         let value = |text: &'static str| Value::from_json(Json::parse(text).unwrap());
         assert_eq!(value("9223372036854775807"), Some(i64::MAX.into()));
-        assert_eq!(value("9223372036854775808"), None);
+        let decimal = |text: &str| Some(Value::Decimal(text.parse().unwrap()));
+        assert_eq!(value("9223372036854775808"), decimal("9223372036854775808"));
+        assert_eq!(value("1.7976931348623157e308"), decimal("1.7976931348623157e308"));
+        assert_eq!(value("5e-324"), decimal("0"));
         assert_eq!(value("1e400"), None);
         assert_eq!(value("[1, 2]"), Some("[1, 2]".into()));
         assert_eq!(value("null"), Some(Value::Null));

@@ -5,7 +5,7 @@ use core::cell::UnsafeCell;
 
 use dlmalloc::Dlmalloc;
 
-/// What the host is asked for at least.
+/// The least that is asked from the host at once.
 const STEP_BYTES: usize = 4 << 20;
 
 #[global_allocator]
@@ -22,7 +22,7 @@ struct Heap(UnsafeCell<Dlmalloc>);
 // SAFETY: without atomics, a module has one thread.
 unsafe impl Sync for Heap {}
 
-// SAFETY: each method hands on to the one of `Dlmalloc` that has the same contract. Nobody else borrows it:
+// SAFETY: each method calls the one of `Dlmalloc` with the same contract. Nobody else borrows it:
 // there is one thread, and none of these methods calls back.
 unsafe impl GlobalAlloc for Heap {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {

@@ -1,9 +1,9 @@
-//! The memory of a WebAssembly module, which grows in large steps.
+//! The allocator of a WebAssembly module, which grows its memory in large steps.
 //!
-//! Whoever links this crate gets the allocator that the standard library has anyway, but one that asks
-//! the host for 4 MiB at a time instead of for 64 KiB. Whenever a memory grows, JavaScript has a new
-//! `ArrayBuffer`, and V8 collects garbage, which takes a millisecond and more: a tenth of the time in
-//! which a million events are read. On other targets it does nothing.
+//! A module that links this crate uses the same allocator as the standard library, but asks the
+//! host for 4 MiB at a time instead of 64 KiB. Each time a memory grows, JavaScript gets a new
+//! `ArrayBuffer` and V8 collects garbage, which takes a millisecond and more: a tenth of the time
+//! in which a million events are read. On other targets the crate does nothing.
 //!
 //! ```
 //! // In the crate that becomes the module.
@@ -18,8 +18,8 @@ extern crate alloc;
 #[cfg(all(target_arch = "wasm32", not(target_feature = "atomics")))]
 mod allocator;
 
-/// How many bytes of memory the module has taken from its host, whether they are in use or not. It never
-/// gives any back. None outside of WebAssembly.
+/// Returns the bytes of memory that the module has taken from its host, in use or not, or `None`
+/// outside of WebAssembly. A module never gives memory back.
 #[must_use]
 pub fn taken() -> Option<u64> {
     #[cfg(target_arch = "wasm32")]
@@ -28,9 +28,8 @@ pub fn taken() -> Option<u64> {
     None
 }
 
-/// Asks the host at once for what so many bytes of stored events will need in log, rows and their history,
-/// two and a half times as many, as far as there are not as many free. It is no failure if the host does
-/// not give them.
+/// Asks the host at once for the memory that `bytes` of stored events will need for log, rows and
+/// history: two and a half times as much, less what is free. The host may refuse.
 ///
 /// ```
 /// let stored = vec![0_u8; 1 << 20];
@@ -39,7 +38,7 @@ pub fn taken() -> Option<u64> {
 pub fn reserve_for_stored(bytes: usize) {
     #[cfg(target_arch = "wasm32")]
     {
-        // What was allocated once stays with the allocator.
+        // The allocator keeps what was allocated once.
         let mut room = alloc::vec::Vec::<u8>::new();
         let _ = room.try_reserve_exact((bytes / 2).saturating_mul(5));
         core::hint::black_box(room);
@@ -48,6 +47,6 @@ pub fn reserve_for_stored(bytes: usize) {
     let _ = bytes;
 }
 
-/// The size of a page, in which memories of WebAssembly are counted.
+/// The size of a page of WebAssembly memory.
 #[cfg(target_arch = "wasm32")]
 const PAGE_BYTES: u64 = 64 << 10;

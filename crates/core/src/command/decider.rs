@@ -9,18 +9,20 @@ use super::{DispatchError, Message};
 use crate::Event;
 use crate::json::Json;
 
-/// Decides commands, purely: the same events and the same command give the same answer.
+/// Decides commands. A decider is pure: the same events and the same command give the same
+/// decision.
 ///
-/// The state is only what the decision needs; it is folded from the stream each time and never
-/// stored. `everview_core::testkit` (feature `testkit`) tests one in a sentence.
+/// The state holds only what decisions need. It is folded from the stream for each command and
+/// never stored. `everview_core::testkit` (feature `testkit`) tests a decider with given, when and
+/// then.
 pub trait Decider {
-    /// What the decisions depend on; its default is a stream without events.
+    /// The state that decisions depend on. Its default is that of a stream without events.
     type State: Default;
     /// The events of its streams.
     type Event: Message;
     /// The commands it decides.
     type Command: Message;
-    /// Why it says no, for the person who asked.
+    /// The reason for a refusal, written for the person who asked.
     type Rejection: Display;
 
     /// The `source` of its events, such as `/shop`.
@@ -29,11 +31,11 @@ pub trait Decider {
     /// Folds one event into the state.
     fn evolve(&self, state: &mut Self::State, event: &Self::Event);
 
-    /// The events that a command causes; none if everything is as it asks already.
+    /// Returns the events that a command causes; none if there is nothing to do.
     ///
     /// # Errors
     ///
-    /// Why the rules do not allow it.
+    /// Returns the reason if the rules do not allow the command.
     fn decide(
         &self,
         state: &Self::State,
@@ -41,32 +43,32 @@ pub trait Decider {
     ) -> Result<Vec<Self::Event>, Self::Rejection>;
 }
 
-/// The events that were decided on, or the reason for a no.
+/// The events that a command causes, or the reason for its refusal.
 pub type Decision = Result<Vec<Draft>, String>;
 
-/// An event that was decided on and has no name yet.
+/// An event that was decided on and has no id yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Draft {
-    /// What happened.
+    /// The event type.
     pub event_type: Cow<'static, str>,
-    /// What is to be known about it: JSON text.
+    /// The data, as JSON text.
     pub data: String,
 }
 
-/// A decider whose messages are type names and JSON text, as where another language decides. Every
+/// A decider whose messages are type names and JSON text, such as one in another language. Every
 /// [`Decider`] is one.
 pub trait AnyDecider {
-    /// The types of the commands that it decides.
+    /// Returns the types of the commands that it decides.
     fn command_types(&self) -> Vec<Cow<'static, str>>;
 
-    /// The `source` of its events, such as `/shop`.
+    /// Returns the `source` of its events, such as `/shop`.
     fn source(&self) -> &str;
 
     /// Decides a command from the events of its stream and the JSON of its data.
     ///
     /// # Errors
     ///
-    /// Why there is no decision, such as [`DispatchError::Undecided`].
+    /// Returns an error if there is no decision, such as [`DispatchError::Undecided`].
     fn decide(
         &self,
         stream: &[Event<'_>],
@@ -110,8 +112,8 @@ impl<D: Decider> AnyDecider for D {
     }
 }
 
-/// The typed event; none if it is of a type that the decider does not know, since others may write
-/// to a stream too.
+/// Reads a typed event. Returns none if the decider does not know the type: others may write to the
+/// stream too.
 fn read_event<E: Message>(event: &Event<'_>) -> Result<Option<E>, DispatchError> {
     if !E::TYPES.contains(&event.event_type) {
         return Ok(None);

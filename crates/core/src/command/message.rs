@@ -1,4 +1,4 @@
-//! How commands and events are written as a type name and JSON, and read back.
+//! Commands and events as a type name and JSON.
 
 use alloc::borrow::{Cow, ToOwned as _};
 use alloc::string::String;
@@ -42,17 +42,17 @@ pub trait Message: Sized {
     /// Every type name that [`Message::read`] understands, each once.
     const TYPES: &'static [&'static str];
 
-    /// The type name of this value: one of [`Message::TYPES`].
+    /// Returns the type name of this value: one of [`Message::TYPES`].
     fn type_name(&self) -> &'static str;
 
-    /// The rest of this value, as JSON text.
+    /// Returns the other fields of this value as JSON text.
     fn data(&self) -> String;
 
     /// Reads a value back.
     ///
     /// # Errors
     ///
-    /// Says which field is not as expected.
+    /// Returns an error that names the type or the field that does not fit.
     fn read(type_name: &str, data: Json<'_>) -> Result<Self, MessageError>;
 }
 
@@ -60,61 +60,64 @@ pub trait Message: Sized {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum MessageError {
-    /// The type has another name than those that are understood.
+    /// The type name is none of those that are understood.
     #[error("unknown type `{found}`")]
     Type {
         /// The type name.
         found: String,
     },
-    /// A field is missing or of another kind.
+    /// A field is missing or has another type.
     #[error("field `{field}`: expected {expected}, found {found}")]
     Field {
         /// The field's name.
         field: &'static str,
-        /// What it should be.
+        /// The expected type.
         expected: &'static str,
-        /// What it is: the start of its JSON text, or `nothing`.
+        /// The start of the JSON text that was found, or `nothing`.
         found: String,
     },
 }
 
 impl MessageError {
-    /// The error for a type name that is not among [`Message::TYPES`].
+    /// Returns the error for a type name that is not among [`Message::TYPES`].
     pub fn unknown_type(found: &str) -> Self {
         Self::Type { found: found.to_owned() }
     }
 }
 
-/// The fields of a message's data, each read as the kind it must be.
+/// The name of an integer in error messages.
+pub(super) const WHOLE_NUMBER: &str = "a whole number";
+
+/// Reads the fields of a message's data by type.
 #[derive(Debug, Clone, Copy)]
 pub struct Fields<'a> {
     data: Json<'a>,
 }
 
 impl<'a> Fields<'a> {
-    /// The fields of `data`; none if it is no object.
+    /// Reads the fields of `data`, which has none if it is no object.
     pub const fn of(data: Json<'a>) -> Self {
         Self { data }
     }
 
-    /// A field that is a string.
+    /// Returns a text field.
     ///
     /// # Errors
     ///
-    /// When it is missing or something else.
+    /// Returns an error if the field is missing or has another type.
     pub fn text(self, field: &'static str) -> Result<Cow<'a, str>, MessageError> {
         let value = self.data.get(field);
         value.and_then(Json::as_str).ok_or_else(|| wrong_field(field, "a text", value))
     }
 
-    /// A field that is a whole number of 64 bits.
+    /// Returns an integer field of 64 bits.
     ///
     /// # Errors
     ///
-    /// When it is missing or something else.
+    /// Returns an error if the field is missing or has another type.
     pub fn integer(self, field: &'static str) -> Result<i64, MessageError> {
         let value = self.data.get(field);
-        value.and_then(Json::as_i64).ok_or_else(|| wrong_field(field, "a whole number", value))
+        value.and_then(Json::as_i64).ok_or_else(|| wrong_field(field, WHOLE_NUMBER, value))
     }
 }
 
@@ -142,19 +145,19 @@ pub struct ObjectWriter {
 }
 
 impl ObjectWriter {
-    /// An object without fields.
+    /// Begins an object without fields.
     pub fn new() -> Self {
         Self { out: "{".to_owned() }
     }
 
-    /// Adds a string.
+    /// Adds a text field.
     pub fn text(mut self, field: &str, value: &str) -> Self {
         self.name(field);
         quote(value, &mut self.out);
         self
     }
 
-    /// Adds a whole number.
+    /// Adds an integer field.
     pub fn integer(mut self, field: &str, value: i64) -> Self {
         self.name(field);
         // Writing to a String cannot fail.
@@ -162,7 +165,7 @@ impl ObjectWriter {
         self
     }
 
-    /// The JSON text.
+    /// Returns the JSON text.
     pub fn finish(mut self) -> String {
         self.out.push('}');
         self.out

@@ -1,12 +1,12 @@
-//! What stands around every dispatch.
+//! Middleware: code that runs around every dispatch.
 
 use alloc::boxed::Box;
 
 use super::{Command, DispatchError, Outcome};
 use crate::Timestamp;
 
-/// Something that sees every command before it is decided, and its result after: validation,
-/// authorisation, a rate limit, a trace.
+/// Sees every command before it is decided, and its outcome afterwards: for validation,
+/// authorisation, rate limits or tracing.
 ///
 /// ```
 /// use everview_core::command::{Command, DispatchError, Middleware, Next, Outcome};
@@ -26,15 +26,15 @@ use crate::Timestamp;
 /// }
 /// ```
 pub trait Middleware {
-    /// Passes the command on with [`Next::run`], changed or not, or answers in its place.
+    /// Passes the command on with [`Next::run`], changed or unchanged, or answers it itself.
     ///
     /// # Errors
     ///
-    /// What `next` says, or [`DispatchError::Refused`].
+    /// Returns the error of `next`, or [`DispatchError::Refused`].
     fn dispatch(&mut self, command: &Command, next: Next<'_>) -> Result<Outcome, DispatchError>;
 }
 
-/// The rest of the way to the decider.
+/// The remaining middleware, and the decider behind it.
 pub struct Next<'a> {
     pub(super) rest: &'a mut [Box<dyn Middleware>],
     pub(super) now: Timestamp,
@@ -42,11 +42,11 @@ pub struct Next<'a> {
 }
 
 impl Next<'_> {
-    /// Goes on to the next middleware, or to the decider.
+    /// Passes the command to the next middleware, or to the decider.
     ///
     /// # Errors
     ///
-    /// Why there is no outcome.
+    /// Returns an error if the command could not be decided.
     pub fn run(self, command: &Command) -> Result<Outcome, DispatchError> {
         match self.rest.split_first_mut() {
             Some((first, rest)) => {
@@ -56,7 +56,7 @@ impl Next<'_> {
         }
     }
 
-    /// The time of the dispatch.
+    /// Returns the time of the dispatch.
     pub const fn now(&self) -> Timestamp {
         self.now
     }

@@ -5,25 +5,25 @@ use alloc::vec::Vec;
 use super::{Command, CommandBus, DispatchError, Outcome};
 use crate::{Engine, Position, Timestamp};
 
-/// The commands that a client has sent and not heard of yet. What they will do is decided here too,
-/// ahead of the server, and shown at once: their events stand at the end of the engine's log, behind
-/// those that are confirmed.
+/// The commands that a client has sent and that the server has not decided yet. They are also
+/// decided here, ahead of the server, and their events are shown at once: they stand at the end of
+/// the engine's log, after the confirmed events.
 ///
-/// Whatever the server says is taken in by [`Outbox::confirmed`]: the log is rewound to what was
-/// confirmed, goes on from there as the server has it, and the commands that are still pending are
-/// decided anew. So nothing of what was guessed is left, whether the guess was right or not. A
-/// command is known to be confirmed by the ids of its events, which follow from its idempotency key
-/// on every node, or by the server's answer ([`Outbox::accepted`], [`Outbox::refused`]).
+/// [`Outbox::confirmed`] takes in what comes from the server. It rewinds the log to the last
+/// confirmed position, lets the caller bring it up to date, and decides the pending commands anew.
+/// So nothing is left of a prediction, right or wrong. A command is confirmed once the log has its
+/// events, whose ids are derived from its idempotency key on every node, or by the server's answer
+/// ([`Outbox::accepted`], [`Outbox::refused`]).
 ///
-/// What rows are pending is the [`Engine::diff`] from [`Outbox::position`] to the head, and
-/// [`Engine::query_at`] that position shows confirmed rows only.
+/// [`Engine::diff`] from [`Outbox::position`] to the head gives the pending rows.
+/// [`Engine::query_at`] with that position shows confirmed rows only.
 ///
 /// ```
 /// use everview_core::command::{Fields, Message, MessageError, ObjectWriter, Outbox};
 /// use everview_core::json::Json;
 /// use everview_core::{Command, CommandBus, Decider, Engine, Outcome, Position, Timestamp};
 ///
-/// /// A seat that is taken by the first who asks; command and event look the same here.
+/// /// A seat that goes to whoever asks first. Command and event have the same form.
 /// struct Seats;
 /// struct Taken(String);
 ///
@@ -93,16 +93,16 @@ pub struct Outbox {
 /// A command that the server has not decided yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pending {
-    /// The command, with its idempotency key: it is sent with the same one as often as need be.
+    /// The command with its idempotency key. It may be sent any number of times with that key.
     pub command: Command,
-    /// When it was dispatched, which is when its events happen.
+    /// The time of its dispatch, and of its events.
     pub now: Timestamp,
-    /// What would become of it as the log is now. Only what is accepted here is worth sending again;
-    /// for what is not, this says why it is not shown.
+    /// The expected outcome with the log as it is now. Only an accepted command is worth sending
+    /// again; otherwise this is the reason why nothing of it is shown.
     pub prediction: Result<Outcome, DispatchError>,
     /// The command as middleware passed it on.
     decided: Command,
-    /// Where the server has put its events, if it has said so.
+    /// The last position of its events on the server, if that is known.
     until: Option<Position>,
 }
 
@@ -113,29 +113,29 @@ impl Pending {
 }
 
 impl Outbox {
-    /// An empty one beside an engine whose log is as the server has it.
+    /// Creates an empty outbox for an engine whose log is as the server has it.
     pub fn new(engine: &Engine) -> Self {
         Self { position: engine.head(), pending: Vec::new() }
     }
 
-    /// The last position that is confirmed.
+    /// Returns the last confirmed position.
     pub const fn position(&self) -> Position {
         self.position
     }
 
-    /// The commands that the server has not decided yet, in the order in which they were dispatched.
+    /// Returns the commands that the server has not decided yet, in order of dispatch.
     pub fn pending(&self) -> impl ExactSizeIterator<Item = &Pending> {
         self.pending.iter()
     }
 
-    /// Decides a command as the server will presumably do, and shows its events. It is pending then,
-    /// unless it is rejected: such a command need not be sent. One that is pending already is
-    /// answered as it stands.
+    /// Decides a command as the server is expected to, and shows its events. The command is then
+    /// pending, unless it is rejected: a rejected command need not be sent. A command that is
+    /// already pending gets its current prediction as the answer.
     ///
     /// # Errors
     ///
-    /// When it has no idempotency key or one of another pending command, or why there was no
-    /// decision. The command is not pending then.
+    /// Returns an error if the command has no idempotency key or that of another pending command,
+    /// or if it could not be decided. It is not pending then.
     pub fn dispatch(
         &mut self,
         engine: &mut Engine,
@@ -166,12 +166,12 @@ impl Outbox {
         Ok(outcome)
     }
 
-    /// Runs something that takes the engine's log from what was confirmed so far to what is confirmed
-    /// now: it may append, rewind, read bytes, or only store what there is. Then the commands that
-    /// are still pending are decided anew. The commands that turned out to be confirmed come along,
-    /// each with what the server made of it.
+    /// Runs `take`, which brings the engine's log from the last confirmed position to the newest
+    /// one: it may append, rewind, read bytes, or only store what there is. Then decides the
+    /// pending commands anew. Also returns the commands that are now confirmed, each with its
+    /// outcome.
     ///
-    /// A playhead among the events of pending commands goes to the head.
+    /// A playhead among the events of pending commands moves to the head.
     pub fn confirmed<T>(
         &mut self,
         engine: &mut Engine,
@@ -203,9 +203,8 @@ impl Outbox {
         (taken, confirmed)
     }
 
-    /// Notes that the server accepted a command and where its events are in the log. They stay as
-    /// they were guessed until the log is confirmed up to there. The command, if it is settled with
-    /// that.
+    /// Records that the server accepted a command, and the positions of its events. The predicted
+    /// events stay until the log is confirmed up to there. Returns the command if it already is.
     pub fn accepted(
         &mut self,
         engine: &mut Engine,
@@ -221,8 +220,8 @@ impl Outbox {
         self.refused(engine, bus, key)
     }
 
-    /// Takes back what a command did here, since the server refused it, and decides those behind it
-    /// anew. The command, if it was pending.
+    /// Removes a command that the server refused, and decides the commands after it anew. Returns
+    /// the command if it was pending.
     pub fn refused(
         &mut self,
         engine: &mut Engine,

@@ -1,4 +1,4 @@
-//! A log as it was, to decide commands from.
+//! A log as it was at an earlier position, to decide commands from.
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
@@ -7,11 +7,12 @@ use super::store::{EventStore, StoreError};
 use crate::json::Json;
 use crate::{AppendError, Epoch, Event, Log, NewEvent, Position};
 
-/// A log as it was at a position. What commands decide there is kept beside it: the log stays as it
-/// is, and can be forked with what was decided ([`Edit::add`](crate::Edit::add)).
+/// A log as it was at a position. Events that are decided on are kept beside the log, which stays
+/// unchanged. A fork can take them in ([`Edit::add`](crate::Edit::add)).
 ///
-/// Give such a command a key that no other has. Its events are named after the key; without one, by
-/// their place in the stream, where the log as it is now has others of the same name.
+/// Give each command a key that no other command has. The ids of its events are then derived from
+/// the key. Without one they are derived from the version of the stream, and later events of the
+/// log may have the same ids.
 ///
 /// ```
 /// use everview_core::command::{EventStore, Past};
@@ -28,7 +29,7 @@ use crate::{AppendError, Epoch, Event, Log, NewEvent, Position};
 /// let mut log = Log::new();
 /// log.append(Epoch::new(1), &event("a"))?;
 /// log.append(Epoch::new(1), &event("b"))?;
-/// // A command bus does this with what a decider says.
+/// // A command bus does this with the events that a decider returns.
 /// let mut past = Past::new(&log, Position::new(1));
 /// past.append_all(Epoch::new(1), 1, &[event("what-if")])?;
 /// assert_eq!(past.version("order-1"), 2);
@@ -43,17 +44,17 @@ pub struct Past<'a> {
 }
 
 impl<'a> Past<'a> {
-    /// The log as it was at a position.
+    /// Creates the log as it was at a position.
     pub const fn new(log: &'a Log, position: Position) -> Self {
         Self { log, position, decided: Vec::new() }
     }
 
-    /// The events that were decided on.
+    /// Returns the events that were decided on.
     pub fn into_events(self) -> Vec<NewEvent> {
         self.decided.into_iter().map(|(_, event)| event).collect()
     }
 
-    /// How many events the log has of a stream up to the position.
+    /// Returns the number of events that the log has of a stream up to the position.
     fn logged(&self, stream: &str) -> u64 {
         let later = self.log.stream(stream).filter(|event| event.position > self.position);
         self.log.version(stream) - later.count() as u64
@@ -107,15 +108,18 @@ impl EventStore for Past<'_> {
         expected_version: u64,
         events: &[NewEvent],
     ) -> Result<Vec<Position>, StoreError> {
-        let found = events.first().map_or(expected_version, |event| self.version(&event.subject));
-        if found != expected_version {
-            return Err(StoreError::Version { expected: expected_version, found });
-        }
+        self.check_version(expected_version, events)?;
         for event in events {
             self.check(events, event)?;
         }
         let first = self.position.get() + self.decided.len() as u64 + 1;
         self.decided.extend(events.iter().map(|event| (epoch, event.clone())));
         Ok((first..).take(events.len()).map(Position::new).collect())
+    }
+
+    fn has_event(&mut self, source: &str, id: &str) -> bool {
+        let mut decided = self.decided.iter().map(|(_, event)| event);
+        decided.any(|event| event.source == source && event.id == id)
+            || self.log.find_event(source, id).is_some_and(|position| position <= self.position)
     }
 }

@@ -1,3 +1,5 @@
+mod keys;
+
 use alloc::borrow::ToOwned as _;
 use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
@@ -7,9 +9,9 @@ use core::cell::RefCell;
 
 use super::*;
 use crate::json::Json;
-use crate::{Engine, Epoch, Log, Position, Timestamp};
+use crate::{Engine, Epoch, Event, Log, NewEvent, Position, Timestamp};
 
-/// A glass that holds ten: what is poured beyond that is refused.
+/// A glass that holds ten. A command that would make it overflow is rejected.
 struct Glass;
 
 #[derive(Debug, Clone, PartialEq)]
@@ -62,7 +64,7 @@ impl Decider for Glass {
         *state += event.0;
     }
 
-    /// Nothing to do for 0; two events for an amount over 5.
+    /// Causes no event for 0, and two events for an amount over 5.
     fn decide(&self, state: &i64, Pour(amount): Pour) -> Result<Vec<Poured>, String> {
         if state + amount > 10 {
             return Err(format!("{state} of 10 are in the glass, {amount} do not fit"));
@@ -392,7 +394,7 @@ fn the_memory_of_keys_is_bounded() {
     send(&mut bus, &mut log, &pour(10)).unwrap();
     let too_much = pour(1).with_key("first");
     send(&mut bus, &mut log, &too_much).unwrap();
-    for number in 0..keys::KEPT {
+    for number in 0..receipt::KEPT {
         send(&mut bus, &mut log, &pour(1).with_key(format!("{number}"))).unwrap();
     }
     let other = pour(2).with_key("first");

@@ -1,10 +1,12 @@
-//! Views that are built beside those that answer.
+//! Builds new views while the current ones stay in use.
 //!
-//! New definitions are folded from the first event on in pieces, while the views that are there go
-//! on answering. Events that come meanwhile, and a rewind, reach both. Once the new views are where
-//! the others are, they take their place. A view that is defined as it was is not folded again: its
-//! table changes hands, which is possible since the cells of all tables stand in one dictionary.
-//! Derived views are made of the rows of their sources when the new views take over.
+//! New definitions are folded in steps, from the first event on. Events that are appended
+//! meanwhile, and rewinds, reach both sets of views. When the new views have caught up, they
+//! replace the current ones.
+//!
+//! A view whose definition did not change is not folded again. Its table moves to the new views,
+//! which is possible because all tables share one dictionary. Derived views are computed from the
+//! rows of their sources at the end.
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
@@ -12,47 +14,47 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem::swap;
 
-use super::{Batch, Engine, Fold, Kinds, Program, Quarantined, Timeline, ViewState, Views};
+use super::{Engine, EventBatch, Fold, Kinds, Program, Quarantined, Timeline, ViewState, Views};
 use crate::{DefineError, DefineProblem, Definitions, Position, Upcaster};
 
-/// How far views that are being built have come.
+/// The progress of views that are being built.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {
-    /// Events that are folded.
+    /// The number of events folded.
     pub done: u64,
-    /// Events to fold. With all of them done, the new views are those that answer.
+    /// The number of events to fold. After the last one, the new views replace the current ones.
     pub total: u64,
 }
 
-/// What other definitions would make of the events that are set aside. Nothing was changed.
+/// The effect that other definitions would have on refused events. Nothing was changed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rehearsal {
-    /// Events set aside now that the views would take in, in order, as far as they are kept.
+    /// The events that are refused now and would be accepted, in order. Only events that are kept
+    /// are listed.
     pub mended: Vec<Quarantined>,
-    /// Events that the views would set aside, in order, as far as they would be kept.
+    /// The events that would be refused, in order, up to the number that would be kept.
     pub refused: Vec<Quarantined>,
-    /// How many those are altogether.
+    /// The total number of events that would be refused.
     pub refused_count: u64,
 }
 
-/// Views beside those that answer, and how far they are folded.
+/// A set of views that is not in use, with its progress.
 #[derive(Debug, Clone)]
 pub(super) struct Build {
     definitions: Definitions,
     pub(super) views: Views,
     pub(super) timeline: Timeline,
-    /// Whether they have answered before.
+    /// True if these views were in use before.
     is_previous: bool,
 }
 
 impl Engine {
-    /// Begins to build views beside those that are there, which go on answering. Only views that
-    /// are new, or defined otherwise than before, are folded. Views that were being built are given
-    /// up.
+    /// Begins to build new views while the current ones stay in use. Only views that are new or
+    /// changed are folded. Views that were already being built are dropped.
     ///
     /// # Errors
     ///
-    /// Which view is wrong, where and why; nothing has changed.
+    /// Returns an error if a definition is invalid. Nothing is changed then.
     pub fn begin_define(&mut self, definitions: &Definitions) -> Result<(), DefineError> {
         let build = self.prepare(definitions, &self.program.clone())?;
         self.cancel_define();
@@ -60,7 +62,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Views that are ready to be built.
+    /// Compiles the views and prepares their timeline.
     fn prepare(
         &mut self,
         definitions: &Definitions,
@@ -70,7 +72,7 @@ impl Engine {
         let base = self.log.base();
         let is_folded = |view: &&ViewState| !view.is_elsewhere && !view.is_derived();
         match build.views.all.iter().find(is_folded) {
-            // With nothing to fold, they are where the others are.
+            // There is nothing to fold, so the new views start at the position of the current ones.
             None => build.go_on(&self.timeline, &self.views),
             Some(view) if base > Position::START => {
                 let (view, place) = (view.name.clone(), "history".into());
@@ -93,12 +95,16 @@ impl Engine {
             timeline: Timeline::new(self.log.base()),
             is_previous: false,
         };
+        // Definitions that were accepted once stay valid whatever events there are.
+        if *definitions != self.definitions {
+            build.views.paths.known_attributes = Some(self.log.attributes());
+        }
         self.views.lend_to(&mut build.views, |views| views.compile(definitions, program))?;
         self.find_unchanged(&mut build, program);
         Ok(Box::new(build))
     }
 
-    /// Finds the views that those that answer have just so.
+    /// Marks the new views that are the same as a current one.
     fn find_unchanged(&self, build: &mut Build, program: &Program) {
         let lifted = self.lifted_otherwise(build, program);
         let Build { definitions, views, .. } = build;
@@ -108,7 +114,7 @@ impl Engine {
             let view = &views.all[index];
             let Some(known) = self.views.find(&view.name) else { continue };
             let is_defined_so =
-                || self.definitions.view(&view.name) == definitions.view(&view.name);
+                || self.definitions.view(view.definition()) == definitions.view(view.definition());
             let is_lifted_so = || !lifted.iter().any(|name| view.clauses(name).is_some());
             let is_unchanged = match (&known.fold, &view.fold) {
                 (Fold::Declared(_), Fold::Declared(_)) => is_defined_so() && is_lifted_so(),
@@ -123,7 +129,7 @@ impl Engine {
         }
     }
 
-    /// The types of events that an upcaster leads from or to which is not the same now and then.
+    /// Returns the event types whose upcasters differ between the current and the new views.
     fn lifted_otherwise(&self, build: &Build, program: &Program) -> Vec<String> {
         let (now, then) = (&self.definitions.upcasters, &build.definitions.upcasters);
         let changed = |these: &[(String, Upcaster)], those: &[(String, Upcaster)]| -> Vec<String> {
@@ -138,10 +144,12 @@ impl Engine {
         types.iter().flat_map(|from| upcasters.map(|these| these.around(from))).flatten().collect()
     }
 
-    /// Folds so many more events into the views that are being built. When they have caught up,
-    /// they take the place of those that answered so far, at the same playhead; the last call also
-    /// makes the derived views that are new. Without views that are being built, nothing is left to
-    /// do. What cannot be read back is not done, however often it is asked for: [`Engine::failure`].
+    /// Folds up to this many further events into the views that are being built. After the last
+    /// event, the new views replace the current ones at the same playhead. The last call also
+    /// computes the new derived views.
+    ///
+    /// If no views are being built, nothing is left to do. Data that cannot be read back stops the
+    /// build for good: see [`Engine::failure`].
     pub fn build(&mut self, events: usize) -> Progress {
         let target = self.timeline.folded;
         let total = target.get();
@@ -163,7 +171,7 @@ impl Engine {
         Progress { done, total }
     }
 
-    /// Lets views take the place of those that answered so far, at the same playhead.
+    /// Replaces the current views, at the same playhead.
     fn swap(&mut self, mut build: Build) {
         let stays = |name: &str| build.views.find(name).is_some_and(|view| view.is_elsewhere);
         self.subscriptions.detach(&mut self.views, stays);
@@ -178,8 +186,8 @@ impl Engine {
         self.keep(build);
     }
 
-    /// Keeps the views that answered so far, so that one can go back to them. Their derived views
-    /// would be made anew.
+    /// Keeps the replaced views, so that the definition can be undone. Their derived views would be
+    /// computed again.
     fn keep(&mut self, mut before: Build) {
         let program = self.program.clone();
         self.previous = self.compile(&before.definitions, &program).ok().map(|mut build| {
@@ -191,55 +199,55 @@ impl Engine {
         });
     }
 
-    /// Exchanges the views for those that belong to what is registered.
+    /// Rebuilds the views after something was registered.
     pub(super) fn rebuild(&mut self, program: Program) -> Result<(), DefineError> {
         let build = self.prepare(&self.definitions.clone(), &program)?;
         self.program = program;
         let beside = [self.building.replace(build), self.previous.take()];
         self.build(usize::MAX);
         self.check_defined()?;
-        // What stands beside would lack what was registered, so it begins again.
+        // The other sets of views lack the new registration, so they start again.
         let [building, previous] = beside.map(|build| self.begin_again(&*build?));
         (self.building, self.previous) = (building, previous);
         Ok(())
     }
 
-    /// Begins a build again; none if its views do not go with those that are registered now.
+    /// Starts a build again. Returns `None` if its views conflict with the registered ones.
     fn begin_again(&mut self, build: &Build) -> Option<Box<Build>> {
         let mut again = self.prepare(&build.definitions, &self.program.clone()).ok()?;
         again.is_previous = build.is_previous;
         Some(again)
     }
 
-    /// How far the views that are being built have come, if any are.
+    /// Returns the progress of the views that are being built, if there are any.
     pub fn building(&self) -> Option<Progress> {
         let done = self.building.as_ref()?.timeline.folded.get();
         Some(Progress { done, total: self.timeline.folded.get() })
     }
 
-    /// Gives up the views that are being built.
+    /// Drops the views that are being built.
     pub fn cancel_define(&mut self) {
-        // Those that answered before are still those that one can go back to.
+        // Views that were in use before are kept for another undo.
         let given_up = self.building.take().filter(|build| build.is_previous);
         self.previous = given_up.or_else(|| self.previous.take());
     }
 
-    /// Begins to build the views as they were defined before. Whether there are any to go back to:
-    /// none if they were never defined otherwise, or do not go with what was registered since.
+    /// Begins to build the views of the previous definition. Returns false if there is none, or if
+    /// it conflicts with views or upcasters that were registered since.
     ///
-    /// Their tables were kept, so only the events that came since are folded.
+    /// The previous tables were kept, so only later events are folded.
     pub fn undo_define(&mut self) -> bool {
         let Some(previous) = self.previous.take() else { return false };
         self.building = Some(previous);
         true
     }
 
-    /// What other definitions would make of the events that are set aside: a dry run of
-    /// [`Engine::define`].
+    /// Returns the effect that other definitions would have on refused events, without changing the
+    /// views. It is a dry run of [`Engine::define`].
     ///
     /// # Errors
     ///
-    /// Which view is wrong, where and why.
+    /// Returns an error if a definition is invalid.
     pub fn rehearse(&mut self, definitions: &Definitions) -> Result<Rehearsal, DefineError> {
         let mark = self.views.dictionary.mark();
         let rehearsal = self.prepare(definitions, &self.program.clone()).map(|mut build| {
@@ -251,13 +259,13 @@ impl Engine {
                     view.quarantine = known.quarantine.clone();
                 }
             }
-            let is_mended = |refused: &&Quarantined| {
+            let is_accepted = |refused: &&Quarantined| {
                 let view = views.find(&refused.view);
                 view.is_some_and(|view| !view.quarantine.has(refused.position))
             };
             let count = |view: &ViewState| view.quarantine.positions().len() as u64;
             Rehearsal {
-                mended: self.views.quarantine().into_iter().filter(is_mended).cloned().collect(),
+                mended: self.views.quarantine().into_iter().filter(is_accepted).cloned().collect(),
                 refused: views.quarantine().into_iter().cloned().collect(),
                 refused_count: views.all.iter().map(count).sum(),
             }
@@ -269,7 +277,7 @@ impl Engine {
 }
 
 impl Build {
-    /// Begins where other views are that have the same tables.
+    /// Starts at the position of other views that have the same tables.
     fn go_on(&mut self, timeline: &Timeline, views: &Views) {
         self.timeline = timeline.clone();
         self.views.retaining.go_on(&views.retaining);
@@ -277,7 +285,7 @@ impl Build {
 }
 
 impl Views {
-    /// Lets others work with the dictionary, which all tables share.
+    /// Runs `work` while other views have the dictionary, which all tables share.
     pub(super) fn lend_to<T>(&mut self, others: &mut Self, work: impl FnOnce(&mut Self) -> T) -> T {
         swap(&mut self.dictionary, &mut others.dictionary);
         let result = work(others);
@@ -285,7 +293,7 @@ impl Views {
         result
     }
 
-    /// Takes over what others of the same names have folded.
+    /// Takes over the tables of other views with the same names.
     fn take_over(&mut self, others: &mut Self, is_taken: impl Fn(&ViewState) -> bool) {
         for view in self.all.iter_mut().filter(|view| is_taken(view)) {
             view.is_elsewhere = false;
@@ -293,10 +301,10 @@ impl Views {
                 view.exchange(other);
             }
         }
-        // What they know of the types of events is of views that were folded elsewhere.
+        // These caches belong to views that were folded elsewhere.
         self.kinds = Kinds::default();
         self.checkpoints.clear();
-        self.batch = Batch::default();
+        self.batch = EventBatch::default();
     }
 
     fn find(&self, name: &str) -> Option<&ViewState> {
@@ -309,7 +317,7 @@ impl ViewState {
         matches!(self.fold, Fold::Query { .. })
     }
 
-    /// Exchanges what was folded so far with a view of the same definition.
+    /// Exchanges the folded data with a view of the same definition.
     fn exchange(&mut self, other: &mut Self) {
         swap(&mut self.table, &mut other.table);
         swap(&mut self.quarantine, &mut other.quarantine);

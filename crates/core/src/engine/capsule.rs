@@ -1,7 +1,7 @@
-//! A session in a small file: what somebody looked at, and how to know that it is the same again.
+//! Capsules: a session in a small file, with digests by which to check it when it is opened again.
 //!
-//! A capsule holds no rows. Whoever opens one replays the events, which are in it or are to be had
-//! elsewhere, and compares the digests of the views on the way ([`Capsule::check`]).
+//! A capsule holds no rows. Whoever opens it replays the events, which are in the capsule or come
+//! from elsewhere, and compares the digests of the views ([`Capsule::check`]).
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -10,18 +10,21 @@ use super::snapshot::blob::{Blob, Writer};
 use super::snapshot::packed::{Flaw, pack, unpack};
 use super::{Edit, Engine, ForkPlan};
 use crate::cold::ColdError;
+use crate::version::unread;
 use crate::{Digest, NewEvent, Position, Timestamp};
 
 /// The first bytes of every capsule.
 const MAGIC: &[u8; 8] = b"evcapsul";
 
-/// The layout that this version writes and reads.
+/// The first layout that was released, and the current one. Each version in between can be read, by
+/// a reader of its own.
+const FIRST_VERSION: u64 = 1;
 const VERSION: u64 = 1;
 
-/// The most digests that a capsule has: comparing each of them takes time.
+/// The most digests that a capsule may have: each one takes time to compare.
 const MOST_DIGESTS: u64 = 1 << 12;
 
-/// A session as it is handed on: definitions, places and forks, and maybe the events themselves.
+/// A session to hand on: definitions, positions, forks, and maybe the events themselves.
 ///
 /// ```
 /// use everview_core::{Capsule, Engine, Position};
@@ -43,23 +46,23 @@ const MOST_DIGESTS: u64 = 1 << 12;
 /// ```
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Capsule {
-    /// What the stream is called; where the events are not in the capsule, they are found by it.
+    /// The name of the stream. If the events are not in the capsule, they are found by it.
     pub name: String,
-    /// The events, as [`Engine::store`] gives them; none if they are to be had elsewhere.
+    /// The events, as [`Engine::store`] returns them; none if they come from elsewhere.
     pub events: Option<Vec<u8>>,
-    /// A definitions file.
+    /// The text of a definitions file.
     pub definitions: String,
-    /// Digests of all views at some positions, in their order; the last is that at the head.
+    /// The digests of all views at some positions, in order. The last one is at the head.
     pub proof: Vec<(Position, Digest)>,
-    /// Where the playhead stood; none if it was at the head.
+    /// The position of the playhead; none if it was at the head.
     pub position: Option<Position>,
-    /// The positions that were compared.
+    /// The two positions that were compared.
     pub marks: [Option<Position>; 2],
-    /// Positions to come back to, with their names.
+    /// Bookmarks: positions and their names.
     pub bookmarks: Vec<(Position, String)>,
-    /// Conditions over views, each after its view's name.
+    /// Breakpoints: the name of a view, and a condition on its rows.
     pub breakpoints: Vec<(String, String)>,
-    /// Other futures, each with its number and after its parent.
+    /// Forks, each with its number and after its parent.
     pub forks: Vec<(u64, ForkPlan)>,
 }
 
@@ -67,29 +70,29 @@ pub struct Capsule {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum CapsuleError {
-    /// It is no capsule of Everview's.
+    /// The bytes are no capsule.
     #[error("this is no Everview capsule")]
     Foreign,
-    /// It is of a layout that this version does not read.
-    #[error("expected a capsule of version {VERSION}, found version {found}")]
+    /// The capsule has a layout that this release cannot read, mostly because a later one wrote it.
+    #[error("the capsule is of {}", unread(*.found, VERSION))]
     Version {
-        /// Its version.
+        /// The version of the layout.
         found: u64,
     },
     /// Bytes are missing or changed.
     #[error("the capsule is damaged: {detail} at byte {offset}")]
     Damaged {
-        /// Bytes from its start.
+        /// The offset from the start, in bytes.
         offset: usize,
-        /// What does not hold there.
+        /// The error at this byte.
         detail: &'static str,
     },
-    /// It would unpack to more bytes than are allowed.
+    /// The unpacked capsule would exceed the limit.
     #[error("expected at most {limit} bytes, the capsule unpacks to {found}")]
     TooLarge {
-        /// How many there may be.
+        /// The most bytes that are allowed.
         limit: u64,
-        /// How many it says there are.
+        /// The number of bytes that the capsule announces.
         found: u64,
     },
 }
@@ -105,54 +108,54 @@ impl From<Flaw> for CapsuleError {
     }
 }
 
-/// An engine that is not what a capsule was made of.
+/// An engine that differs from the one that a capsule was made from.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Divergence {
-    /// It has more or fewer events.
+    /// The log has more or fewer events.
     #[error("expected a log up to {expected}, found one up to {found}")]
     Head {
-        /// The head that the capsule was made at.
+        /// The head when the capsule was made.
         expected: Position,
         /// The head of the engine.
         found: Position,
     },
-    /// Its views are others from some event on.
+    /// The views differ from some event on.
     #[error("expected views with digest {expected} at {at}, found {found}")]
     Views {
-        /// The last compared position at which they were the same, or the start.
+        /// The last compared position at which the views were equal, or the start.
         after: Position,
         /// The first compared position at which they differ.
         at: Position,
-        /// Their digest there when the capsule was made.
+        /// The digest there when the capsule was made.
         expected: Digest,
-        /// Their digest there now.
+        /// The digest there now.
         found: Digest,
     },
-    /// Whether it diverges cannot be told: a part of the past cannot be read back.
+    /// The views cannot be compared: a spilled part of the past cannot be read back.
     #[error(transparent)]
     Cold(#[from] ColdError),
 }
 
 impl Capsule {
-    /// The digests of all views at as many positions as wanted, but at most 4,096: evenly apart, the
-    /// last at the head, and each event of a short log. The playhead stays where it is. Empty if
-    /// something that was spilled cannot be read back ([`Engine::failure`]).
+    /// Returns the digests of all views at `wanted` positions, but at most 4,096. The positions are
+    /// evenly spaced and end at the head; in a short log, every event has one. The playhead stays
+    /// where it is. The result is empty if spilled data cannot be read back ([`Engine::failure`]).
     pub fn proof(engine: &mut Engine, wanted: u32) -> Vec<(Position, Digest)> {
         let (first, head) = (engine.log().base().get(), engine.head().get());
         let events = head - first;
         let rungs = u64::from(wanted.max(1)).min(events.max(1)).min(MOST_DIGESTS);
-        // Without overflow: a log has far fewer than 2^60 events.
+        // This cannot overflow: a log has far fewer than 2^60 events.
         let place = |rung| first + events * rung / rungs;
         engine.digests((1..=rungs).map(place).map(Position::new))
     }
 
-    /// Whether an engine whose views are defined as in the capsule shows what the one showed that
-    /// the capsule was made of: their digest at the head if so. The playhead stays where it is.
+    /// Checks that an engine with the capsule's definitions has the same views as the engine that
+    /// the capsule was made from. Returns their digest at the head. The playhead stays where it is.
     ///
     /// # Errors
     ///
-    /// Where it diverges, as closely as the capsule's proof can tell.
+    /// Returns the first difference, as closely as the capsule's digests can locate it.
     pub fn check(&self, engine: &mut Engine) -> Result<Digest, Divergence> {
         let expected = self.head();
         if engine.head() != expected {
@@ -170,17 +173,17 @@ impl Capsule {
         Ok(self.proof.last().map_or(Digest::default(), |(_, digest)| *digest))
     }
 
-    /// The head of the log that it was made at.
+    /// Returns the head of the log when the capsule was made.
     pub fn head(&self) -> Position {
         self.proof.last().map_or(Position::START, |(position, _)| *position)
     }
 
-    /// Whether bytes begin as a capsule does.
+    /// Returns true if the bytes begin like a capsule.
     pub fn is_begun(bytes: &[u8]) -> bool {
         bytes.starts_with(MAGIC)
     }
 
-    /// The capsule as bytes: compressed, with a version and a checksum.
+    /// Returns the capsule as bytes: compressed, with a version and a checksum.
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut out = Writer::default();
         out.text(&self.name);
@@ -211,15 +214,21 @@ impl Capsule {
         pack(MAGIC, VERSION, &out.finish())
     }
 
-    /// Reads a capsule that unpacks to at most as many bytes as `limit`. What it says of events and
-    /// views has to be checked against them: [`Capsule::check`].
+    /// Reads a capsule that unpacks to at most `limit` bytes. What it says about events and views
+    /// must still be compared with them ([`Capsule::check`]).
     ///
     /// # Errors
     ///
-    /// When the bytes are no undamaged capsule, or too many.
+    /// Returns an error if the bytes are no intact capsule, or if they exceed the limit.
     pub fn from_bytes(bytes: &[u8], limit: u64) -> Result<Self, CapsuleError> {
-        let content = unpack(bytes, MAGIC, VERSION, limit)?;
-        let mut blob = Blob::<CapsuleError>::new(&content);
+        match unpack(bytes, MAGIC, FIRST_VERSION..=VERSION, limit)? {
+            (1, content) => Self::from_version_1(&content),
+            (found, _) => Err(CapsuleError::Version { found }),
+        }
+    }
+
+    fn from_version_1(content: &[u8]) -> Result<Self, CapsuleError> {
+        let mut blob = Blob::<CapsuleError>::new(content);
         let name = blob.text()?.to_string();
         let mut events = blob.list(|blob| Ok(blob.sized()?.to_vec()))?;
         let definitions = blob.text()?.to_string();
@@ -291,7 +300,7 @@ fn read_event(blob: &mut Blob<'_, CapsuleError>) -> Result<NewEvent, CapsuleErro
 }
 
 impl Engine {
-    /// The digest of all views at each of some positions, in one way there and back.
+    /// Returns the digest of all views at each position, and then moves the playhead back.
     fn digests(&mut self, positions: impl Iterator<Item = Position>) -> Vec<(Position, Digest)> {
         let playhead = self.position();
         let digest = |position| {

@@ -1,8 +1,8 @@
-//! Views as they were at positions some way apart, so that a seek goes by the changes since the
-//! nearest of them and not by all that lie between.
+//! Checkpoints: the views as they were at positions some way apart. A seek starts from the nearest
+//! one and goes through the changes from there on only.
 //!
-//! A checkpoint shares with the views, and with the others, all that was not changed in between. It is
-//! made whenever the views pass its place and have none there, so one that was lost comes again.
+//! A checkpoint shares all that is unchanged with the views and with the other checkpoints. It is
+//! made whenever the views pass its place and there is none, so a dropped one is made again.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -12,18 +12,17 @@ use crate::Position;
 use crate::query::QueryState;
 use crate::table::TableState;
 
-/// How many checkpoints there are at most: with more, every other one goes.
+/// The most checkpoints that are kept. Beyond it, every other one is dropped.
 const MOST: usize = 96;
 
-/// The checkpoints of some views, by the number of the event that they are true after.
+/// The checkpoints of some views, by the number of the last event that they include.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Checkpoints {
     all: BTreeMap<u32, Vec<ViewCheckpoint>>,
-    /// How many events lie between two of them.
+    /// The number of events between two checkpoints.
     apart: u32,
 }
 
-/// A view at a checkpoint.
 #[derive(Debug, Clone)]
 pub(super) struct ViewCheckpoint {
     table: TableState,
@@ -35,12 +34,11 @@ impl Checkpoints {
         Self { all: BTreeMap::new(), apart: apart.max(1) }
     }
 
-    /// Forgets all of them.
     pub(super) fn clear(&mut self) {
         self.all.clear();
     }
 
-    /// Shares with others what is the same at the same places.
+    /// Shares equal data with the checkpoints of `others` after the same events.
     fn share(&mut self, others: &Self) {
         for (place, views) in &mut self.all {
             let others = others.all.get(place).into_iter().flatten();
@@ -57,7 +55,7 @@ impl Checkpoints {
         }
     }
 
-    /// The places before and after an event, or at it.
+    /// Returns the nearest checkpoints before and after an event, or twice the one at the event.
     fn around(&self, event: u32) -> impl Iterator<Item = u32> {
         let before = self.all.range(..=event).next_back();
         let after = self.all.range(event..).next();
@@ -68,14 +66,15 @@ impl Checkpoints {
         self.around(event).min_by_key(|place| place.abs_diff(event))
     }
 
-    /// The nearest to an event, if it is nearer than `here`.
+    /// Returns the checkpoint nearest to an event, if it is clearly nearer than `here`.
     pub(super) fn nearest(&self, event: u32, here: u32) -> Option<u32> {
         let nearest = self.closest(event)?;
         (nearest.abs_diff(event).saturating_add(self.apart / 32) < here.abs_diff(event))
             .then_some(nearest)
     }
 
-    /// The first place on the way between two events where one should be and is not.
+    /// Returns the first place on the way between two events that should have a checkpoint and has
+    /// none.
     fn missing(&self, from: u32, to: u32) -> Option<u32> {
         let (first, last) = (from.min(to) / self.apart, from.max(to) / self.apart);
         let on_the_way = |place: &u32| {
@@ -87,12 +86,12 @@ impl Checkpoints {
         if from < to { places.find(is_missing) } else { places.rev().find(is_missing) }
     }
 
-    /// Forgets those after an event.
     pub(super) fn truncate(&mut self, event: u32) {
         self.all.split_off(&event.saturating_add(1));
     }
 
-    /// Keeps every other one, and makes no more than those from now on. Whether that made them fewer.
+    /// Drops every other checkpoint, and doubles the distance between new ones. Returns true if any
+    /// was dropped.
     pub(super) fn thin(&mut self) -> bool {
         let before = self.all.len();
         while self.all.len() == before && self.apart < u32::MAX {
@@ -106,7 +105,8 @@ impl Checkpoints {
         self.all.len()
     }
 
-    /// The bytes of memory of the rows that some of these views had and have no more.
+    /// Returns the memory of the rows that only the checkpoints of these views still have, in
+    /// bytes.
     pub(super) fn memory(&self, views: &[ViewState]) -> usize {
         let mut later: Option<&Vec<ViewCheckpoint>> = None;
         let mut bytes = 0;
@@ -121,8 +121,9 @@ impl Checkpoints {
         bytes
     }
 
-    /// Forgets the one at the head, which events have been added to, unless its place is there.
-    fn let_head_go(&mut self) {
+    /// Drops the checkpoint at the head when events are added behind it, unless it is at a regular
+    /// place.
+    fn drop_irregular_head(&mut self) {
         if let Some(entry) = self.all.last_entry()
             && !entry.key().is_multiple_of(self.apart)
         {
@@ -132,8 +133,7 @@ impl Checkpoints {
 }
 
 impl Engine {
-    /// Goes to a position past the places of checkpoints on the way, which are made where they are
-    /// missing.
+    /// Moves the views to a position. Makes the checkpoints that are missing on the way.
     pub(super) fn travel(&mut self, position: Position) {
         let position = self.within_log(position);
         if self.failure().is_some() {
@@ -143,7 +143,7 @@ impl Engine {
         let target = self.timeline.event(position);
         let here = |timeline: &Timeline| timeline.event(timeline.position);
         if position > self.timeline.folded {
-            self.views.checkpoints.let_head_go();
+            self.views.checkpoints.drop_irregular_head();
         }
         while let Some(place) = self.views.checkpoints.missing(here(&self.timeline), target) {
             if !self.go(self.timeline.position_of(place)) {
@@ -155,7 +155,8 @@ impl Engine {
         self.go(position);
     }
 
-    /// Goes to the checkpoint that is nearest to a position, if that is nearer than the playhead.
+    /// Moves the views to the checkpoint nearest to a position, if that is nearer than the
+    /// playhead.
     pub(super) fn jump(&mut self, position: Position) {
         let here = self.timeline.event(self.timeline.position);
         let wanted = self.timeline.event(position.min(self.timeline.folded));
@@ -181,23 +182,23 @@ impl ViewCheckpoint {
 }
 
 impl Views {
-    /// Shares with others, which are the same views elsewhere, what is the same in both.
+    /// Shares equal data with `others`, which are the same views in another engine.
     pub(super) fn share(&mut self, others: &Self) {
         for (view, other) in self.all.iter_mut().zip(&others.all) {
-            let mut kept = view.keep();
-            kept.share(&other.keep());
+            let mut kept = view.checkpoint();
+            kept.share(&other.checkpoint());
             view.restore(&kept, false);
             view.table.share(&other.table);
         }
         self.checkpoints.share(&others.checkpoints);
     }
 
-    /// Keeps the views as they are after an event, when they are settled.
+    /// Makes a checkpoint after an event. The views must be settled.
     fn keep_checkpoint(&mut self, event: u32) {
         let other =
             self.checkpoints.closest(event).and_then(|place| self.checkpoints.all.get(&place));
         let keep = |(index, view): (usize, &ViewState)| {
-            let ViewCheckpoint { table, query } = view.keep();
+            let ViewCheckpoint { table, query } = view.checkpoint();
             let other = other.map(|views| &views[index].table);
             ViewCheckpoint { table: table.with_digest(other, &self.dictionary), query }
         };
@@ -218,8 +219,7 @@ impl Views {
         }
     }
 
-    /// Takes a view of those that are away from the playhead to a checkpoint. One whose changes are
-    /// asked for is not settled.
+    /// Takes one view of an excursion to a checkpoint. It is not settled if its changes are needed.
     pub(super) fn restore_alone(&mut self, view: usize, event: u32, is_followed: bool) {
         if let Some(checkpoint) = self.checkpoints.all.get(&event) {
             self.all[view].restore(&checkpoint[view], is_followed);
@@ -228,16 +228,16 @@ impl Views {
 }
 
 impl ViewState {
-    /// The view as its last settling left it.
-    pub(super) fn keep(&self) -> ViewCheckpoint {
+    /// Returns the view as its last settling left it.
+    pub(super) fn checkpoint(&self) -> ViewCheckpoint {
         let query = match &self.fold {
-            Fold::Query { query, .. } => Some(query.keep()),
+            Fold::Query { query, .. } => Some(query.checkpoint()),
             Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => None,
         };
-        ViewCheckpoint { table: self.table.keep(), query }
+        ViewCheckpoint { table: self.table.checkpoint(), query }
     }
 
-    /// Takes the view to where it was.
+    /// Takes the view back to an earlier state.
     pub(super) fn restore(&mut self, kept: &ViewCheckpoint, is_followed: bool) {
         self.table.restore(&kept.table, is_followed);
         if let (Fold::Query { query, .. }, Some(kept)) = (&mut self.fold, &kept.query) {

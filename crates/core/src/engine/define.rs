@@ -1,4 +1,4 @@
-//! Giving an engine its views.
+//! Defines the views of an engine.
 
 use alloc::borrow::Borrow;
 use alloc::boxed::Box;
@@ -12,157 +12,26 @@ use super::{
     BatchProjector, Engine, Fold, Program, Projector, Quarantine, Registered, Retaining, ViewState,
     Views,
 };
-use crate::cold::ColdError;
 use crate::order;
 use crate::projection::Declared;
 use crate::query;
 use crate::reading::Index;
+use crate::sql::{Inner, Reads, parse_select};
 use crate::table::{Retention, Table};
 use crate::upcast::{Coded, Unusable, Upcasters};
 use crate::{
-    Append, Definitions, EvaluateError, Event, IndexDefinition, Position, SqlError, SqlProblem,
-    UpcasterProblem, ViewDefinition,
+    DefineError, DefineProblem, Definitions, Event, IndexDefinition, SqlError, SqlProblem,
+    ViewDefinition,
 };
 
-/// Views that cannot be defined. The engine keeps those it had.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{}{place}: {problem}", of_view(view))]
-pub struct DefineError {
-    /// The view; empty for what belongs to none.
-    pub view: String,
-    /// The part of its definition, such as `on.OrderPlaced.set.total`, `sql` or
-    /// `upcasters.OrderPlaced.v1`.
-    pub place: String,
-    /// What is wrong there.
-    pub problem: DefineProblem,
-}
-
-/// What is wrong with a definition.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum DefineProblem {
-    /// A part of the log cannot be read back from where it was spilled to.
-    #[error(transparent)]
-    Cold(#[from] ColdError),
-    /// An expression or a query that is not understood.
-    #[error("{0}")]
-    Sql(#[from] SqlError),
-    /// A table view without a key.
-    #[error("a table view needs a key")]
-    NoKey,
-    /// Two parts of a key with one name.
-    #[error("the part `{name}` of the key has the name of another part")]
-    SameColumn {
-        /// The part.
-        name: String,
-    },
-    /// A clause that deletes a row and changes it too.
-    #[error("`delete` stands alone: the row it would set or add to is gone")]
-    DeleteAndChange,
-    /// A clause that changes a column in two ways.
-    #[error("column `{name}` is in `{first}` and in `{second}` of one clause")]
-    TwoChanges {
-        /// The column.
-        name: String,
-        /// The one way.
-        first: &'static str,
-        /// The other.
-        second: &'static str,
-    },
-    /// A list with room for nothing, or for too much.
-    #[error("expected a limit from 1 to {}, found {found}", Append::LONGEST)]
-    ListLimit {
-        /// The limit.
-        found: u32,
-    },
-    /// A list in a column of another type.
-    #[error("a list is kept as text, and the column's type is {found}")]
-    ListType {
-        /// The type.
-        found: &'static str,
-    },
-    /// An array to unnest that is not in the data.
-    #[error("expected a path into the data, such as `data.items`")]
-    EachPath,
-    /// An event type without a name.
-    #[error("expected event types separated by commas, found an empty one")]
-    NoEventType,
-    /// `*` in a list of event types.
-    #[error("`*` is every type and stands alone")]
-    EveryTypeAndOthers,
-    /// An event type twice in one list.
-    #[error("`{name}` is there twice")]
-    SameEventType {
-        /// The type.
-        name: String,
-    },
-    /// Something said of a column that is not there.
-    #[error("no clause changes this column, and it is no part of the key")]
-    UnchangedColumn,
-    /// A default for a column that every row has from its key.
-    #[error("a column of the key has no default")]
-    KeyDefault,
-    /// A default that reads something.
-    #[error("expected a constant, found an expression that reads the event")]
-    NotConstant,
-    /// A default that has no value, or one that its column does not take.
-    #[error("{0}")]
-    Default(EvaluateError),
-    /// Two views of one name.
-    #[error("a second view of this name")]
-    SameView,
-    /// A view with more columns than a row can have.
-    #[error("expected at most {limit} columns, found {found}")]
-    TooManyColumns {
-        /// How many there may be.
-        limit: usize,
-        /// How many there are.
-        found: usize,
-    },
-    /// An index over no column.
-    #[error("an index needs a column")]
-    NoColumn,
-    /// An index over a column that the view does not have.
-    #[error("no column `{name}`; there are {known}")]
-    UnknownColumn {
-        /// The name.
-        name: String,
-        /// The columns that are.
-        known: String,
-    },
-    /// More than 65,535 views.
-    #[error("a view after the first 65,535")]
-    TooManyViews,
-    /// An upcaster that cannot be used.
-    #[error("{0}")]
-    Upcaster(#[from] UpcasterProblem),
-    /// An index of a view that is not there.
-    #[error("no view `{name}`; there are {known}")]
-    UnknownView {
-        /// The name.
-        name: String,
-        /// Those that are.
-        known: String,
-    },
-    /// The events before this position are not kept, so no new view can be folded from them.
-    #[error("events up to {base} are not kept, and a new view would need them")]
-    HistoryMissing {
-        /// The position the engine was restored at.
-        base: Position,
-    },
-}
-
-fn of_view(view: &str) -> String {
-    if view.is_empty() { String::new() } else { format!("view `{view}`, ") }
-}
-
 impl Engine {
-    /// Replaces the declared views and folds the log into those that are new or changed. Views
-    /// written in Rust stay. [`Engine::begin_define`] does it in pieces, while the old ones answer.
+    /// Replaces the declared views, and folds the log into those that are new or changed. Views
+    /// written in Rust stay. [`Engine::begin_define`] does this in steps while the current views
+    /// stay in use.
     ///
     /// # Errors
     ///
-    /// Which view is wrong, where and why; the engine keeps the views it had.
+    /// Returns an error if a definition is invalid. The engine then keeps its views.
     pub fn define(&mut self, definitions: &Definitions) -> Result<(), DefineError> {
         self.begin_define(definitions)?;
         self.build(usize::MAX);
@@ -173,16 +42,16 @@ impl Engine {
         defined
     }
 
-    /// Whether all that was to be folded could be read back.
+    /// Returns an error if a part of the log could not be read back for the views.
     pub(super) fn check_defined(&self) -> Result<(), DefineError> {
         self.log.check().map_err(|problem| error("", "log", problem))
     }
 
-    /// Adds a view written in Rust and folds the log into it up to the playhead.
+    /// Adds a view that is written in Rust, and folds the log into it up to the playhead.
     ///
     /// # Errors
     ///
-    /// When there is a view of that name; nothing has changed.
+    /// Returns an error if there is already a view with this name. Nothing is changed then.
     pub fn register(
         &mut self,
         name: &str,
@@ -191,11 +60,11 @@ impl Engine {
         self.add_registered(name, Registered::Each(Rc::new(projector)))
     }
 
-    /// The same for a view that takes its events in batches.
+    /// Adds a view like [`Engine::register`], but one that takes its events in batches.
     ///
     /// # Errors
     ///
-    /// When there is a view of that name; nothing has changed.
+    /// Returns an error if there is already a view with this name. Nothing is changed then.
     pub fn register_batched(
         &mut self,
         name: &str,
@@ -210,14 +79,16 @@ impl Engine {
         self.rebuild(program)
     }
 
-    /// Adds an upcaster written in Rust, from one version of an event to the next, and folds the
-    /// log again into the views that read such events. It gives the event's data in the new version, as JSON text, or says why it cannot.
+    /// Adds an upcaster that is written in Rust. It converts events of type `from` to type `to`: it
+    /// returns their new data as JSON text, or a message if it cannot. The log is folded again into
+    /// the views that read such events.
     ///
-    /// It must be a pure function: the same event gives the same data.
+    /// The upcaster must be a pure function, so that the same event always gives the same data.
     ///
     /// # Errors
     ///
-    /// When the versions do not lead from one to the next any more; nothing has changed.
+    /// Returns an error if the upcasters no longer lead from one version to the next. Nothing is
+    /// changed then.
     pub fn upcast(
         &mut self,
         from: &str,
@@ -230,17 +101,18 @@ impl Engine {
         self.rebuild(program)
     }
 
-    /// Gives the views the indexes that were made on demand.
+    /// Adds the indexes from [`Engine::add_index`] to the views.
     pub(super) fn add_indexes(&mut self) {
         for index in &self.indexes {
-            // A view that is gone takes its indexes with it.
+            // An index of a view that no longer exists is dropped.
             let _ = self.views.add_index(index);
         }
     }
 }
 
 impl Registered {
-    /// Its columns, how many of them are the key's, and how the view follows from the log.
+    /// Returns its columns, the number of those that are the key, and the way in which the view is
+    /// computed.
     fn begin(&self) -> (Vec<String>, usize, Fold) {
         match self {
             Self::Each(projector) => {
@@ -258,7 +130,7 @@ impl Registered {
 }
 
 impl Views {
-    /// Adds the views of definitions and those that are registered.
+    /// Compiles the views of definitions and those that are written in Rust.
     pub(super) fn compile(
         &mut self,
         definitions: &Definitions,
@@ -323,11 +195,12 @@ impl Views {
             indexes,
             quarantine: Quarantine::default(),
             is_elsewhere: false,
+            outer_view: None,
         });
         Ok(())
     }
 
-    /// Adds an index, unless the view has it.
+    /// Adds an index, unless the view already has it.
     pub(super) fn add_index(&mut self, index: &IndexDefinition) -> Result<(), DefineError> {
         let IndexDefinition { view: name, columns, is_unique } = index;
         let Some(view) = self.all.iter_mut().find(|view| view.name == *name) else {
@@ -355,23 +228,28 @@ impl Views {
         Ok(())
     }
 
-    /// Adds the derived views, each once its sources are there.
+    /// Adds the derived views, each after its sources.
     fn add_queries(&mut self, queries: &[(&str, &str)]) -> Result<(), DefineError> {
         let mut waiting = queries
             .iter()
             .map(|&(name, sql)| {
-                let sources = query::sources(sql).map_err(|problem| error(name, "sql", problem))?;
-                Ok(Waiting { name, sql, sources })
+                let selects = parse_select(sql).map_err(|problem| error(name, "sql", problem))?;
+                let read = selects.iter().flat_map(|select| query::sources(&select.statement));
+                let sources = read.filter_map(|(reads, offset)| match reads {
+                    Reads::View(view) => Some((view.clone(), offset)),
+                    Reads::Inner(_) => None,
+                });
+                Ok(Waiting { name, sources: sources.collect(), selects })
             })
             .collect::<Result<Vec<_>, DefineError>>()?;
         while !waiting.is_empty() {
             let before = waiting.len();
             let mut still = Vec::new();
             for query in waiting {
-                let sources = query.sources.iter().map(|(source, _)| self.index(source));
-                match sources.collect::<Option<Vec<_>>>() {
-                    Some(sources) => self.add_query(&query, sources)?,
-                    None => still.push(query),
+                if query.sources.iter().all(|(source, _)| self.defined(source).is_some()) {
+                    self.add_query(&query)?;
+                } else {
+                    still.push(query);
                 }
             }
             waiting = still;
@@ -382,40 +260,66 @@ impl Views {
         Ok(())
     }
 
-    fn add_query(&mut self, waiting: &Waiting<'_>, sources: Vec<usize>) -> Result<(), DefineError> {
-        let shape = |index: &usize| {
-            let table = &self.all[*index].table;
-            query::Shape { columns: &table.columns, key_width: table.key_width() }
-        };
-        let shapes: Vec<_> = sources.iter().map(shape).collect();
-        let (mut query, columns) = query::bind(waiting.sql, &shapes, &mut self.dictionary)
-            .map_err(|problem| error(waiting.name, "sql", problem))?;
-        let mut table = Table::new(columns, query.key_width());
-        query.begin(&mut table, &mut self.dictionary);
-        self.derived.push(self.all.len());
-        self.add(waiting.name, 0, table, Fold::Query { sources, query: Box::new(query) })
+    /// Adds a derived view, after the views of its nested SELECTs.
+    fn add_query(&mut self, waiting: &Waiting<'_>) -> Result<(), DefineError> {
+        let mut inner: Vec<usize> = Vec::new();
+        for Inner { name, statement } in &waiting.selects {
+            let source = |(reads, _): (&Reads, usize)| match reads {
+                Reads::View(view) => self.defined(view),
+                Reads::Inner(number) => inner.get(*number).copied(),
+            };
+            let sources: Vec<usize> = query::sources(statement).filter_map(source).collect();
+            let shape = |index: &usize| {
+                let table = &self.all[*index].table;
+                query::SourceShape { columns: &table.columns, key_width: table.key_width() }
+            };
+            let shapes: Vec<_> = sources.iter().map(shape).collect();
+            let (mut query, columns) = query::bind(statement, &shapes, &mut self.dictionary)
+                .map_err(|problem| error(waiting.name, "sql", problem))?;
+            let mut table = Table::new(columns, query.key_width());
+            query.begin(&mut table, &mut self.dictionary);
+            let index = self.all.len();
+            self.derived.push(index);
+            let fold = Fold::Query { sources, query: Box::new(query) };
+            if inner.len() + 1 == waiting.selects.len() {
+                self.add(waiting.name, 0, table, fold)?;
+            } else {
+                let name = format!("{} › {name} {}", waiting.name, inner.len() + 1);
+                self.add(&name, 0, table, fold)?;
+                self.all[index].outer_view = Some(waiting.name.to_string());
+            }
+            inner.push(index);
+        }
+        Ok(())
     }
 
-    /// Why none of these queries has its sources: one is not there, or they read each other.
+    /// Returns the index of the view that is defined under this name. Nested SELECTs are not found.
+    fn defined(&self, name: &str) -> Option<usize> {
+        self.all.iter().position(|view| view.name == name && view.outer_view.is_none())
+    }
+
+    /// Returns the error for queries whose sources are missing: one does not exist, or the queries
+    /// read each other.
     fn unresolved(&self, waiting: &[Waiting<'_>]) -> DefineError {
         let find = |name: &str| waiting.iter().find(|query| query.name == name);
         let refused = |query: &Waiting<'_>, offset, problem| {
             error(query.name, "sql", SqlError { offset, problem })
         };
         for query in waiting {
-            let is_unknown = |name: &str| self.index(name).is_none() && find(name).is_none();
+            let is_unknown = |name: &str| self.defined(name).is_none() && find(name).is_none();
             if let Some((name, offset)) = query.sources.iter().find(|(name, _)| is_unknown(name)) {
                 let others = waiting.iter().map(|query| query.name);
                 let others = others.filter(|name| *name != query.name);
-                let known = self.all.iter().map(|view| view.name.as_str()).chain(others);
+                let known = self.all.iter().filter(|view| view.outer_view.is_none());
+                let known = known.map(|view| view.name.as_str()).chain(others);
                 let known = listed(&known.collect::<Vec<_>>());
                 let name = name.clone();
                 return refused(query, *offset, SqlProblem::UnknownView { name, known });
             }
         }
-        // The first source that keeps a query waiting.
+        // Returns the first missing source of a query.
         let missing = |query: &Waiting<'_>| {
-            let missing = query.sources.iter().find(|(name, _)| self.index(name).is_none());
+            let missing = query.sources.iter().find(|(name, _)| self.defined(name).is_none());
             missing.map_or((None, 0), |(name, offset)| (find(name), *offset))
         };
         let mut path = vec![&waiting[0]];
@@ -432,9 +336,9 @@ impl Views {
         refused(path[0], missing(path[0]).1, problem)
     }
 
-    /// Puts the views in the order of `rank`, with the numbers by which they know each other.
+    /// Sorts the views by `rank`, and updates the indexes by which they refer to each other.
     fn list_by(&mut self, rank: impl Fn(&str) -> usize) {
-        let rank = |view: &ViewState| rank(&view.name);
+        let rank = |view: &ViewState| rank(view.definition());
         let order =
             order::order(self.all.len(), &mut |a, b| rank(&self.all[a]).cmp(&rank(&self.all[b])));
         let place = |old: usize| order.iter().position(|index| *index == old).unwrap_or(old);
@@ -456,11 +360,12 @@ fn listed<T: Borrow<str>>(names: &[T]) -> String {
     if names.is_empty() { "none".into() } else { names.join(", ") }
 }
 
-/// A derived view whose sources are not all there yet.
+/// A derived view that is not added yet.
 struct Waiting<'a> {
     name: &'a str,
-    sql: &'a str,
-    /// With their places in the text.
+    /// The SELECTs of the view. Nested ones come first.
+    selects: Vec<Inner>,
+    /// The views that they read, with their positions in the text.
     sources: Vec<(String, usize)>,
 }
 

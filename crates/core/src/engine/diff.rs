@@ -1,4 +1,4 @@
-//! What differs between two positions.
+//! Differences of a view between two positions.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -8,12 +8,12 @@ use super::{Engine, Views};
 use crate::order;
 use crate::{Delta, Position, ReadError};
 
-/// What differs between a view at one position and at another.
+/// The differences between a view at one position and at another.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Diff {
-    /// The position that the rows before are true at.
+    /// The position of the rows before.
     pub from: Position,
-    /// The position that the rows after are true at.
+    /// The position of the rows after.
     pub to: Position,
     /// The names of the columns.
     pub columns: Arc<[String]>,
@@ -22,29 +22,30 @@ pub struct Diff {
 }
 
 impl Diff {
-    /// How many rows came.
+    /// Returns the number of added rows.
     pub fn added(&self) -> usize {
         self.deltas.iter().filter(|delta| delta.before.is_none()).count()
     }
 
-    /// How many rows went.
+    /// Returns the number of removed rows.
     pub fn removed(&self) -> usize {
         self.deltas.iter().filter(|delta| delta.after.is_none()).count()
     }
 
-    /// How many rows stayed, but not the same.
+    /// Returns the number of changed rows.
     pub fn changed(&self) -> usize {
         self.deltas.len() - self.added() - self.removed()
     }
 }
 
 impl Engine {
-    /// What differs between a view at one position and at another, be they before or after the
-    /// playhead, which stays where it is. A position that the log does not reach means the nearest
-    /// that it does, as in [`Engine::seek`].
+    /// Returns the differences between a view at one position and at another. The playhead stays
+    /// where it is, before, between or after them. A position outside the log means the nearest one
+    /// inside, as in [`Engine::seek`].
     ///
-    /// The view and what it reads go to both positions from the nearest checkpoints. That takes time for
-    /// what differs and some thousand events, not for the log or the rows.
+    /// The view and the views that it reads go to both positions from the nearest checkpoints. The
+    /// time depends on the differences and on some thousand events, not on the size of the log or
+    /// the view.
     ///
     /// ```
     /// use everview_core::{
@@ -89,7 +90,7 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// When there is no such view, or something that was spilled cannot be read back.
+    /// Returns an error if there is no such view, or if spilled data cannot be read back.
     pub fn diff(&mut self, view: &str, from: Position, to: Position) -> Result<Diff, ReadError> {
         let number = self.views.number(view)?;
         let (from, to) = (self.within_log(from), self.within_log(to));

@@ -1,7 +1,8 @@
-//! Some views away from the playhead for a while.
+//! Excursions: some views leave the playhead for a while.
 //!
-//! A question about other positions concerns one view and what it reads. Only these go there, and are
-//! put back as they were; nobody else hears of it, since in the end nothing has changed.
+//! A question about other positions needs one view and the views that it reads. Only these move,
+//! and they are put back afterwards. Subscriptions notice nothing, because in the end nothing has
+//! changed.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -15,14 +16,15 @@ pub(super) struct Excursion<'a> {
     pub(super) views: &'a mut Views,
     timeline: &'a Timeline,
     view: usize,
-    /// The views that are away, by their numbers.
+    /// True for each view that is away.
     is_away: Vec<bool>,
-    /// Where they are, as the number of an event.
+    /// The number of the event that the views have gone to.
     at: u32,
 }
 
 impl Engine {
-    /// Sees to it that the events up to a position are folded, without moving the playhead.
+    /// Folds the events up to a position, if they are not folded yet. The playhead stays where it
+    /// is.
     pub(super) fn fold_up_to(&mut self, position: Position) {
         if self.timeline.folded < position {
             let playhead = self.timeline.position;
@@ -31,14 +33,14 @@ impl Engine {
         }
     }
 
-    /// The position that is shown for this one: the nearest that the log reaches.
+    /// Returns the nearest position that the log reaches.
     pub(super) fn within_log(&self, position: Position) -> Position {
         position.clamp(self.log.base(), self.log.head())
     }
 }
 
 impl Excursion<'_> {
-    /// Goes to a position among the events that were folded. The changes of the view are then those on
+    /// Moves the views to a position among the folded events. The view's changes are then those on
     /// the way.
     pub(super) fn go(&mut self, position: Position) {
         let Self { views, timeline, is_away, .. } = self;
@@ -58,7 +60,8 @@ impl Excursion<'_> {
 }
 
 impl Engine {
-    /// Runs something that a view and all that it reads go to other positions for.
+    /// Runs a function that moves a view and all that it reads to other positions, and puts them
+    /// back.
     pub(super) fn excursion<T>(
         &mut self,
         view: usize,
@@ -67,7 +70,7 @@ impl Engine {
         let Self { views, timeline, .. } = self;
         let is_away = views.basis(view);
         let away = |(view, state): (usize, &mut ViewState)| {
-            is_away[view].then(|| (view, state.keep(), state.table.take_order()))
+            is_away[view].then(|| (view, state.checkpoint(), state.table.take_order()))
         };
         let kept: Vec<_> = views.all.iter_mut().enumerate().filter_map(away).collect();
         let at = timeline.event(timeline.position);
@@ -82,11 +85,11 @@ impl Engine {
 }
 
 impl Views {
-    /// Of each view, whether a view is it or reads it.
+    /// Returns true for the view itself and for each view that it reads, directly or not.
     pub(super) fn basis(&self, view: usize) -> Vec<bool> {
         let mut is_in = vec![false; self.all.len()];
         is_in[view] = true;
-        // A derived view comes after what it reads.
+        // A derived view comes after the views that it reads.
         for &derived in self.derived.iter().rev() {
             if let Fold::Query { sources, .. } = &self.all[derived].fold
                 && is_in[derived]

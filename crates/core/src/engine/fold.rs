@@ -1,13 +1,16 @@
-//! From the log to the views: events into table views, and what changed there into derived ones.
+//! Folding: events into table views, and the changes of these into derived views.
 
 use alloc::vec::Vec;
 
-use super::kinds::Kind;
-use super::{Fold, Recorder, Timeline, ViewState, Views, retaining};
+use super::kinds::EventKind;
+use super::{Fold, Timeline, ViewState, Views, retaining};
 use crate::cell::Dictionary;
 use crate::log::EventText;
 use crate::order;
-use crate::projection::{BATCH_EVENTS, BatchEvent, Batched, EventScope, KindOf, Pending, Reading};
+use crate::projection::{
+    BATCH_EVENTS, BatchEvent, BatchSource, Batched, EventScope, KindOf, PendingEvent,
+};
+use crate::table::Recorder;
 use crate::{Event, Log, Position, ProjectError};
 
 impl Views {
@@ -18,8 +21,8 @@ impl Views {
         self.all.iter().any(reads)
     }
 
-    /// Folds the events after those that were folded, up to the last or as many as are looked at
-    /// together; where that ends. Nowhere, if they cannot be read back.
+    /// Folds the next batch of events, but none after `last`. Returns the last position that is
+    /// folded now. It stays the same if the events cannot be read back.
     pub(super) fn fold(&mut self, log: &Log, timeline: &Timeline, last: Position) -> Position {
         let last = last.min(Position::new(timeline.folded.get() + BATCH_EVENTS));
         let Some(last) = log.fetch(timeline.folded, last) else { return timeline.folded };
@@ -54,21 +57,20 @@ impl Views {
         let is_retaining = self.retaining.is_active();
         let upcasters = &*upcasters;
         let mut kind_of = |name: &str| {
-            let look = || Kind {
+            let look = || EventKind {
                 clauses: all.iter().map(|view| view.clauses(name)).collect(),
                 is_lifted: upcasters.concern(name),
             };
             let number = kinds.named(name, look);
-            let Kind { clauses, is_lifted } = kinds.get(number);
+            let EventKind { clauses, is_lifted } = kinds.get(number);
             KindOf { number, is_read: clauses.iter().any(Option::is_some), is_lifted: *is_lifted }
         };
         let kind_of = &mut kind_of;
         let all = is_retaining;
-        let reading = Reading { log, paths, names, dictionary, upcasters, all, kind_of };
+        let reading = BatchSource { log, paths, names, dictionary, upcasters, all, kind_of };
         batch.read(&mut { reading }, after, last);
     }
 
-    /// Folds the events of the batch into one view.
     fn fold_view(
         &mut self,
         index: usize,
@@ -111,7 +113,7 @@ impl Views {
                 Err(error) => refused.push((event.position, index, error)),
             }
             if table.retention.is_some() {
-                retaining::let_go(table, event_number, changes);
+                retaining::remove_due(table, event_number, changes);
             }
         }
     }
@@ -134,7 +136,7 @@ impl Views {
             let event = log.get(seen.position)?;
             let lifted = upcasters.lift(&event).ok().flatten();
             let number = timeline.event(seen.position);
-            Some(Pending { event, lifted, stream: seen.stream, number })
+            Some(PendingEvent { event, lifted, stream: seen.stream, number })
         };
         let events = batch.columns().events.iter().filter_map(pending).collect();
         let mut refuse = |event: &Event<'_>, error| refused.push((event.position, index, error));
@@ -142,7 +144,7 @@ impl Views {
         Batched { projector, table, dictionary, changes }.fold(events, &mut refuse);
     }
 
-    /// Lets the derived views follow what changed in the views they read.
+    /// Updates the derived views with the changes of the views that they read.
     pub(super) fn settle(&mut self) {
         self.settle_among(|_| true);
         for view in &mut self.all {
@@ -150,7 +152,8 @@ impl Views {
         }
     }
 
-    /// The same for some of the views, all of whose sources are among them, without their indexes.
+    /// Does the same for some views, without their indexes. All sources of these views must be
+    /// among them.
     pub(super) fn settle_among(&mut self, is_among: impl Fn(usize) -> bool) {
         for (index, view) in self.all.iter_mut().enumerate() {
             if !matches!(view.fold, Fold::Query { .. }) && is_among(index) {
@@ -176,14 +179,15 @@ impl Views {
 }
 
 impl ViewState {
-    /// Brings the indexes up to what the last settling found.
+    /// Updates the indexes with the changes that the last settling found.
     pub(super) fn follow_with_indexes(&mut self, dictionary: &Dictionary) {
         for index in &mut self.indexes {
             index.follow(&self.table, dictionary);
         }
     }
 
-    /// The number of the clauses through which events of this type change the view, if they do.
+    /// Returns the number of the clauses with which the view folds events of this type, if it reads
+    /// them.
     pub(super) fn clauses(&self, event_type: &str) -> Option<usize> {
         match &self.fold {
             _ if self.is_elsewhere => None,

@@ -1,4 +1,4 @@
-//! Other futures of a log.
+//! Forks: copies of an engine in which some events are different.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
@@ -12,85 +12,85 @@ use crate::cold::ColdError;
 use crate::order;
 use crate::{AppendError, Delta, Key, Log, NewEvent, Position, ReadError};
 
-/// What is otherwise at one place of a log, by the positions that its events have.
+/// A change at one place of a log. Positions are those before the change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Edit {
-    /// The last event before the place.
+    /// The position before the place.
     pub after: Position,
-    /// How many of the events behind it are left out.
+    /// The number of following events that are removed.
     pub dropped: u64,
-    /// What comes there. Each is of the epoch of the event that it comes before or instead of.
+    /// The events to insert. They get the epoch of the event that they precede or replace.
     pub events: Vec<NewEvent>,
 }
 
 impl Edit {
-    /// An event is left out.
+    /// Returns an edit that removes an event.
     pub const fn drop(position: Position) -> Self {
         Self { after: position.previous(), dropped: 1, events: Vec::new() }
     }
 
-    /// Another event comes in the place of one, and may have its source and id.
+    /// Returns an edit that replaces an event. The new event may have the same source and id.
     pub fn change(position: Position, event: NewEvent) -> Self {
         Self { after: position.previous(), dropped: 1, events: vec![event] }
     }
 
-    /// Events come after a position.
+    /// Returns an edit that inserts events after a position.
     pub const fn add(after: Position, events: Vec<NewEvent>) -> Self {
         Self { after, dropped: 0, events }
     }
 }
 
-/// Edits that a log cannot be forked with. There is no fork, and all is as it was.
+/// An error in the edits of a fork. No fork was made, and nothing was changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ForkError {
-    /// The log does not hold what an edit is about.
+    /// An edit refers to events that the log does not hold.
     #[error(
         "edit {number}: expected events from after {first} to {last}, found {after} and the {dropped} after it"
     )]
     Place {
-        /// Which edit, counted from 1.
+        /// The number of the edit, counted from 1.
         number: usize,
-        /// The first position that events can be edited after.
+        /// The first position after which events can be edited.
         first: Position,
-        /// The head.
+        /// The position of the last event.
         last: Position,
-        /// Where the edit is.
+        /// The position after which the edit begins.
         after: Position,
-        /// How many events it leaves out.
+        /// The number of events that it removes.
         dropped: u64,
     },
-    /// An edit begins before the one before it ends. Edits come in the order of their places, and
-    /// there is one for each.
+    /// An edit begins before the previous one ends. Edits must be in the order of their positions,
+    /// with only one for each place.
     #[error("edit {number}: expected a place after {expected} or later, found {found}")]
     Order {
-        /// Which edit, counted from 1.
+        /// The number of the edit, counted from 1.
         number: usize,
-        /// Where the edit before it ends.
+        /// The end of the previous edit.
         expected: Position,
-        /// Where it begins.
+        /// The position after which the edit begins.
         found: Position,
     },
-    /// The log does not take an event.
+    /// The log does not accept an event.
     #[error("edit {number}: {error}")]
     Append {
-        /// Which edit, counted from 1.
+        /// The number of the edit, counted from 1.
         number: usize,
-        /// Why.
+        /// The reason.
         error: AppendError,
     },
-    /// The log does not reach as far as that of which the fork was made.
+    /// The log is shorter than the one from which the fork was made.
     #[error("expected a log up to {expected}, found one up to {found}")]
     Head {
-        /// The head that the log had.
+        /// The head of the log at that time.
         expected: Position,
-        /// The head it has.
+        /// The head of the log now.
         found: Position,
     },
     /// A part of the log cannot be read back from where it was spilled to.
     #[error(transparent)]
     Cold(#[from] ColdError),
-    /// No fork of that number.
+    /// There is no fork with this number.
     #[error("no fork {number}")]
     Unknown {
         /// The number.
@@ -98,29 +98,31 @@ pub enum ForkError {
     },
 }
 
-/// Two engines whose views cannot be compared.
+/// The reason why the views of two engines cannot be compared.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum CompareError {
-    /// No such view.
+    /// There is no such view.
     #[error(transparent)]
     View(#[from] ReadError),
-    /// No such fork.
+    /// There is no such fork.
     #[error(transparent)]
     Fork(#[from] ForkError),
-    /// Neither is a fork of the other, nor are they of the same engine.
+    /// The engines are not forks of each other or of the same engine.
     #[error("the two logs have nothing in common")]
     Unrelated,
-    /// Their views are not the same.
+    /// The engines have different views.
     #[error("the views are not defined alike")]
     Definitions,
 }
 
 impl Engine {
-    /// Another future: an engine whose log has these edits, at the same playhead. Both go on by
-    /// themselves, and nobody follows the fork yet. They share stored events, rows, their histories,
-    /// checkpoints and texts, before the edits and behind them, as far as they are the same. What
-    /// repeated events are recognised by is worked out when the fork is to take one more event.
+    /// Returns a copy of the engine whose log has these edits, at the same playhead. Both continue
+    /// independently, and the fork has no subscriptions.
+    ///
+    /// They share stored events, rows, histories, checkpoints and texts as far as these are the
+    /// same, before the edits and after them. The keys of repeated events are computed when an
+    /// event is appended to the fork.
     ///
     /// ```
     /// use everview_core::{
@@ -162,12 +164,12 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// Which edit does not fit the log, and why.
+    /// Returns an error if an edit does not fit the log.
     pub fn fork(&mut self, edits: &[Edit]) -> Result<Self, ForkError> {
         self.fork_until(self.head(), edits)
     }
 
-    /// The same without the events after a position.
+    /// Returns a fork like [`Engine::fork`], but without the events after `last`.
     pub(super) fn fork_until(&mut self, last: Position, edits: &[Edit]) -> Result<Self, ForkError> {
         let checked = self.check_edits(last, edits);
         self.log.check()?;
@@ -177,6 +179,7 @@ impl Engine {
             log: self.log.fork(),
             limits: self.limits,
             intake: self.intake.clone(),
+            notices: self.notices.clone(),
             definitions: self.definitions.clone(),
             program: self.program.clone(),
             views: self.views.clone(),
@@ -192,7 +195,7 @@ impl Engine {
         let edited = fork.edit(edits);
         fork.log.check()?;
         edited?;
-        // What was folded anew is for the most part what it was.
+        // Most of what was folded again is the same as before.
         fork.log.share(&self.log);
         fork.views.share(&self.views);
         Ok(fork)
@@ -235,7 +238,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Edits the log. What is left out goes first, so that what comes may have its name.
+    /// Applies edits to the log. Events are removed before others are added, because a new event
+    /// may have the id of a removed one.
     fn edit(&mut self, edits: &[Edit]) -> Result<(), ForkError> {
         let head = self.log.head();
         let splice = |edit: &Edit| Splice {
@@ -268,15 +272,16 @@ impl Engine {
         Ok(())
     }
 
-    /// What differs between a view at a position here and at a position of another engine, which is a
-    /// fork of this one, or this one of it, or both are of a third. The playheads stay where they are.
+    /// Returns the differences between a view at a position here and at a position of another
+    /// engine. One engine must be a fork of the other, or both must be forks of a third one. The
+    /// playheads stay where they are.
     ///
-    /// The views go back to where the logs part and on from there. That takes time for what either
-    /// side touched since, not for the logs or the rows.
+    /// The views go back to the last common event, and forward from there. The time depends on the
+    /// rows that either side changed since then, not on the size of the logs or views.
     ///
     /// # Errors
     ///
-    /// When there is no such view, or the engines have too little in common.
+    /// Returns an error if there is no such view, or if the engines cannot be compared.
     pub fn diff_with(
         &mut self,
         view: &str,
@@ -297,7 +302,7 @@ impl Engine {
             there.deltas.into_iter().map(|delta| (delta.key.clone(), delta)).collect();
         let mut deltas = Vec::new();
         for Delta { key, before: common, after: now } in here.deltas {
-            // A row that only one side touched is on the other as it was.
+            // A row that only one side changed is the common one on the other side.
             let after = others.remove(&key).map_or(common, |other| other.after);
             deltas.push(Delta { key, before: now, after });
         }

@@ -1,4 +1,4 @@
-//! Forks by number: a tree of futures.
+//! Forks by number, as a tree.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -8,36 +8,36 @@ use super::Engine;
 use super::fork::{CompareError, Edit, ForkError};
 use crate::{Diff, Position};
 
-/// What a fork is made from: enough to make it again.
+/// The description of a fork, from which it can be made again.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ForkPlan {
-    /// What people call it.
+    /// The name that users gave it.
     pub name: String,
-    /// The fork that it is one of; none for a fork of the engine itself.
+    /// The fork that it was made from; none if it was made from the engine itself.
     pub parent: Option<u64>,
-    /// The head of what it was forked from: what came there later is not in the fork.
+    /// The head of its parent when it was made. The fork has no later events of the parent.
     pub head: Position,
-    /// What is otherwise.
+    /// The changes to the parent's events.
     pub edits: Vec<Edit>,
 }
 
-/// A fork with what it was made from.
+/// A fork with its plan.
 #[derive(Debug, Clone)]
 pub struct Fork {
-    /// What it was made from.
+    /// The plan.
     pub plan: ForkPlan,
-    /// The fork itself, an engine like any.
+    /// The engine of the fork.
     pub engine: Engine,
 }
 
 impl Fork {
-    /// The last position that it has in common with what it was forked from.
+    /// Returns the last position that it has in common with its parent.
     pub fn parting(&self) -> Position {
         self.plan.edits.first().map_or(self.plan.head, |edit| edit.after)
     }
 }
 
-/// The forks of an engine and their forks.
+/// The forks of an engine, and the forks of these.
 ///
 /// ```
 /// use everview_core::{Edit, Engine, Epoch, Forks, NewEvent, Position};
@@ -74,11 +74,11 @@ pub struct Forks {
 }
 
 impl Forks {
-    /// Forks the engine or one of its forks; the number of the new one.
+    /// Forks the engine or one of its forks. Returns the number of the new fork.
     ///
     /// # Errors
     ///
-    /// When there is no such fork, or which edit does not fit its log.
+    /// Returns an error if there is no such fork, or if an edit does not fit its log.
     pub fn fork(
         &mut self,
         root: &mut Engine,
@@ -94,11 +94,11 @@ impl Forks {
         Ok(self.last)
     }
 
-    /// The forks that were made from these plans, each with its number, and each after its parent.
+    /// Makes the forks of these plans. Each plan has its number and comes after its parent's.
     ///
     /// # Errors
     ///
-    /// The first that cannot be made of the engine as it is.
+    /// Returns an error for the first plan that does not fit the engine as it is.
     pub fn of_plans(
         root: &mut Engine,
         plans: impl IntoIterator<Item = (u64, ForkPlan)>,
@@ -114,22 +114,23 @@ impl Forks {
         Ok(forks)
     }
 
-    /// A fork by its number.
+    /// Returns a fork by its number.
     pub fn get(&self, number: u64) -> Option<&Fork> {
         self.all.get(&number)
     }
 
-    /// A fork by its number, to look around in: what is put into its log is not in its plan.
+    /// Returns a fork by its number, to ask it questions. Events that are added to its log are not
+    /// in its plan.
     pub fn get_mut(&mut self, number: u64) -> Option<&mut Fork> {
         self.all.get_mut(&number)
     }
 
-    /// The forks with their numbers, each after its parent.
+    /// Returns the forks with their numbers, each after its parent.
     pub fn iter(&self) -> impl Iterator<Item = (u64, &Fork)> {
         self.all.iter().map(|(number, fork)| (*number, fork))
     }
 
-    /// Forgets a fork and all that were forked from it; how many those are.
+    /// Removes a fork and all forks that descend from it. Returns how many were removed.
     pub fn discard(&mut self, number: u64) -> usize {
         let mut gone: Vec<u64> = self.all.remove(&number).map(|_| number).into_iter().collect();
         let mut at = 0;
@@ -143,12 +144,12 @@ impl Forks {
         gone.len()
     }
 
-    /// What differs between a view at a position of one branch and at a position of another: of the
-    /// engine itself, if no number is given.
+    /// Returns the differences between a view at a position of one branch and at a position of
+    /// another. A branch is the number of a fork, or none for the engine itself.
     ///
     /// # Errors
     ///
-    /// When there is no such fork or no such view.
+    /// Returns an error if there is no such fork or no such view.
     pub fn diff(
         &mut self,
         root: &mut Engine,
@@ -159,7 +160,7 @@ impl Forks {
         if from == to {
             return Ok(self.branch(root, from)?.diff(view, position, other_position)?);
         }
-        // One of them is taken out for as long as both are needed.
+        // Both engines are needed at once, so one of them is taken out of the map for a while.
         let taken = from.or(to);
         let unknown = |number| CompareError::Fork(ForkError::Unknown { number });
         let number = taken.unwrap_or_default();

@@ -1,4 +1,4 @@
-//! What became of a row.
+//! The history of a row.
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -8,32 +8,32 @@ use alloc::vec::Vec;
 use super::{Engine, Fold};
 use crate::{Delta, Position, ReadError, Row, Value};
 
-/// What events made of a row, up to the playhead.
+/// The changes of a row by events, up to the playhead.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RowHistory {
     /// The names of the columns.
     pub columns: Arc<[String]>,
     /// The events that changed the row, in order.
     pub written: Vec<Written>,
-    /// Whether there are earlier ones than were asked for.
+    /// True if there are earlier changes than were asked for.
     pub has_earlier: bool,
 }
 
-/// What one event made of a row.
+/// The change of a row by one event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Written {
-    /// The event.
+    /// The position of the event.
     pub position: Position,
-    /// The row before and after; [`Delta::columns`] are the cells that changed.
+    /// The row before and after. [`Delta::columns`] are the cells that changed.
     pub delta: Delta,
 }
 
 impl Engine {
-    /// What events made of the row with this key up to the playhead: the latest so many of them. A
-    /// row that never was has no history.
+    /// Returns the `latest` latest changes of the row with this key, up to the playhead. A row that
+    /// never existed has no history.
     ///
-    /// For a table view this takes time for the events of the row. A derived view goes back event by
-    /// event, with what it reads, until that many are found.
+    /// For a table view, this takes time for the events of the row. A derived view is taken back
+    /// event by event, together with what it reads, until enough changes are found.
     ///
     /// ```
     /// use everview_core::{
@@ -77,7 +77,7 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// When there is no such view, or something that was spilled cannot be read back.
+    /// Returns an error if there is no such view, or if spilled data cannot be read back.
     pub fn history(
         &mut self,
         view: &str,
@@ -116,7 +116,7 @@ impl Engine {
         all.into()
     }
 
-    /// Takes the view back event by event and watches the row.
+    /// Takes the view back event by event and notes the changes of the row.
     fn derived_history(&mut self, view: usize, key: &[Value], latest: usize) -> VecDeque<Written> {
         let (mut position, base) = (self.timeline.position, self.log.base());
         self.excursion(view, |excursion| {

@@ -1,25 +1,25 @@
-//! What was read, dropped and refused.
+//! Counts of what was read, dropped and refused.
 
 use alloc::vec::Vec;
 
 use crate::input::Refused;
 use crate::log::Gap;
 
-/// What became of the records of all inputs.
+/// The outcome of all records of all inputs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Intake {
-    /// Events that are in the log because of them.
+    /// The number of events that came into the log.
     pub accepted: u64,
-    /// Events that were in the log already and were dropped.
+    /// The number of events that were dropped because the log had them already.
     pub duplicates: u64,
-    /// Records that were refused.
+    /// The number of refused records.
     pub refused: u64,
-    /// The first of those, up to [`crate::Limits::kept`].
+    /// The first refused records, up to [`crate::Limits::kept`].
     pub refusals: Vec<Refused>,
-    /// How often a source left numbers of its own count out. The events after a gap are in the log:
-    /// what is missing cannot be had from this input.
+    /// The number of gaps in the sequence numbers of sources. The events after a gap are in the
+    /// log. Those in the gap are missing from the input.
     pub gap_count: u64,
-    /// The first of those gaps, up to [`crate::Limits::kept`].
+    /// The first gaps, up to [`crate::Limits::kept`].
     pub gaps: Vec<Gap>,
 }
 

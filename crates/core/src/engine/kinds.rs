@@ -1,28 +1,28 @@
-//! Types of events as the views see them.
+//! Event types as the views see them.
 
 use alloc::vec::Vec;
 
-use crate::log::Names;
+use crate::log::NameTable;
 
-/// What is known of each type of event that came, or that one was lifted to.
+/// The event types that have occurred, or that upcasters convert to. Each has a number.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Kinds {
-    names: Names,
-    all: Vec<Kind>,
+    names: NameTable,
+    all: Vec<EventKind>,
 }
 
-/// One type of event.
+/// How the views treat one event type.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Kind {
-    /// Of each view, the number of its clauses, if it reads such events.
+pub(super) struct EventKind {
+    /// For each view, the number of its clauses for such events, if it reads them.
     pub(super) clauses: Vec<Option<usize>>,
-    /// Whether an upcaster may begin at it.
+    /// True if an upcaster may start from this type.
     pub(super) is_lifted: bool,
 }
 
 impl Kinds {
-    /// The number of the kind of this name, which is looked at when it comes for the first time.
-    pub(super) fn named(&mut self, name: &str, look: impl FnOnce() -> Kind) -> u32 {
+    /// Returns the number of an event type. `look` is called for a new one.
+    pub(super) fn named(&mut self, name: &str, look: impl FnOnce() -> EventKind) -> u32 {
         let number = self.names.add(name, 0);
         if self.all.len() <= number as usize {
             self.all.push(look());
@@ -30,13 +30,13 @@ impl Kinds {
         number
     }
 
-    /// The number of a view's clauses for events of a kind, if it reads them.
+    /// Returns the number of a view's clauses for events of a kind, if it reads them.
     #[inline]
     pub(super) fn clauses(&self, kind: u32, view: usize) -> Option<usize> {
         self.all.get(kind as usize)?.clauses[view]
     }
 
-    pub(super) fn get(&self, kind: u32) -> &Kind {
+    pub(super) fn get(&self, kind: u32) -> &EventKind {
         &self.all[kind as usize]
     }
 }

@@ -1,63 +1,65 @@
-//! Events that belong earlier in the order of the log.
+//! Inserts events at earlier positions of the log.
 //!
-//! They are appended as any are, and so judged against the whole log. Then the log is put into order
-//! from the earliest of their places on, and the views are rewound to it and replayed. That takes
-//! time for the events after that place, not for the log.
+//! The events are first appended, so that the whole log decides whether they are accepted. Then the
+//! log is rearranged from the earliest of their positions on, and the views are rewound to it and
+//! replayed. The time depends on the number of events after that position, not on the length of the
+//! log.
 
 use alloc::vec::Vec;
 
 use super::Engine;
 use crate::cold::ColdError;
-use crate::log::Run;
+use crate::log::EventRun;
 use crate::order;
 use crate::{AppendError, Epoch, NewEvent, Position, Reader};
 
-/// What became of events that were to be inserted.
+/// The outcome of inserting events.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Inserted {
-    /// How many of them are in the log now.
+    /// The number of events that were inserted.
     pub accepted: u64,
-    /// How many were in the log already, or twice among them, and were dropped.
+    /// The number of events that were dropped, because the log already had them or because they
+    /// came twice.
     pub duplicates: u64,
 }
 
-/// Events that were not inserted. Nothing has changed.
+/// The reason why no event was inserted. Nothing was changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum InsertError {
-    /// The log does not hold the place.
+    /// The log does not hold the position.
     #[error("expected a place after {first} to {last}, found one after {found}")]
     Place {
-        /// The first position that events can be inserted after.
+        /// The first position after which events can be inserted.
         first: Position,
-        /// The last one: the head.
+        /// The last such position, which is the head.
         last: Position,
-        /// The position that was asked for.
+        /// The position that was given.
         found: Position,
     },
-    /// The event behind the place is of an earlier epoch, and epochs only grow.
+    /// The next event has an earlier epoch, and epochs never decrease.
     #[error("expected an epoch of {expected} or earlier before {position}, found {found}")]
     Epoch {
-        /// The event behind the place.
+        /// The position of the next event.
         position: Position,
-        /// Its epoch.
+        /// The epoch of the next event.
         expected: Epoch,
         /// The epoch of the events to insert.
         found: Epoch,
     },
-    /// The log does not take one of the events.
+    /// The log does not accept one of the events.
     #[error("event {number} of those to insert: {error}")]
     Append {
-        /// Which one, counted from 1.
+        /// The number of the event, counted from 1.
         number: usize,
-        /// Why.
+        /// The reason.
         error: AppendError,
     },
-    /// At that place, a source would count back.
+    /// The sequence numbers of a source would go back.
     #[error("the events do not belong there: {0}")]
     Order(AppendError),
-    /// A part of what was spilled cannot be read back. The rows stay those of the playhead, and the
-    /// engine does nothing further: see [`Engine::failure`].
+    /// A part of the spilled data cannot be read back. The rows stay those of the playhead, and the
+    /// engine stops: see [`Engine::failure`].
     #[error(transparent)]
     Cold(#[from] ColdError),
 }
@@ -71,14 +73,15 @@ impl InsertError {
     }
 }
 
-/// What is done at one place of the log.
+/// A change at one place of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Splice {
     pub(super) after: Position,
-    /// How many of the events that follow are left out.
+    /// The number of following events that are removed.
     pub(super) dropped: u64,
-    /// How many come in their place, and of what epoch they are.
+    /// The number of events that are inserted.
     pub(super) inserted: u64,
+    /// The epoch of the inserted events.
     pub(super) epoch: Epoch,
 }
 
@@ -89,16 +92,17 @@ impl Splice {
 }
 
 impl Engine {
-    /// Inserts events after a position, as if they had come there. An event that the log has, before
-    /// that place or behind it, is dropped and counted. Events after the place keep their bytes, their
-    /// times and their epochs; their positions and versions count on.
+    /// Inserts events after a position, as if they had been accepted there. Events that the log
+    /// already has are dropped and counted. The events after the position keep their bytes, times
+    /// and epochs. Their positions and versions increase.
     ///
-    /// The views are as if the log had been in this order from the start. A playhead at the head stays
-    /// at the head; one before the place stays where it is; one behind it stays at the event that it
-    /// is at, which has another position now.
+    /// The views are as if the log had always had this order. A playhead at the head stays at the
+    /// head. A playhead before the inserted events does not move. A playhead after them stays at
+    /// its event, which has a new position.
     ///
-    /// In what order logs are merged is for whoever merges them to say: [`Log::partition_point`](crate::Log::partition_point)
-    /// finds where an event belongs in it.
+    /// The caller decides the order in which logs are merged.
+    /// [`Log::partition_point`](crate::Log::partition_point) finds the position of an event in that
+    /// order.
     ///
     /// ```
     /// use everview_core::{Engine, Epoch, NewEvent, Position};
@@ -126,8 +130,8 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// When the log does not hold the place, when the epoch does not fit there, or why the log does
-    /// not take one of the events; nothing has changed.
+    /// Returns an error if the log does not hold the position, if the epoch does not fit there, or
+    /// if the log does not accept one of the events. Nothing is changed then.
     pub fn insert(
         &mut self,
         after: Position,
@@ -147,10 +151,9 @@ impl Engine {
         self.insert_all((1..).zip(events).map(|(number, event)| (after, epoch, number, event)))
     }
 
-    /// Inserts events each after its own position of the log as it is, in one pass from the earliest
-    /// on: how a log is merged into this one. Events for the same place come in the order in which
-    /// they are given. Each is of the epoch of the event that it comes before. All else is as with
-    /// [`Engine::insert`].
+    /// Inserts events, each after its own position in the current log. This merges another log into
+    /// this one in a single pass. Events for the same position keep their given order. Each event
+    /// gets the epoch of the event that it precedes. Everything else is as with [`Engine::insert`].
     ///
     /// ```
     /// use everview_core::{Engine, Epoch, NewEvent, Position};
@@ -180,7 +183,7 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// As those of [`Engine::insert`].
+    /// Returns the errors of [`Engine::insert`].
     pub fn merge(&mut self, late: &[(Position, NewEvent)]) -> Result<Inserted, InsertError> {
         let mut placed = Vec::with_capacity(late.len());
         for (number, (after, event)) in (1..).zip(late) {
@@ -191,14 +194,14 @@ impl Engine {
         self.insert_all(placed)
     }
 
-    /// Reads a whole input, and inserts its events after a position: of the epoch of the event that
-    /// they come before. What is wrong with a record is told in [`Engine::intake`], as of any input.
-    /// The records stay as they came, with all their extensions.
+    /// Reads a whole input, and inserts its events after a position. They get the epoch of the
+    /// event that they precede. [`Engine::intake`] reports refused records, as for any input.
+    /// Records are stored unchanged, with all extensions.
     ///
     /// # Errors
     ///
-    /// When the log does not hold the place, or when a source of the events has counted further
-    /// already in those behind it; nothing has changed.
+    /// Returns an error if the log does not hold the position, or if the sequence numbers of a
+    /// source would go back. Nothing is changed then.
     pub fn insert_read(
         &mut self,
         after: Position,
@@ -208,6 +211,7 @@ impl Engine {
         self.check_place(after)?;
         let (head, epoch) = (self.log.head(), self.epoch_behind(after));
         let before = self.intake.clone();
+        reader.prepare(bytes, true);
         reader.feed(bytes, &mut self.intake_of(reader));
         reader.finish(&mut self.intake_of(reader));
         let inserted = self.log.head().get() - head.get();
@@ -219,8 +223,8 @@ impl Engine {
         Ok(Inserted { accepted: inserted, duplicates: self.intake.duplicates - before.duplicates })
     }
 
-    /// Inserts events in the order of their places: each with its epoch there and its number among
-    /// those that were given.
+    /// Inserts events that are sorted by position. Each has its epoch there, and its number among
+    /// the given events.
     fn insert_all<'a>(
         &mut self,
         late: impl IntoIterator<Item = (Position, Epoch, usize, &'a NewEvent)>,
@@ -259,19 +263,19 @@ impl Engine {
         Err(InsertError::Place { first, last, found: after })
     }
 
-    /// The epoch of the event behind a place; at the head, that of the log.
+    /// Returns the epoch of the event after a position or, at the head, that of the log.
     pub(super) fn epoch_behind(&self, after: Position) -> Epoch {
         let is_head = after == self.log.head();
         if is_head { self.log.epoch() } else { self.log.epoch_at(after.next()) }
     }
 
-    /// Does all of these, one behind the other, with a log whose events after `head` are those to be
-    /// inserted.
+    /// Applies changes to the log and the views. The events to insert are those of the log after
+    /// `head`.
     fn splice(&mut self, head: Position, splices: &[Splice]) -> Result<(), AppendError> {
         let Some(first) = first_of(splices) else { return Ok(()) };
         let playhead = self.timeline.position;
         if self.log.storage().is_some() && first < playhead {
-            // Rows of the order as it was must not be left when the way back cannot be read.
+            // The views must not keep rows of the old order if the way back cannot be read.
             self.seek(first);
         }
         if let Err(error) = self.splice_log(head, splices) {
@@ -282,12 +286,12 @@ impl Engine {
         Ok(self.log.check()?)
     }
 
-    /// Does so in the log alone.
+    /// Applies changes to the log only.
     ///
     /// # Errors
     ///
-    /// When a source would count back, or a part of the log cannot be read back. The events to be
-    /// inserted are gone, all else is as it was.
+    /// Returns an error if the sequence numbers of a source would go back, or if a part of the log
+    /// cannot be read back. The events to insert are then removed, and the rest is unchanged.
     pub(super) fn splice_log(
         &mut self,
         head: Position,
@@ -303,8 +307,7 @@ impl Engine {
         arranged
     }
 
-    /// Lets the views follow what was done to the log. The playhead, which was here before, goes on
-    /// standing at its event.
+    /// Updates the views after changes to the log. The playhead stays at its event.
     pub(super) fn replay(&mut self, head: Position, playhead: Position, splices: &[Splice]) {
         let Some(first) = first_of(splices) else { return };
         for gap in &mut self.intake.gaps {
@@ -319,18 +322,18 @@ impl Engine {
         }
     }
 
-    /// The order of the events after the first place.
-    fn order(head: Position, first: Position, splices: &[Splice]) -> Vec<Run> {
+    /// Returns the new order of the events after the first change.
+    fn order(head: Position, first: Position, splices: &[Splice]) -> Vec<EventRun> {
         let stay = |after: Position, last: Position| {
             let count = last.get() - after.get();
-            Run { after, count, epoch: None }
+            EventRun { after, count, epoch: None }
         };
         let mut order = Vec::new();
         let (mut new, mut at) = (head, first);
         let splices = splices.iter().copied().filter(Splice::is_something);
         for Splice { after, dropped, inserted, epoch } in splices {
             order.push(stay(at, after));
-            order.push(Run { after: new, count: inserted, epoch: Some(epoch) });
+            order.push(EventRun { after: new, count: inserted, epoch: Some(epoch) });
             new = Position::new(new.get() + inserted);
             at = Position::new(after.get() + dropped);
         }
@@ -339,13 +342,13 @@ impl Engine {
     }
 }
 
-/// The first place at which something is done.
+/// Returns the position of the first change.
 fn first_of(splices: &[Splice]) -> Option<Position> {
     splices.iter().find(|splice| splice.is_something()).map(|splice| splice.after)
 }
 
-/// Where an event is that was at this position. That of one which is left out is the place of what
-/// came instead or, without that, the one before.
+/// Returns the new position of an event. For a removed event, that is the position of its
+/// replacement or, without one, of the event before it.
 fn moved(position: Position, head: Position, splices: &[Splice]) -> Position {
     let is_new = position > head;
     let mut number = if is_new { position.get() - head.get() } else { position.get() };

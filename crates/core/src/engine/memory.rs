@@ -1,4 +1,4 @@
-//! How much memory an engine takes.
+//! The memory of an engine: how much it is, and how to reduce it.
 
 #[cfg(feature = "measure")]
 use super::Checkpoints;
@@ -6,70 +6,75 @@ use super::{Engine, Views};
 use crate::cold::{ColdError, ColdStorage};
 use crate::table::Table;
 
-/// Bytes of memory by what they are for, with the room that is kept free for more. What derived views
-/// keep beside their rows, to go on from, is not counted, nor what checkpoints keep beside all that.
+/// The memory of an engine by purpose, in bytes, spare capacity included. It does not include the
+/// state that derived views keep beside their rows, or the checkpoints.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Memory {
-    /// The events of the log, with the names of their types, streams and sources, and with what was
-    /// read back last of what is spilled.
+    /// The events of the log, the names of their types, streams and sources, and the spilled parts
+    /// that were read back last.
     pub log: usize,
-    /// What repeated events are recognised by.
+    /// The keys by which repeated events are recognised.
     pub duplicates: usize,
-    /// The rows of all views, with those that are being built and the previous ones.
+    /// The rows of all views, including views that are being built and the previous ones.
     pub rows: usize,
-    /// What events did to the rows, for undoing.
+    /// The changes of rows, by which events are undone.
     pub history: usize,
     /// The texts and large numbers of all rows.
     pub dictionary: usize,
 }
 
 impl Memory {
-    /// All of it.
+    /// Returns the sum.
     pub const fn total(&self) -> usize {
         self.log + self.duplicates + self.rows + self.history + self.dictionary
     }
 }
 
-/// The checkpoints of an engine, which let it go far through the past without going all the way.
+/// The checkpoints of an engine. A seek starts from the nearest one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Checkpointed {
-    /// How many there are.
+    /// The number of checkpoints.
     pub count: usize,
-    /// The bytes of memory of rows as they were there and are no more. What derived views keep beside
-    /// their rows is not counted.
+    /// The memory of earlier rows that only checkpoints still have, in bytes. It does not include
+    /// the state that derived views keep beside their rows.
     pub rows: usize,
 }
 
 impl Engine {
-    /// Its checkpoints.
+    /// Returns the number and the memory of its checkpoints.
     pub fn checkpointed(&self) -> Checkpointed {
         let Views { checkpoints, all, .. } = &self.views;
         Checkpointed { count: checkpoints.len(), rows: checkpoints.memory(all) }
     }
 
-    /// Spills what is seldom needed to a storage from now on, when it is to take less memory
-    /// ([`Engine::thin`]). Its forks do too. Nothing that it says depends on it. An engine that has a
-    /// storage keeps the one it has.
+    /// Sets the storage to which the engine and its forks spill data that is seldom needed, when
+    /// they have to take less memory ([`Engine::thin`]). Results do not depend on it. An engine
+    /// that already has a storage keeps it.
     pub fn spill_to(&mut self, storage: &ColdStorage) {
         self.log.set_storage(storage);
     }
 
-    /// Where it spills to, if it has such a place.
+    /// Returns the storage that it spills to, if it has one.
     pub const fn storage(&self) -> Option<&ColdStorage> {
         self.log.storage()
     }
 
-    /// Why something that was spilled cannot be read back, if anything could not. The engine stands
-    /// still then: its rows go on being those of [`Engine::position`], and what needs anything further
-    /// is refused or not done.
+    /// Returns the error if spilled data could not be read back. The engine then stands still: its
+    /// rows stay those of [`Engine::position`], and everything that needs more is refused or not
+    /// done.
     pub fn failure(&self) -> Option<&ColdError> {
         self.log.failure()
     }
 
-    /// Takes less memory, at the price of time. Each time it is called, it does the first of these
-    /// that can be done: lets the views go that were there before the last definitions; spills the
-    /// older half of the log, and then of what events did to the rows of a view, if it has a storage
-    /// ([`Engine::spill_to`]); lets every other checkpoint go. Whether there was anything to do.
+    /// Takes less memory, at the price of time. Each call does the first of these steps that is
+    /// possible:
+    ///
+    /// - Drop the views from before the last definitions.
+    /// - Spill the older half of the log, if there is a storage ([`Engine::spill_to`]).
+    /// - Spill the older half of a view's history, likewise.
+    /// - Drop every other checkpoint.
+    ///
+    /// Returns true if there was anything to do.
     pub fn thin(&mut self) -> bool {
         self.previous.take().is_some()
             || self.log.spill()
@@ -77,9 +82,9 @@ impl Engine {
             || self.views.checkpoints.thin()
     }
 
-    /// Takes less memory ([`Engine::thin`]) until what is known of it ([`Engine::memory`], and the rows of
-    /// [`Engine::checkpointed`]) is no more than so many bytes, or nothing is left that it can do
-    /// without. Whether anything was done.
+    /// Takes less memory ([`Engine::thin`]) until [`Engine::memory`] and the rows of
+    /// [`Engine::checkpointed`] are together at most `bytes`, or nothing more can be done. Returns
+    /// true if anything was done.
     ///
     /// ```
     /// # let mut engine = everview_core::Engine::default();
@@ -100,8 +105,8 @@ impl Engine {
         views.any(|view| view.table.history.spill(storage))
     }
 
-    /// Keeps nothing from now on of what events do to the rows, and makes no checkpoints, to measure what
-    /// that costs. The views are right at the head alone.
+    /// Turns off histories and checkpoints, to measure what they cost. The views are then right at
+    /// the head only.
     #[cfg(feature = "measure")]
     pub fn keep_no_history(&mut self) {
         self.views.checkpoints = Checkpoints::new(u32::MAX);
@@ -110,7 +115,7 @@ impl Engine {
         }
     }
 
-    /// How much memory its parts take.
+    /// Returns the memory of the engine by purpose.
     pub fn memory(&self) -> Memory {
         let beside = || [&self.building, &self.previous].into_iter().flatten();
         let views = || beside().map(|build| &build.views).chain([&self.views]);

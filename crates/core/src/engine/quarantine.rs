@@ -10,39 +10,39 @@ use crate::{Position, ProjectError};
 /// An event that a view set aside. The view stays as it was before the event; other keys and other
 /// views go on.
 ///
-/// The first event of a key that is refused has its error. The later ones of the same key wait
-/// behind it ([`ProjectError::Waiting`]), since they were written by somebody who knew it. An event
-/// whose key cannot be computed is set aside alone.
+/// The first refused event of a key has its error. The later ones of the same key wait behind it
+/// ([`ProjectError::Waiting`]), because they were written on top of it. An event whose key cannot
+/// be computed is set aside alone.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Quarantined {
-    /// The event.
+    /// The position of the event.
     pub position: Position,
     /// The view.
     pub view: String,
-    /// Why.
+    /// The reason.
     pub error: ProjectError,
 }
 
 impl Quarantined {
-    /// The refused event of the same key that this one waits behind.
+    /// Returns the refused event of the same key that this one waits behind, if it waits.
     pub const fn behind(&self) -> Option<Position> {
         self.error.behind()
     }
 }
 
-/// Events that a view set aside: all counted, the first of them kept.
+/// The events that a view set aside: the positions of all, and the errors of the first.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Quarantine {
     kept: Vec<Quarantined>,
-    /// How many of those kept were refused, and how many wait: a key that many events wait for does
-    /// not keep other refusals from being shown.
+    /// The number of refused events in `kept`, and of waiting ones. Each has its own limit, so that
+    /// the events that wait for one key do not hide other refusals.
     counts: [usize; 2],
-    /// The positions of all of them.
+    /// The positions of all events that were set aside.
     all: Vec<Position>,
 }
 
 impl Quarantine {
-    /// Sets an event aside, to be kept if there are fewer than `limit` of its sort.
+    /// Sets an event aside. Its error is kept if there are fewer than `limit` of its sort.
     pub(super) fn add(
         &mut self,
         position: Position,
@@ -58,22 +58,20 @@ impl Quarantine {
         }
     }
 
-    /// Where they are.
     pub(super) fn positions(&self) -> &[Position] {
         &self.all
     }
 
-    /// Whether the event at a position was set aside.
+    /// Returns true if the event at a position was set aside.
     pub(super) fn has(&self, position: Position) -> bool {
         self.all.binary_search(&position).is_ok()
     }
 
-    /// Those that are kept.
     pub(super) fn kept(&self) -> &[Quarantined] {
         &self.kept
     }
 
-    /// Takes in what a snapshot holds.
+    /// Takes over the events of a snapshot.
     pub(super) fn restore(&mut self, all: Vec<Position>, kept: Vec<Quarantined>) {
         for refused in &kept {
             self.counts[usize::from(refused.behind().is_some())] += 1;
@@ -91,7 +89,7 @@ impl Quarantine {
 }
 
 impl Views {
-    /// The events that are set aside, in order and as far as they are kept.
+    /// Returns the events whose errors are kept, in order.
     pub(super) fn quarantine(&self) -> Vec<&Quarantined> {
         let mut all: Vec<&Quarantined> =
             self.all.iter().flat_map(|view| view.quarantine.kept()).collect();
@@ -101,16 +99,15 @@ impl Views {
 }
 
 impl Engine {
-    /// The events up to the playhead that views set aside, in order. Of each view as many as
-    /// [`Limits::kept`](crate::Limits::kept) are kept of those that it refused, and of those that wait
-    /// behind them.
+    /// Returns the events up to the playhead that views set aside, in order. Each view keeps up to
+    /// [`Limits::kept`](crate::Limits::kept) refused events and as many waiting ones.
     pub fn quarantine(&self) -> impl Iterator<Item = &Quarantined> {
         let position = self.timeline.position;
         self.views.quarantine().into_iter().take_while(move |refused| refused.position <= position)
     }
 
-    /// Where views set events aside, wherever the playhead is: the positions after one, in order, and no
-    /// more than so many.
+    /// Returns the positions after `after` at which views set events aside, wherever the playhead
+    /// is: in order, and at most `most` of them.
     ///
     /// ```
     /// # use everview_core::{Engine, Limits, Position};
@@ -130,7 +127,7 @@ impl Engine {
         all
     }
 
-    /// How many events up to the playhead a view set aside.
+    /// Returns the number of events up to the playhead that a view set aside.
     pub fn quarantined(&self, view: &str) -> usize {
         let Some(index) = self.views.index(view) else { return 0 };
         let positions = self.views.all[index].quarantine.positions();

@@ -1,20 +1,29 @@
-//! Events from bytes into the log and the views.
+//! Reads inputs into the log and the views.
+
+use alloc::borrow::Cow;
+use alloc::format;
+use alloc::rc::Rc;
+use alloc::string::ToString as _;
+use alloc::vec::Vec;
+
+use twox_hash::XxHash64;
 
 use super::{Engine, Intake};
-use crate::input::{Place, Reader, RefuseReason, Refused, Sink, excerpt};
-use crate::log::{Gap, KindCode, Record};
-use crate::{AppendError, Log, Position};
+use crate::input::{InputPlace, Reader, Refused, Sink, excerpt, may_hold_json, note};
+use crate::json::Json;
+use crate::log::{Gap, KindCode, Record, Role, Unnamed};
+use crate::{AppendError, Epoch, Event, Log, Notice, Position, RefuseReason, Remark};
 
 impl Engine {
-    /// Reads a chunk of an input. With the playhead at the head, it follows.
+    /// Reads a chunk of an input. If the playhead is at the head, it follows.
     pub fn read(&mut self, reader: &mut Reader, chunk: &[u8]) {
         let follows = self.follows();
         self.receive(reader, chunk);
         self.follow(follows);
     }
 
-    /// Reads a chunk of an input into the log only: the playhead stays. Many small chunks are folded
-    /// more quickly together, by a [`Engine::seek`] after them.
+    /// Reads a chunk of an input into the log only. The playhead stays. To read many small chunks
+    /// faster, fold them together with one [`Engine::seek`] at the end.
     ///
     /// ```
     /// use everview_core::{Engine, Format, Limits, Mapping, Position, Reader};
@@ -30,21 +39,49 @@ impl Engine {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn receive(&mut self, reader: &mut Reader, chunk: &[u8]) {
-        reader.feed(chunk, &mut self.intake_of(reader));
+        self.receive_in(self.log.epoch(), reader, chunk);
     }
 
-    /// Ends an input: what is left is taken as its last record or refused.
+    /// Reads a chunk like [`Engine::receive`], for events that another log accepted in this epoch.
+    pub fn receive_in(&mut self, epoch: Epoch, reader: &mut Reader, chunk: &[u8]) {
+        reader.prepare(chunk, false);
+        let intake = RecordSink { epoch, ..self.intake_of(reader) };
+        reader.feed(chunk, &mut { intake });
+    }
+
+    /// Ends an input. The rest of its bytes is its last record, or is refused.
     pub fn finish(&mut self, reader: &mut Reader) {
         let follows = self.follows();
+        reader.prepare(&[], true);
         reader.finish(&mut self.intake_of(reader));
+        self.note_streams(reader);
         self.follow(follows);
     }
 
-    pub(super) fn intake_of(&mut self, reader: &Reader) -> Taking<'_> {
+    /// Adds a notice if events belong to the stream of their source because they lack the field
+    /// that was chosen for the stream.
+    fn note_streams(&mut self, reader: &Reader) {
+        let Some(field) = reader.chosen_subject() else { return };
+        let streams = self.log.sequences().map(|(source, _)| (source, self.log.version(source)));
+        let Some((stream, count)) = { streams }.find(|(_, count)| *count > 0) else { return };
+        let (input, stream) = (reader.name().to_string(), stream.to_string());
+        let remark = Remark::NoSubject { field, stream };
+        note(&mut self.notices, Notice { input, line: 1, count, remark }, self.limits.kept);
+    }
+
+    pub(super) fn intake_of(&mut self, reader: &Reader) -> RecordSink<'_> {
         let (paths, input) = reader.kind();
-        let kind = self.log.kind(paths, input);
+        let kind = self.log.kind(paths, &input);
         self.log.look_elsewhere();
-        Taking { log: &mut self.log, intake: &mut self.intake, kind, kept: self.limits.kept }
+        RecordSink {
+            epoch: self.log.epoch(),
+            prefix: self.log.prefix(kind),
+            log: &mut self.log,
+            intake: &mut self.intake,
+            notices: &mut self.notices,
+            kind,
+            kept: self.limits.kept,
+        }
     }
 
     fn follow(&mut self, follows: bool) {
@@ -54,30 +91,99 @@ impl Engine {
     }
 }
 
-/// Takes the records of an input into a log.
-pub(super) struct Taking<'a> {
+/// Appends the records of an input to a log.
+pub(super) struct RecordSink<'a> {
     log: &'a mut Log,
     intake: &'a mut Intake,
+    notices: &'a mut Vec<Notice>,
     kind: KindCode,
-    /// How many refusals and gaps are kept.
+    epoch: Epoch,
+    /// The prefix of ids that are numbers of records.
+    prefix: Rc<str>,
+    /// The most refusals, gaps and notices to keep.
     kept: usize,
 }
 
-impl Taking<'_> {
-    fn note(&mut self, place: Place, result: Result<Option<Gap>, AppendError>, bytes: &[u8]) {
+impl RecordSink<'_> {
+    fn note(&mut self, place: InputPlace, result: Result<Option<Gap>, AppendError>, bytes: &[u8]) {
         match result {
             Ok(gap) => self.intake.accept(gap, self.kept),
             Err(AppendError::Duplicate { .. }) => self.intake.duplicates += 1,
             Err(error) => self.refuse(place, RefuseReason::Append(error), bytes),
         }
     }
+
+    /// Handles a record whose id is already in the log: either the event is repeated, or another
+    /// one has the same id.
+    #[cold]
+    fn repeated(&mut self, place: InputPlace, record: &Record<'_>) {
+        let id = record.id.to_string();
+        let known = self.log.find_event(&record.source, &record.id);
+        let known = known.and_then(|position| self.log.get(position));
+        if known.is_none_or(|known| is_same(&known, record)) {
+            self.intake.duplicates += 1;
+            return self.remark(place, Remark::Repeated { id });
+        }
+        let (paths, _) = self.log.read_by(self.kind);
+        let standard = [(Role::Id, "id"), (Role::Source, "source"), (Role::Type, "type")];
+        let is_standard = |(role, name): (Role, &str)| matches!(&paths[role as usize], Some(path) if *path == [name]);
+        if standard.into_iter().all(is_standard) {
+            self.intake.duplicates += 1;
+            return self.remark(place, Remark::OtherContent { id });
+        }
+        // The new id depends on the content, so that events of the same file are recognised when it
+        // is read again.
+        let given = format!("{id}~{:016x}", XxHash64::oneshot(0, record.raw.as_bytes()));
+        let is_named = paths[Role::Id as usize].is_some();
+        let kind = self.log.unnamed(self.kind);
+        match self.append_as(kind, &given, record) {
+            Err(AppendError::Duplicate { .. }) => {
+                self.intake.duplicates += 1;
+                self.remark(place, Remark::Repeated { id });
+            }
+            result => {
+                if result.is_ok() && is_named {
+                    self.remark(place, Remark::SameId { id, given });
+                }
+                self.note(place, result, record.raw.as_bytes());
+            }
+        }
+    }
+
+    /// Appends a record with an id that is not its own.
+    fn append_as(
+        &mut self,
+        kind: KindCode,
+        id: &str,
+        record: &Record<'_>,
+    ) -> Result<Option<Gap>, AppendError> {
+        let (epoch, bytes) = (self.log.epoch(), record.raw.as_bytes());
+        self.log.look_elsewhere();
+        let found = self.log.find(kind, bytes).filter(|found| found.len == bytes.len());
+        let unnamed = Unnamed { prefix: id, number: None };
+        let result = found.and_then(|found| self.log.append_found(epoch, &found, (bytes, unnamed)));
+        result.unwrap_or_else(|| {
+            let record = Record { id: id.into(), ..record.clone() };
+            self.log.append_record(epoch, Some(kind), &record)
+        })
+    }
 }
 
-impl Sink for Taking<'_> {
+/// Returns true if an event has the same content as a record, even if it is written differently.
+fn is_same(event: &Event<'_>, record: &Record<'_>) -> bool {
+    let data = &record.raw[record.data.clone()];
+    let data = if data.is_empty() { Json::NULL } else { Json::from_checked(data) };
+    event.event_type == record.event_type
+        && event.subject == record.subject
+        && event.time == record.time
+        && Json::from_checked(&event.data).is_same(data)
+}
+
+impl Sink for RecordSink<'_> {
     #[inline]
     fn known(
         &mut self,
-        place: Place,
+        place: InputPlace,
         bytes: &[u8],
         (number, longest_line): (u64, Option<usize>),
         end: impl FnOnce(&[u8]) -> Option<usize>,
@@ -90,19 +196,46 @@ impl Sink for Taking<'_> {
         }
         let (bytes, rest) = bytes.split_at(found.len);
         let end = end(rest)?;
-        let result = self.log.append_found(self.log.epoch(), &found, (bytes, number))?;
+        if self.log.closed_data(&found, bytes).is_some_and(may_hold_json) {
+            return None;
+        }
+        let unnamed = Unnamed { prefix: &self.prefix, number: Some(number) };
+        let result = self.log.append_found(self.epoch, &found, (bytes, unnamed))?;
+        if let Err(AppendError::Duplicate { source_name, id }) = &result {
+            // A record that differs in any byte is compared by its content.
+            let known = self.log.find_event(source_name, id);
+            let known = known.and_then(|position| self.log.get(position))?;
+            if known.raw.as_bytes() != bytes {
+                return None;
+            }
+            let id = id.clone();
+            self.remark(place, Remark::Repeated { id });
+        }
         self.note(place, result, bytes);
         Some(found.len + end)
     }
 
-    fn record(&mut self, place: Place, record: &Record<'_>) {
-        let result = self.log.append_record(self.log.epoch(), Some(self.kind), record);
-        self.note(place, result, record.raw.as_bytes());
+    fn record(&mut self, place: InputPlace, record: &Record<'_>) {
+        let mut record = Cow::Borrowed(record);
+        let (paths, _) = self.log.read_by(self.kind);
+        if paths[Role::Id as usize].is_none() && !self.prefix.is_empty() {
+            record.to_mut().id = [&self.prefix, &*record.id].concat().into();
+        }
+        match self.log.append_record(self.epoch, Some(self.kind), &record) {
+            Err(AppendError::Duplicate { .. }) => self.repeated(place, &record),
+            result => self.note(place, result, record.raw.as_bytes()),
+        }
     }
 
-    fn refuse(&mut self, place: Place, reason: RefuseReason, bytes: &[u8]) {
-        let Place { line, offset } = place;
+    fn refuse(&mut self, place: InputPlace, reason: RefuseReason, bytes: &[u8]) {
+        let InputPlace { line, offset } = place;
         let refused = Refused { line, offset, reason, excerpt: excerpt(bytes) };
         self.intake.refuse(refused, self.kept);
+    }
+
+    #[cold]
+    fn remark(&mut self, place: InputPlace, remark: Remark) {
+        let input = self.log.read_by(self.kind).1.to_string();
+        note(self.notices, Notice { input, line: place.line, count: 1, remark }, self.kept);
     }
 }

@@ -1,4 +1,4 @@
-//! Queries over the views, and those who follow their answers.
+//! Answers queries over the views, and updates subscriptions to them.
 
 use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString as _};
@@ -7,14 +7,14 @@ use alloc::vec::Vec;
 
 use super::{Engine, Fold, ViewState, Views};
 use crate::cell::Dictionary;
-use crate::reading::{Compiled, Source, Subscription, aggregate, find};
+use crate::reading::{Compiled, ReadSource, Subscription, aggregate, find};
 use crate::{
     Answer, AsOf, Batch, DefineError, Delta, Explain, IndexDefinition, Position, Read, ReadError,
     Since, Timestamp, Violation,
 };
 
 impl Engine {
-    /// Answers a query at the playhead. With the reader's time, the answer says how old it is.
+    /// Answers a query at the playhead. If `now` is given, the answer includes its age.
     ///
     /// ```
     /// use everview_core::{Engine, Read, ReadError};
@@ -26,7 +26,7 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// What of the query is not understood, or why its cursor is refused.
+    /// Returns an error if the query is invalid or its cursor does not fit.
     pub fn query(&mut self, read: &Read, now: Option<Timestamp>) -> Result<Answer, ReadError> {
         let as_of = self.as_of(&read.view, now)?;
         self.views.with_source(&read.view, |source, dictionary| {
@@ -51,9 +51,9 @@ impl Engine {
         })
     }
 
-    /// Answers a query at another position than the playhead, which stays where it is, and nobody who
-    /// follows a query hears of it: what is confirmed while somebody looks at what is pending. A
-    /// position that the log does not reach means the nearest that it does.
+    /// Answers a query at another position. The playhead stays where it is, and subscriptions see
+    /// no change. This shows the confirmed state while the views show pending events. A position
+    /// outside the log means the nearest one in it.
     ///
     /// ```
     /// # use everview_core::{Engine, Position, Read};
@@ -64,7 +64,7 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// As those of [`Engine::query`].
+    /// Returns the errors of [`Engine::query`].
     pub fn query_at(
         &mut self,
         position: Position,
@@ -80,21 +80,23 @@ impl Engine {
         answer
     }
 
-    /// Says how a query finds its rows. It is run for that.
+    /// Returns the way in which a query finds its rows. The query is run for that.
     ///
     /// # Errors
     ///
-    /// As those of [`Engine::query`].
+    /// Returns the errors of [`Engine::query`].
     pub fn explain(&mut self, read: &Read) -> Result<Explain, ReadError> {
         Ok(self.query(read, None)?.explain)
     }
 
-    /// Computes aggregates over the rows that a query finds, such as
-    /// `COUNT(*) AS orders, SUM(total) AS revenue`: one row, as a derived view would have it.
+    /// Computes aggregates over the rows that a query finds, such as `COUNT(*) AS orders,
+    /// SUM(total) AS revenue`. The answer has one row, which is the one of a derived view with
+    /// these aggregates.
     ///
     /// # Errors
     ///
-    /// As those of [`Engine::query`], and when the aggregates are not understood or have no value.
+    /// Returns the errors of [`Engine::query`], and an error if the aggregates are invalid or
+    /// cannot be computed.
     pub fn aggregate(
         &mut self,
         read: &Read,
@@ -119,12 +121,12 @@ impl Engine {
         })
     }
 
-    /// Adds an index. It is made when it is first read, and stays when the views are defined anew,
-    /// as long as there is its view with its columns.
+    /// Adds an index. It is built when it is first used. It stays when the views are defined again,
+    /// as long as its view and columns exist.
     ///
     /// # Errors
     ///
-    /// When there is no such view or column; nothing has changed.
+    /// Returns an error if there is no such view or column. Nothing is changed then.
     pub fn add_index(&mut self, index: &IndexDefinition) -> Result<(), DefineError> {
         self.views.add_index(index)?;
         if !self.indexes.contains(index) {
@@ -133,11 +135,12 @@ impl Engine {
         Ok(())
     }
 
-    /// The rows of a view at the playhead that are equal in the columns of a unique index.
+    /// Returns the rows of a view at the playhead that violate a unique index, because they are
+    /// equal in its columns.
     ///
     /// # Errors
     ///
-    /// When there is no such view.
+    /// Returns an error if there is no such view.
     pub fn violations(&mut self, view: &str) -> Result<Vec<Violation>, ReadError> {
         self.views.with_source(view, |source, dictionary| {
             let indexes = source.indexes.iter_mut();
@@ -145,12 +148,12 @@ impl Engine {
         })
     }
 
-    /// Follows a query: its number is what [`Engine::poll`] is asked with. The first poll has every
-    /// row as new.
+    /// Subscribes to a query. Returns the number to pass to [`Engine::poll`]. The first poll
+    /// returns all rows as new.
     ///
     /// # Errors
     ///
-    /// As those of [`Engine::query`].
+    /// Returns the errors of [`Engine::query`].
     pub fn subscribe(&mut self, read: &Read) -> Result<u64, ReadError> {
         if read.after.is_some() {
             return Err(ReadError::SubscribeAfter);
@@ -164,12 +167,12 @@ impl Engine {
         Ok(number)
     }
 
-    /// The net changes to the answer of a query that is followed, since this was last asked.
+    /// Returns the net changes to the rows of a subscription since the last poll.
     ///
     /// # Errors
     ///
-    /// When there is no subscription of that number, or since the last definition of the views
-    /// nothing that it could be read from.
+    /// Returns an error if there is no subscription with this number, or if its query no longer
+    /// fits the current views.
     pub fn poll(&mut self, subscription: u64, now: Option<Timestamp>) -> Result<Batch, ReadError> {
         let unknown = ReadError::UnknownSubscription { number: subscription };
         let followed = self.subscriptions.all.get(&subscription).ok_or(unknown)?;
@@ -187,8 +190,8 @@ impl Engine {
         })
     }
 
-    /// The net changes to a view's rows since this was last asked; the first time, every row as
-    /// new. Nothing for a view that is not there.
+    /// Returns the net changes to the rows of a view since the last call. The first call returns
+    /// all rows as new. Returns nothing if there is no such view.
     pub fn drain_deltas(&mut self, view: &str) -> Vec<Delta> {
         let Ok(number) = self.views.number(view) else { return Vec::new() };
         if !self.subscriptions.whole.contains_key(view) {
@@ -199,21 +202,21 @@ impl Engine {
         }
         let Some(followed) = self.subscriptions.whole.get_mut(view) else { return Vec::new() };
         let poll =
-            |source: &mut Source<'_>, dictionary: &mut _| Ok(followed.poll(source, dictionary));
+            |source: &mut ReadSource<'_>, dictionary: &mut _| Ok(followed.poll(source, dictionary));
         self.views.with_source(view, poll).unwrap_or_default()
     }
 
-    /// Whether rows that a subscription follows may have changed since it was last polled.
+    /// Returns true if the rows of a subscription may have changed since it was last polled.
     ///
     /// # Errors
     ///
-    /// When there is no subscription of that number.
+    /// Returns an error if there is no subscription with this number.
     pub fn has_news(&self, subscription: u64) -> Result<bool, ReadError> {
         let unknown = ReadError::UnknownSubscription { number: subscription };
         Ok(self.subscriptions.all.get(&subscription).ok_or(unknown)?.has_news())
     }
 
-    /// Ends a subscription, and says whether there was one of that number.
+    /// Ends a subscription. Returns false if there is none with this number.
     pub fn unsubscribe(&mut self, subscription: u64) -> bool {
         self.subscriptions.all.remove(&subscription).is_some()
     }
@@ -234,12 +237,12 @@ impl Engine {
     }
 }
 
-/// Queries that are followed, by number.
+/// The subscriptions, by number.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Subscriptions {
     next: u64,
     all: BTreeMap<u64, Subscription>,
-    /// Views of which every row is followed, by name.
+    /// The subscriptions of [`Engine::drain_deltas`], by view.
     whole: BTreeMap<String, Subscription>,
 }
 
@@ -248,13 +251,13 @@ impl Subscriptions {
         self.all.values_mut().chain(self.whole.values_mut())
     }
 
-    /// Whether a view is followed.
+    /// Returns true if there is a subscription to this view.
     pub(super) fn has_view(&self, view: usize) -> bool {
         let mut each = self.all.values().chain(self.whole.values());
         each.any(|followed| followed.at.as_ref().is_some_and(|(at, _)| *at == view))
     }
 
-    /// Takes in what changed in the views.
+    /// Updates the subscriptions from the changes in the views.
     pub(super) fn follow(&mut self, views: &mut Views) {
         let mark = views.dictionary.mark();
         for followed in self.each() {
@@ -265,7 +268,8 @@ impl Subscriptions {
         views.dictionary.forget_since(mark);
     }
 
-    /// Lets go of views that are about to be exchanged, unless their tables stay.
+    /// Detaches the subscriptions from views that are about to be replaced, unless their tables
+    /// stay.
     pub(super) fn detach(&mut self, views: &mut Views, stays: impl Fn(&str) -> bool) {
         for followed in self.each().filter(|followed| !stays(&followed.read.view)) {
             if let Some((view, _)) = followed.at {
@@ -274,7 +278,7 @@ impl Subscriptions {
         }
     }
 
-    /// Takes up views that have just been exchanged.
+    /// Attaches the subscriptions to the new views.
     pub(super) fn attach(&mut self, views: &mut Views) {
         for followed in self.each() {
             let view = views.number(&followed.read.view).ok();
@@ -287,22 +291,23 @@ impl Subscriptions {
 impl Views {
     pub(super) fn number(&self, name: &str) -> Result<usize, ReadError> {
         self.index(name).ok_or_else(|| {
-            let known: Vec<&str> = self.all.iter().map(|view| view.name.as_str()).collect();
+            let known = self.all.iter().filter(|view| view.outer_view.is_none());
+            let known: Vec<&str> = known.map(|view| view.name.as_str()).collect();
             let known = if known.is_empty() { "none".to_string() } else { known.join(", ") };
             ReadError::UnknownView { name: name.to_string(), known }
         })
     }
 
-    /// Compiles a query that stays: what it names stays in the dictionary.
+    /// Compiles a query of a subscription. Its constants stay in the dictionary.
     pub(super) fn compile_read(&mut self, view: usize, read: &Read) -> Result<Compiled, ReadError> {
         Compiled::new(read, &self.all[view].source(), &mut self.dictionary)
     }
 
-    /// Lets a query at a view, and forgets what only the query named.
+    /// Runs a query on a view, and then removes its constants from the dictionary.
     fn with_source<T>(
         &mut self,
         view: &str,
-        run: impl FnOnce(&mut Source<'_>, &mut Dictionary) -> Result<T, ReadError>,
+        run: impl FnOnce(&mut ReadSource<'_>, &mut Dictionary) -> Result<T, ReadError>,
     ) -> Result<T, ReadError> {
         let view = self.number(view)?;
         let mark = self.dictionary.mark();
@@ -313,12 +318,12 @@ impl Views {
 }
 
 impl ViewState {
-    fn source(&mut self) -> Source<'_> {
+    fn source(&mut self) -> ReadSource<'_> {
         let query = match &self.fold {
             Fold::Query { query, .. } => Some(&**query),
             Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => None,
         };
-        Source {
+        ReadSource {
             name: &self.name,
             table: &self.table,
             key_columns: self.key_columns,

@@ -1,19 +1,19 @@
-//! Letting rows go that views do not retain.
+//! Removing the rows that views no longer retain.
 
 use alloc::vec::Vec;
 
-use super::{Recorder, ViewState, Views};
+use super::{ViewState, Views};
 use crate::Position;
 use crate::log::Log;
 use crate::projection::BatchEvent;
-use crate::table::{Change, Clock, Moment, Retention, Table};
+use crate::table::{CellChange, Clock, Moment, Recorder, Retention, Table};
 
-/// The views that let rows go, and the clock that they go by.
+/// The views that remove old rows, and the clock that they go by.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Retaining {
     views: Vec<usize>,
     clock: Clock,
-    /// Where the log begins, and what the clock said there.
+    /// The position before the first event of the log, and the clock there.
     base: Moment,
 }
 
@@ -24,7 +24,7 @@ impl Retaining {
         Self { views, ..Self::default() }
     }
 
-    /// Goes on where the clock of others stands.
+    /// Takes over the clock of other views.
     pub(super) const fn go_on(&mut self, others: &Self) {
         (self.clock, self.base) = (others.clock, others.base);
     }
@@ -33,19 +33,19 @@ impl Retaining {
         self.clock
     }
 
-    /// Sets the clock at the beginning of a restored log.
+    /// Sets the clock to the start of a restored log.
     pub(super) fn restore(&mut self, position: Position, clock: Clock) {
         self.clock = clock;
         self.base = Moment { position, clock };
     }
 
-    /// Whether any view lets rows go. Then every event moves the clock, whether a view reads it or
-    /// not.
+    /// Returns true if any view removes old rows. Every event then moves the clock, whether a view
+    /// reads it or not.
     pub(super) const fn is_active(&self) -> bool {
         !self.views.is_empty()
     }
 
-    /// Moves the clock past events that every view has taken in.
+    /// Moves the clock past events that all views have folded.
     pub(super) fn pass(&mut self, events: &[BatchEvent]) {
         if self.is_active() {
             for event in events {
@@ -55,7 +55,7 @@ impl Retaining {
     }
 }
 
-/// Tells a table that lets rows go of an event before that is folded.
+/// Tells a table that removes old rows about the next event.
 pub(super) fn begin(table: &mut Table, event: &BatchEvent, clock: &mut Clock) {
     clock.tick(event.time);
     if let Some(retention) = &mut table.retention {
@@ -63,9 +63,9 @@ pub(super) fn begin(table: &mut Table, event: &BatchEvent, clock: &mut Clock) {
     }
 }
 
-/// Lets go of the rows whose time is up once the event with this number was folded. They leave as
-/// if the event had removed them.
-pub(super) fn let_go(table: &mut Table, number: u32, changes: &mut Vec<Change>) {
+/// Removes the rows whose time is up after the event with this number, as if the event had removed
+/// them.
+pub(super) fn remove_due(table: &mut Table, number: u32, changes: &mut Vec<CellChange>) {
     changes.clear();
     while let Some(slot) = table.retention.as_mut().and_then(Retention::due) {
         Recorder { table, changes }.put(slot, None);
@@ -74,7 +74,8 @@ pub(super) fn let_go(table: &mut Table, number: u32, changes: &mut Vec<Change>) 
 }
 
 impl Views {
-    /// Forgets what events after a position did, apart from the rows.
+    /// Drops what tables keep of the events after a position, apart from the rows, and sets the
+    /// clock back.
     pub(super) fn truncate(&mut self, last: Position, log: &Log) {
         for view in &mut self.all {
             view.table.truncate(last);

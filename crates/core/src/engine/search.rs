@@ -1,8 +1,8 @@
-//! Positions at which something is so, or happened.
+//! Searches for positions at which a condition holds or something happened.
 //!
-//! Each search goes from one position to another, onwards or back, and stops at the first that it
-//! finds: one that goes back finds the last. It takes time for the events on the way, so a search
-//! through a long log can be made in pieces.
+//! A search goes from one position to another, forwards or backwards, and stops at the first match.
+//! Backwards, that is the last one. It takes time for the events on the way, so a long log can be
+//! searched in pieces.
 
 use alloc::string::ToString as _;
 use alloc::vec;
@@ -18,16 +18,16 @@ use crate::{
     ViewDefinition,
 };
 
-/// How many events are looked at together for what they say themselves.
+/// The number of events that [`Engine::next_event`] looks at together.
 const WINDOW: u64 = 4_096;
 
-/// A row that changed: its slot, and what it was and is.
+/// A changed row: its slot, and its cells before and after.
 type Changed<'a> = (Slot, Option<&'a [Cell]>, Option<&'a [Cell]>);
 
 impl Engine {
-    /// The first position on the way from one to another, both included, at which the view has a row
-    /// for which the condition holds: onwards, where it became so; back, where it was so last. The
-    /// playhead stays where it is.
+    /// Returns the first position on the way from `from` to `to`, both included, at which a row of
+    /// the view meets the condition. Forwards, the condition began to hold there; backwards, it
+    /// held there last. The playhead stays where it is.
     ///
     /// ```
     /// use everview_core::{
@@ -69,7 +69,7 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// When there is no such view, or the condition is not understood.
+    /// Returns an error if there is no such view, or if the condition is invalid.
     pub fn bisect(
         &mut self,
         view: &str,
@@ -82,9 +82,9 @@ impl Engine {
         Ok(self.walk(number, (from, to), |views, is_first| holds.look(views, is_first))?)
     }
 
-    /// The events after one position up to another with which a condition came to hold: before each
-    /// of them the view had no row for which it holds, and after it there is one. Where a player
-    /// with a breakpoint stops.
+    /// Returns the events after `after` and up to `to` with which a condition begins to hold:
+    /// before the event no row of the view meets it, and after it one does. A player with a
+    /// breakpoint stops there.
     ///
     /// ```
     /// use everview_core::{
@@ -124,7 +124,7 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// When there is no such view, or the condition is not understood.
+    /// Returns an error if there is no such view, or if the condition is invalid.
     pub fn onsets(
         &mut self,
         view: &str,
@@ -160,9 +160,9 @@ impl Engine {
         Ok(Holding { view, condition, rows: 0 })
     }
 
-    /// The next event on the way from one position to another that changes the view or, with a key,
-    /// that row of it. The way begins beside `from`: onwards with the event after it, back with the
-    /// one before.
+    /// Returns the next event on the way from `from` to `to` that changes the view or, with a key,
+    /// that row of it. The search begins beside `from`: forwards with the event after it, backwards
+    /// with the one before.
     ///
     /// ```
     /// # use everview_core::{Engine, Position};
@@ -173,7 +173,7 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// When there is no such view.
+    /// Returns an error if there is no such view.
     pub fn next_change(
         &mut self,
         view: &str,
@@ -184,7 +184,7 @@ impl Engine {
         let number = self.views.number(view)?;
         let (from, to) = (self.within_log(from), self.within_log(to));
         let is_back = to < from;
-        // What an event changed is seen between the position before it and its own.
+        // The change by an event shows between the position before it and its own.
         let from = if is_back { from.previous() } else { from };
         let to = if is_back { to.previous() } else { to };
         if is_back && from <= to {
@@ -201,10 +201,10 @@ impl Engine {
         Ok(found.map(|position| if is_back { position.next() } else { position }))
     }
 
-    /// The next event on the way from one position to another for which a condition holds over the
-    /// event as it was recorded, before any upcaster, such as `type = 'OrderPaid' AND data.total > 100` or
-    /// `time >= '2026-01-02T03:04:05Z'`. The way begins beside `from`: onwards with the event after
-    /// it, back with the one before.
+    /// Returns the next event on the way from `from` to `to` that meets a condition, such as
+    /// `type = 'OrderPaid' AND data.total > 100` or `time >= '2026-01-02T03:04:05Z'`. The condition
+    /// sees the event as it was recorded, before any upcaster. The search begins beside `from`:
+    /// forwards with the event after it, backwards with the one before.
     ///
     /// ```
     /// use everview_core::{Engine, Epoch, NewEvent, Position};
@@ -232,8 +232,8 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// What of the condition is not understood: it is that of a view called `events`, which has a row
-    /// for each event that is found.
+    /// Returns an error if the condition is invalid. The error speaks of a view called `events`,
+    /// which has a row for each event that is found.
     pub fn next_event(
         &mut self,
         condition: &str,
@@ -267,9 +267,9 @@ impl Engine {
         found
     }
 
-    /// Takes a view and what it reads from one position to another, event by event, until `is_found`
-    /// says so; where that was. It is told whether the first position is
-    /// looked at, at which nothing has changed yet.
+    /// Takes a view and what it reads from one position to another, event by event, until
+    /// `is_found` returns true. Returns that position. The second argument of `is_found` is true at
+    /// the first position, where nothing has changed yet.
     fn walk(
         &mut self,
         view: usize,
@@ -296,7 +296,7 @@ impl Engine {
     }
 }
 
-/// How many rows of a view meet a condition, while the view goes from position to position.
+/// Counts the rows of a view that meet a condition, while the view moves from position to position.
 struct Holding {
     view: usize,
     condition: Compiled,
@@ -304,7 +304,8 @@ struct Holding {
 }
 
 impl Holding {
-    /// Whether any does: all rows are looked at first, and then those that have changed.
+    /// Returns true if any row meets the condition. Looks at all rows first, and then at the
+    /// changed ones.
     fn look(&mut self, views: &mut Views, is_first: bool) -> bool {
         let Views { all, dictionary, .. } = views;
         let passes = |row: Option<&[Cell]>, dictionary: &mut Dictionary| {
@@ -322,12 +323,12 @@ impl Holding {
     }
 }
 
-/// The events on the way from one position to another in pieces: each is told by the position before
-/// its first event and that of its last.
+/// Splits the events on the way from one position to another into pieces. Each piece is given by
+/// the position before its first event and that of its last.
 fn windows(from: Position, to: Position) -> impl Iterator<Item = (Position, Position)> {
     let is_back = to < from;
     let mut at = if is_back { from.previous().get() } else { from.get() };
-    // Back, the event at `to` is the last to be looked at.
+    // Backwards, the event at `to` is the last one.
     let end = if is_back { to.previous().get() } else { to.get() };
     core::iter::from_fn(move || {
         if is_back {
@@ -342,7 +343,7 @@ fn windows(from: Position, to: Position) -> impl Iterator<Item = (Position, Posi
     })
 }
 
-/// A view of the events for which a condition holds: a row for each.
+/// Defines a view that has a row for each event that meets a condition.
 fn matching(condition: &str) -> Definitions {
     let clause = Clause {
         when: Some(condition.to_string()),

@@ -1,12 +1,16 @@
-//! Views with their checkpoint in one checked blob.
+//! Snapshots: the state of an engine as one checked block of bytes.
 //!
-//! A snapshot holds what the log's next event needs to be judged (the streams' versions, the
-//! sources' counts, the events seen), the rows of the table views with what was set aside of their
-//! keys, and one digest over all views. Derived views follow from the table views and are not
-//! stored. All numbers are little endian; [`packed`] says what is around it.
+//! A snapshot holds what is needed to accept the next event: the versions of the streams, the
+//! sequence numbers of the sources, and the keys of the latest events. It also holds the rows of
+//! the table views, the keys that were set aside, and a digest of all views. Derived views are not
+//! stored, because they are computed from the table views.
+//!
+//! Since version 3, it also holds what commands need: the receipts of the latest ones, and the
+//! events. All numbers are little endian. [`packed`] describes the frame around the content.
 
 pub(super) mod blob;
 pub(super) mod packed;
+mod receipts;
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -14,85 +18,87 @@ use core::mem::swap;
 
 use super::{Engine, Fold, Quarantined, Timeline, ViewState, Views};
 use crate::cell::Cell;
-use crate::input::Limits;
-use crate::log::{Key, Log, Seen};
+use crate::log::{EventKey, Log, Seen};
 use crate::order;
 use crate::table::{Clock, Moment, Retention, Slot};
-use crate::{DefineError, Definitions, Digest, Epoch, Position, ProjectError};
+use crate::version::unread;
+use crate::{DefineError, Definitions, Digest, Epoch, Limits, Position, ProjectError};
 use blob::{Blob, Writer};
 use packed::Flaw;
 
 /// The first bytes of every snapshot.
 const MAGIC: &[u8; 8] = b"everview";
 
-/// The layout that this version writes and reads.
-const VERSION: u64 = 2;
+/// The first and the newest version of the layout. All versions in between can be read.
+const FIRST_VERSION: u64 = 2;
+const VERSION: u64 = 3;
 
-/// The last position that a log can come to: far beyond it, counting on would overflow.
+/// The highest position that is accepted. It is far below the point where counting on would
+/// overflow.
 const LAST: u64 = 1 << 53;
 
-/// A snapshot that cannot be used.
+/// The reason why a snapshot cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RestoreError {
-    /// It is no snapshot of Everview's.
+    /// The bytes are not an Everview snapshot.
     #[error("this is no Everview snapshot")]
     Foreign,
-    /// It is of a layout that this version does not read.
-    #[error("expected a snapshot of version {VERSION}, found version {found}")]
+    /// This release cannot read the layout. In most cases a later release wrote it.
+    #[error("the snapshot is of {}", unread(*.found, VERSION))]
     Version {
-        /// Its version.
+        /// The version of the layout.
         found: u64,
     },
     /// Bytes are missing or changed.
     #[error("the snapshot is damaged: {detail} at byte {offset}")]
     Damaged {
-        /// Bytes from its start.
+        /// The offset from the start, in bytes.
         offset: usize,
-        /// What does not hold there.
+        /// The reason.
         detail: &'static str,
     },
-    /// It would unpack to more than [`Limits::input_bytes`].
+    /// The snapshot would unpack to more than [`Limits::input_bytes`].
     #[error("expected at most {limit} bytes, the snapshot unpacks to {found}")]
     TooLarge {
-        /// How many there may be.
+        /// The most bytes that are allowed.
         limit: u64,
-        /// How many it says there are.
+        /// The number of bytes according to the snapshot.
         found: u64,
     },
-    /// It holds other views than those that are defined.
+    /// The snapshot holds other views than those that are defined.
     #[error("view `{view}`: expected columns {expected}, the snapshot has {found}")]
     OtherViews {
-        /// The view.
+        /// The name of the view.
         view: String,
-        /// Its columns now.
+        /// The columns as defined.
         expected: String,
-        /// Its columns in the snapshot, or `none`.
+        /// The columns in the snapshot, or `none`.
         found: String,
     },
-    /// It was made when the view retained its rows otherwise.
+    /// The retention of a view has changed since the snapshot.
     #[error("view `{view}`: its rows are retained otherwise than in the snapshot")]
     OtherRetention {
-        /// The view.
+        /// The name of the view.
         view: String,
     },
-    /// The restored views are not those that were stored.
+    /// The restored views differ from the stored ones.
     #[error("expected views with digest {expected}, restored {found}")]
     Digest {
-        /// As it was stored.
+        /// The stored digest.
         expected: Digest,
-        /// As the restored views have it.
+        /// The digest of the restored views.
         found: Digest,
     },
-    /// It is whole, but of another position than it is said to be.
+    /// The snapshot has another position than expected.
     #[error("expected a snapshot at {expected}, found one at {found}")]
     Position {
-        /// Where it is said to be.
+        /// The expected position.
         expected: Position,
-        /// Where it is.
+        /// The position of the snapshot.
         found: Position,
     },
-    /// The definitions are wrong.
+    /// The definitions are invalid.
     #[error("{0}")]
     Define(#[from] DefineError),
 }
@@ -108,15 +114,15 @@ impl From<Flaw> for RestoreError {
     }
 }
 
-/// The rows that leave by themselves, in the order in which they would, each with its number among
-/// the rows and when it was last touched.
-fn write_line(out: &mut Writer, retention: Option<&Retention>, rows: &[Slot]) {
+/// Writes the limits of the retention and the rows to which it applies, in the order in which they
+/// will expire. Each row has its index among the rows and the moment of its last change.
+fn write_retention(out: &mut Writer, retention: Option<&Retention>, rows: &[Slot]) {
     let (micros, most) = retention.map_or((None, None), Retention::limits);
     out.option(micros.map(i64::cast_unsigned));
     out.option(most);
     let by_slot = order::order(rows.len(), &mut |a, b| rows[a].cmp(&rows[b]));
-    let line = retention.into_iter().flat_map(Retention::waiting);
-    out.list(line, |out, (slot, Moment { position, clock })| {
+    let waiting = retention.into_iter().flat_map(Retention::waiting);
+    out.list(waiting, |out, (slot, Moment { position, clock })| {
         let found = by_slot.binary_search_by_key(&slot, |at| rows[*at]);
         out.number(found.map_or(u64::MAX, |found| by_slot[found] as u64));
         out.number(position.get());
@@ -125,14 +131,28 @@ fn write_line(out: &mut Writer, retention: Option<&Retention>, rows: &[Slot]) {
 }
 
 impl Engine {
-    /// The views at the head with their checkpoint, to be restored with the same definitions. The
-    /// playhead stays where it is. Empty, which is no snapshot at all, if something that was spilled
-    /// cannot be read back ([`Engine::failure`]).
+    /// Returns a snapshot of the views at the head, with the events from which commands are
+    /// decided. It can be restored with the same definitions. The playhead stays where it is.
+    ///
+    /// The result is empty, and thus no snapshot, if spilled data cannot be read back
+    /// ([`Engine::failure`]).
     pub fn snapshot(&mut self) -> Vec<u8> {
+        let events = self.log.store_kept();
+        self.snapshot_with(&events)
+    }
+
+    /// Returns a snapshot like [`Engine::snapshot`], but without the events, which makes it much
+    /// smaller. After it is restored, commands for existing streams fail with
+    /// [`crate::DispatchError::IncompleteStream`].
+    pub fn snapshot_of_views(&mut self) -> Vec<u8> {
+        self.snapshot_with(&[])
+    }
+
+    fn snapshot_with(&mut self, events: &[u8]) -> Vec<u8> {
         self.log.recognise();
         let playhead = self.position();
         self.seek(self.head());
-        let blob = self.write_snapshot();
+        let blob = self.write_snapshot(events);
         self.seek(playhead);
         if self.failure().is_some() {
             return Vec::new();
@@ -140,7 +160,7 @@ impl Engine {
         blob
     }
 
-    fn write_snapshot(&self) -> Vec<u8> {
+    fn write_snapshot(&self, events: &[u8]) -> Vec<u8> {
         let mut out = Writer::default();
         out.number(self.head().get());
         out.number(self.log.epoch().get());
@@ -158,6 +178,9 @@ impl Engine {
         let is_folded = |view: &&ViewState| !matches!(view.fold, Fold::Query { .. });
         let folded = self.views.all.iter().filter(is_folded);
         out.list(folded, |out, view| self.write_view(out, view));
+        out.list(self.log.receipts().iter(), receipts::write);
+        out.number(events.len() as u64);
+        out.bytes(events);
         packed::pack(MAGIC, VERSION, &out.finish())
     }
 
@@ -174,10 +197,14 @@ impl Engine {
             cells(out, table.key(*slot));
             cells(out, table.row(*slot).unwrap_or_default());
         });
-        write_line(out, table.retention.as_ref(), &rows);
+        write_retention(out, table.retention.as_ref(), &rows);
         out.list(table.aside.iter(), |out, (position, key)| {
             out.number(position.get());
-            if view.tells_keys() { cells(out, table.key(key)) } else { out.number(key.into()) }
+            if view.has_declared_keys() {
+                cells(out, table.key(key));
+            } else {
+                out.number(key.into());
+            }
         });
         let quarantine = &view.quarantine;
         out.list(quarantine.positions().iter(), |out, position| out.number(position.get()));
@@ -188,12 +215,12 @@ impl Engine {
         });
     }
 
-    /// An engine that goes on after a snapshot, with views that are all declared.
-    /// [`Engine::resume`] is for those that are also written in Rust.
+    /// Creates an engine from a snapshot whose views are all declared. Use [`Engine::resume`] if
+    /// some are written in Rust.
     ///
     /// # Errors
     ///
-    /// When the bytes are no undamaged snapshot of views with these definitions.
+    /// Returns an error if the bytes are not an undamaged snapshot of views with these definitions.
     pub fn restore(
         bytes: &[u8],
         definitions: &Definitions,
@@ -205,10 +232,12 @@ impl Engine {
         Ok(engine)
     }
 
-    /// Goes on after a snapshot instead of what is there: the log begins where the snapshot was made,
-    /// and its rows are those of the views. What was counted of the inputs begins anew. The views
-    /// must be defined and registered as they were then, by the same functions, which is not
-    /// checked. Indexes and subscriptions stay.
+    /// Replaces the state of the engine by that of a snapshot. The log begins at the position of
+    /// the snapshot, and the views have its rows. The counts of [`Engine::intake`] start again.
+    /// Indexes and subscriptions stay.
+    ///
+    /// The views must be defined and registered as they were for the snapshot. Functions written in
+    /// Rust are not checked.
     ///
     /// ```
     /// use everview_core::{Definitions, Engine, TableDefinition, ViewDefinition};
@@ -231,20 +260,21 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// When the bytes are no undamaged snapshot of these views; nothing has changed.
+    /// Returns an error if the bytes are not an undamaged snapshot of these views. Nothing is
+    /// changed then.
     pub fn resume(&mut self, bytes: &[u8]) -> Result<(), RestoreError> {
         let engine = self.resumed(bytes)?;
         self.go_on_as(engine);
         Ok(())
     }
 
-    /// [`Engine::resume`], if the snapshot is what somebody said of it: of this position, with views
-    /// of this digest.
+    /// Resumes a snapshot like [`Engine::resume`], but only if it has this position and this
+    /// digest.
     ///
     /// # Errors
     ///
-    /// As [`Engine::resume`], and [`RestoreError::Position`] and [`RestoreError::Digest`] when the
-    /// snapshot is another one; nothing has changed.
+    /// Returns the errors of [`Engine::resume`], and [`RestoreError::Position`] or
+    /// [`RestoreError::Digest`] if it is another snapshot. Nothing is changed then.
     pub fn resume_at(
         &mut self,
         bytes: &[u8],
@@ -262,12 +292,12 @@ impl Engine {
         Ok(())
     }
 
-    /// Forgets all events, also those before a snapshot that it went on after: the log begins at
-    /// [`Position::START`] again. Views, indexes and subscriptions stay, with no rows.
+    /// Removes all events, including those before a snapshot. The log begins at [`Position::START`]
+    /// again. Views, indexes and subscriptions stay, without rows.
     ///
     /// # Errors
     ///
-    /// When the definitions are wrong, which they are not once they were taken.
+    /// Returns an error if the definitions are invalid. This cannot happen once they were accepted.
     pub fn clear(&mut self) -> Result<(), DefineError> {
         let mut engine = self.emptied()?;
         engine.views.settle();
@@ -275,23 +305,39 @@ impl Engine {
         Ok(())
     }
 
-    /// Becomes another engine with the same views: whoever follows this one follows that one, which
-    /// spills to where this one did.
-    fn go_on_as(&mut self, mut engine: Self) {
+    /// Replaces this engine by another one with the same views, for example one that has more of
+    /// the past. Indexes, subscriptions and the storage for spilled data stay.
+    ///
+    /// ```
+    /// use everview_core::{Definitions, Engine, Read, TableDefinition, ViewDefinition};
+    ///
+    /// let orders = TableDefinition { key: vec!["subject".into()], ..TableDefinition::default() };
+    /// let mut engine = Engine::default();
+    /// engine.define(&Definitions {
+    ///     views: vec![("orders".into(), ViewDefinition::Table(orders))],
+    ///     ..Definitions::default()
+    /// })?;
+    /// let whole = engine.clone();
+    /// let number = engine.subscribe(&Read { view: "orders".into(), ..Read::default() })?;
+    /// // `engine` resumes a snapshot and answers, while `whole` reads all events. Then:
+    /// engine.go_on_as(whole);
+    /// assert!(engine.poll(number, None)?.deltas.is_empty());
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    pub fn go_on_as(&mut self, mut engine: Self) {
         self.subscriptions.detach(&mut self.views, |_| false);
         swap(&mut engine.subscriptions, &mut self.subscriptions);
         swap(&mut engine.indexes, &mut self.indexes);
         engine.add_indexes();
         engine.subscriptions.attach(&mut engine.views);
-        // A storage that something cannot be read back from is of no use, and nothing is there now
-        // that anybody would want from it.
+        // A storage with a failure is not kept. The new engine does not need its data.
         if let Some(storage) = self.log.storage().filter(|storage| storage.failure().is_none()) {
             engine.log.set_storage(storage);
         }
         *self = engine;
     }
 
-    /// One with the same views and no events.
+    /// Returns an engine with the same views and no events.
     fn emptied(&self) -> Result<Self, DefineError> {
         let mut engine = Self {
             definitions: self.definitions.clone(),
@@ -302,10 +348,16 @@ impl Engine {
         Ok(engine)
     }
 
-    /// One with the same views.
+    /// Returns an engine with the same views and the state of a snapshot.
     fn resumed(&self, bytes: &[u8]) -> Result<Self, RestoreError> {
-        let content = packed::unpack(bytes, MAGIC, VERSION, self.limits.input_bytes)?;
-        let mut blob = Blob::new(&content);
+        match packed::unpack(bytes, MAGIC, FIRST_VERSION..=VERSION, self.limits.input_bytes)? {
+            (version @ 2..=3, content) => self.resumed_from(version, &content),
+            (found, _) => Err(RestoreError::Version { found }),
+        }
+    }
+
+    fn resumed_from(&self, version: u64, content: &[u8]) -> Result<Self, RestoreError> {
+        let mut blob = Blob::new(content);
         let head = Position::new(blob.number()?);
         let epoch = Epoch::new(blob.number()?);
         let digest = Digest::from_u128(u128::from_le_bytes(blob.array()?));
@@ -317,7 +369,7 @@ impl Engine {
         let sequences = blob.list(|blob| Ok((blob.text()?.to_string(), blob.option()?)))?;
         let mut seen = Seen::new(self.limits.duplicate_window);
         blob.list(|blob| {
-            let key = Key::of(u128::from_le_bytes(blob.array()?));
+            let key = EventKey::of(u128::from_le_bytes(blob.array()?));
             if seen.add(key) { Ok(()) } else { Err(blob.damaged("an event that was seen twice")) }
         })?;
         let mut engine = self.emptied()?;
@@ -325,6 +377,9 @@ impl Engine {
         engine.timeline = Timeline::new(head);
         engine.views.retaining.restore(head, Clock::from_micros(blob.signed()?));
         let restored = blob.list(|blob| engine.restore_view(blob))?;
+        if version >= 3 {
+            engine.restore_commands(&mut blob)?;
+        }
         blob.end()?;
         engine.check_restored(&restored)?;
         engine.views.settle();
@@ -335,7 +390,20 @@ impl Engine {
         Ok(engine)
     }
 
-    /// That every view was restored, and no position is beyond the head.
+    /// Reads the receipts and the events from which commands are decided.
+    fn restore_commands(&mut self, blob: &mut Blob<'_, RestoreError>) -> Result<(), RestoreError> {
+        for receipt in blob.list(receipts::read)? {
+            self.log.keep_receipt(receipt);
+        }
+        let events = blob.sized()?;
+        if !events.is_empty() {
+            let taken = self.log.set_earlier(events, self.limits.input_bytes);
+            taken.map_err(|_| blob.damaged("events that do not lead to the views"))?;
+        }
+        Ok(())
+    }
+
+    /// Returns an error if a view is missing in the snapshot.
     fn check_restored(&self, restored: &[usize]) -> Result<(), RestoreError> {
         for (index, view) in self.views.all.iter().enumerate() {
             if !matches!(view.fold, Fold::Query { .. }) && !restored.contains(&index) {
@@ -346,7 +414,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Reads the next view into its table; the view's number.
+    /// Reads the next view into its table, and returns the index of the view.
     fn restore_view(&mut self, blob: &mut Blob<'_, RestoreError>) -> Result<usize, RestoreError> {
         let name = blob.text()?.to_string();
         let columns = blob.list(|blob| Ok(blob.text()?.to_string()))?;
@@ -359,7 +427,7 @@ impl Engine {
             let found = columns.join(", ");
             return Err(RestoreError::OtherViews { view: name, expected, found });
         };
-        let tells_keys = all[index].tells_keys();
+        let has_declared_keys = all[index].has_declared_keys();
         let ViewState { table, quarantine, .. } = &mut all[index];
         let (key_width, width) = (table.key_width(), columns.len());
         let mut cells = |blob: &mut Blob<'_, RestoreError>, expected: usize| {
@@ -392,13 +460,13 @@ impl Engine {
             }
             Ok(())
         })?;
-        if table.retention.as_ref().is_some_and(|line| line.present() != rows.len() as u64) {
+        if table.retention.as_ref().is_some_and(|kept| kept.present() != rows.len() as u64) {
             return Err(blob.damaged("a row that is not in line"));
         }
         let streams = u32::try_from(self.log.streams().count()).unwrap_or(u32::MAX);
         blob.list(|blob| {
             let first = position(blob)?;
-            let key = if tells_keys {
+            let key = if has_declared_keys {
                 table.slot(&cells(blob, key_width)?)
             } else {
                 let stream = u32::try_from(blob.number()?).ok().filter(|code| *code < streams);
@@ -421,9 +489,9 @@ impl Engine {
 }
 
 impl ViewState {
-    /// Whether it says which rows an event is about. One written in a program does not, and so its
-    /// streams are set aside.
-    const fn tells_keys(&self) -> bool {
+    /// Returns true if the keys of its rows are set aside. A view written in Rust does not declare
+    /// which rows an event changes, so whole streams are set aside.
+    const fn has_declared_keys(&self) -> bool {
         matches!(self.fold, Fold::Declared(_))
     }
 }

@@ -1,4 +1,4 @@
-//! Events in Everview's own form, out of the log and into it.
+//! Storing events in Everview's own format, and reading them back.
 
 use alloc::vec::Vec;
 
@@ -6,10 +6,10 @@ use super::Engine;
 use crate::{Position, StoredError};
 
 impl Engine {
-    /// The events after a position in Everview's own form: a fraction of their JSON, checksummed,
-    /// and read back by [`Engine::read_stored`] many times as quickly. To store what is new every
-    /// now and then, go on after where the last piece ended; pieces that begin after a multiple of
-    /// 4,096 events fit together best.
+    /// Returns the events after a position in Everview's own format. It is a fraction of the size
+    /// of their JSON, has a checksum, and is read back many times as fast by
+    /// [`Engine::read_stored`]. To store new events every now and then, go on where the last piece
+    /// ended. Pieces that begin after a multiple of 4,096 events fit together best.
     ///
     /// ```
     /// use everview_core::{Engine, Epoch, NewEvent, Position};
@@ -35,17 +35,17 @@ impl Engine {
         self.log.store(after)
     }
 
-    /// Reads stored events: those that the log does not have are appended, each of the epoch it
-    /// was of. With the playhead at the head, it follows.
+    /// Reads stored events. Those that the log does not have are appended, each with its own epoch.
+    /// A playhead at the head moves along.
     ///
-    /// An engine that has no events yet takes them as they are. It fills in by what repeated events
-    /// are recognised when the next event comes, which then takes the longer.
+    /// An engine without events takes them as they are. It fills the index that recognises repeated
+    /// events when the next event comes, which takes longer for that.
     ///
     /// # Errors
     ///
-    /// When the bytes are no undamaged stored events, or are more than
-    /// [`crate::Limits::input_bytes`], or the log does not take one of the events; nothing has
-    /// changed.
+    /// Returns an error if the bytes are no intact stored events, if they are more than
+    /// [`crate::Limits::input_bytes`], or if the log refuses one of the events. Nothing has changed
+    /// then.
     pub fn read_stored(&mut self, bytes: &[u8]) -> Result<(), StoredError> {
         let follows = self.follows();
         let taken = self.log.read_stored(bytes, self.limits.input_bytes)?;

@@ -1,7 +1,9 @@
 mod batched;
 mod build;
+mod kept;
 mod quarantine;
 mod retention;
+mod values;
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -13,7 +15,7 @@ use crate::{
     Clause, Definitions, Edit, Epoch, Limits, NewEvent, Position, TableDefinition, ViewDefinition,
 };
 
-/// A clause from lines such as `set total = data.total`, `when status = 'new'` or `delete`.
+/// Returns a clause from lines such as `set total = data.total`, `when status = 'new'` or `delete`.
 fn clause(lines: &[&str]) -> Clause {
     let mut clause = Clause::default();
     for line in lines {
@@ -85,7 +87,8 @@ fn shop() -> Definitions {
     ])
 }
 
-/// An engine fed with `type subject data` lines.
+/// Returns an engine with these definitions and events. Each event is its type, its stream and its
+/// data.
 fn engine(definitions: &Definitions, events: &[(&str, &str, &str)]) -> Engine {
     let mut engine = Engine::default();
     engine.define(definitions).unwrap();
@@ -118,14 +121,14 @@ const EVENTS: [(&str, &str, &str); 8] = [
     ("Removed", "d", "null"),
 ];
 
-/// The rows of a view, one line each.
+/// Returns the rows of a view, one line each.
 fn rows(engine: &Engine, view: &str) -> Vec<String> {
     let line = |row: crate::Row| row.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
     engine.view(view).unwrap().rows().map(line).collect()
 }
 
 #[test]
-fn events_are_folded_into_rows_and_queries_follow() {
+fn events_change_rows_and_the_queries_over_them() {
     let engine = engine(&shop(), &EVENTS);
 
     assert_eq!(
@@ -136,12 +139,13 @@ fn events_are_folded_into_rows_and_queries_follow() {
     assert_eq!(rows(&engine, "top"), ["north 22", "east 5"]);
     assert_eq!(rows(&engine, "count"), ["3 47.5"]);
     assert_eq!(engine.ignored(), 1);
+    assert_eq!(engine.ignored_types().map(|(_, count)| count).collect::<Vec<_>>(), [1]);
     let names: Vec<_> = engine.views().map(super::View::name).collect();
     assert_eq!(names, ["top", "revenue", "orders", "count"], "in the order they were defined");
 }
 
 #[test]
-fn every_position_looks_the_same_however_it_is_reached() {
+fn seeking_back_and_forth_gives_the_same_rows() {
     let mut engine = engine(&shop(), &EVENTS);
     let upto = |count: usize| self::engine(&shop(), &EVENTS[..count]).digest();
 
@@ -152,7 +156,7 @@ fn every_position_looks_the_same_however_it_is_reached() {
 }
 
 #[test]
-fn without_rows_an_aggregate_over_all_has_one_row() {
+fn an_aggregate_without_group_by_has_one_row_even_without_events() {
     let mut engine = engine(&shop(), &EVENTS[..1]);
     engine.seek(Position::START);
     assert_eq!(rows(&engine, "count"), ["0 NULL"]);
@@ -160,7 +164,7 @@ fn without_rows_an_aggregate_over_all_has_one_row() {
 }
 
 #[test]
-fn while_somebody_looks_at_the_past_the_head_goes_on() {
+fn events_are_appended_while_the_playhead_is_in_the_past() {
     let mut engine = engine(&shop(), &EVENTS[..3]);
     engine.seek(Position::new(1));
     feed(&mut engine, &EVENTS[3..]);
@@ -172,7 +176,7 @@ fn while_somebody_looks_at_the_past_the_head_goes_on() {
 }
 
 #[test]
-fn a_rewind_forgets_and_other_events_may_follow() {
+fn other_events_can_follow_a_rewind() {
     let mut engine = engine(&shop(), &EVENTS);
     engine.rewind(Position::new(4));
     assert_eq!((engine.position(), engine.head()), (Position::new(4), Position::new(4)));
@@ -187,7 +191,7 @@ fn a_rewind_forgets_and_other_events_may_follow() {
 }
 
 #[test]
-fn views_defined_later_see_the_events_before_and_wrong_ones_change_nothing() {
+fn new_views_read_earlier_events_and_invalid_ones_change_nothing() {
     let mut engine = engine(&definitions(&[("orders", orders())]), &EVENTS);
     engine.seek(Position::new(5));
     let digest = engine.digest();
@@ -204,7 +208,7 @@ fn views_defined_later_see_the_events_before_and_wrong_ones_change_nothing() {
 }
 
 #[test]
-fn what_is_wrong_in_a_definition_is_named_with_its_place() {
+fn an_error_in_a_definition_names_its_place() {
     let of = |views: &[(&str, ViewDefinition)]| {
         Engine::default().define(&definitions(views)).unwrap_err().to_string()
     };
@@ -212,7 +216,7 @@ fn what_is_wrong_in_a_definition_is_named_with_its_place() {
     assert_eq!(
         on(&["set total = data.a + totl"]),
         "view `v`, on.A.set.total: no column `totl`; there are id, source, subject, type, time, \
-         position, epoch, stream_version, data.…, previous.…, subject, total at byte 9"
+         position, epoch, stream_version, data.…, extension.…, previous.…, subject, total at byte 9"
     );
     assert_eq!(
         on(&["set a = 1 +"]),
@@ -251,7 +255,7 @@ fn what_is_wrong_in_a_definition_is_named_with_its_place() {
 }
 
 #[test]
-fn an_event_that_a_view_refuses_is_set_aside_and_the_rest_goes_on() {
+fn an_event_refused_by_one_view_does_not_stop_the_others() {
     let views = definitions(&[
         ("ratio", table("subject", &[("Placed", &["set share = 100 / data.total"])])),
         ("orders", orders()),
@@ -261,7 +265,7 @@ fn an_event_that_a_view_refuses_is_set_aside_and_the_rest_goes_on() {
         &[
             ("Placed", "a", r#"{"total":4}"#),
             ("Placed", "b", r#"{"total":0}"#),
-            ("Placed", "c", r#"{"total":99999999999999999999}"#),
+            ("Placed", "c", r#"{"total":1e999}"#),
             ("Placed", "d", r#"{"total":5}"#),
         ],
     );
@@ -276,8 +280,8 @@ fn an_event_that_a_view_refuses_is_set_aside_and_the_rest_goes_on() {
         messages,
         [
             "#2 ratio on.Placed.set.share: `/` by zero",
-            "#3 ratio on.Placed.set.share: the number 99999999999999999999 in `data.total` is beyond 64 bits or 38 digits, 18 of them after the point",
-            "#3 orders on.Placed.set.total: the number 99999999999999999999 in `data.total` is beyond 64 bits or 38 digits, 18 of them after the point",
+            "#3 ratio on.Placed.set.share: the number 1e999 in `data.total` is beyond 10^309",
+            "#3 orders on.Placed.set.total: the number 1e999 in `data.total` is beyond 10^309",
         ]
     );
     engine.seek(Position::new(2));
@@ -287,7 +291,7 @@ fn an_event_that_a_view_refuses_is_set_aside_and_the_rest_goes_on() {
 }
 
 #[test]
-fn a_row_that_a_query_cannot_compute_is_left_out_until_it_can() {
+fn a_row_with_an_error_is_left_out_until_it_can_be_computed() {
     let views = definitions(&[
         ("orders", orders()),
         ("share", query("SELECT subject, 100 / total AS share FROM orders")),
@@ -305,7 +309,7 @@ fn a_row_that_a_query_cannot_compute_is_left_out_until_it_can() {
 }
 
 #[test]
-fn a_key_may_have_parts_and_a_set_column_takes_the_name_of_one() {
+fn a_key_can_have_parts_and_a_set_column_replaces_the_column_of_one() {
     let views = definitions(&[(
         "v",
         ViewDefinition::Table(TableDefinition {
@@ -329,7 +333,7 @@ fn a_key_may_have_parts_and_a_set_column_takes_the_name_of_one() {
 }
 
 #[test]
-fn deltas_are_net_changes_since_they_were_last_asked_for() {
+fn deltas_are_net_changes_since_the_last_call() {
     let mut engine = engine(&shop(), &EVENTS[..2]);
     assert_eq!(engine.drain_deltas("revenue").len(), 2, "first, everything is new");
     feed(&mut engine, &EVENTS[2..4]);
@@ -367,7 +371,7 @@ fn a_snapshot_and_the_events_after_it_equal_a_full_replay() {
 }
 
 #[test]
-fn a_snapshot_that_is_not_what_it_is_said_to_be_is_refused_and_nothing_changes() {
+fn a_snapshot_with_another_position_or_digest_is_refused() {
     let mut ahead = engine(&shop(), &EVENTS[..5]);
     let blob = ahead.snapshot();
     let mut behind = engine(&shop(), &EVENTS[..2]);
@@ -387,7 +391,7 @@ fn a_snapshot_that_is_not_what_it_is_said_to_be_is_refused_and_nothing_changes()
 }
 
 #[test]
-fn an_engine_that_is_cleared_begins_at_the_start_also_after_a_snapshot() {
+fn clearing_an_engine_also_forgets_its_snapshot() {
     let blob = engine(&shop(), &EVENTS[..5]).snapshot();
     let mut cleared = Engine::restore(&blob, &shop(), Limits::default()).unwrap();
 
@@ -400,7 +404,7 @@ fn an_engine_that_is_cleared_begins_at_the_start_also_after_a_snapshot() {
 }
 
 #[test]
-fn a_damaged_or_foreign_snapshot_is_refused_by_name() {
+fn an_unusable_snapshot_is_refused_with_the_reason() {
     let mut engine = engine(&shop(), &EVENTS);
     let blob = engine.snapshot();
     let restore = |blob: &[u8]| Engine::restore(blob, &shop(), Limits::default()).unwrap_err();
@@ -413,6 +417,8 @@ fn a_damaged_or_foreign_snapshot_is_refused_by_name() {
             let refused = restore(&damaged);
             let expected = match at {
                 0..8 => matches!(refused, RestoreError::Foreign),
+                // The older version can be read too, but the checksum no longer fits.
+                8 if damaged[8] == 2 => matches!(refused, RestoreError::Damaged { .. }),
                 8..16 => matches!(refused, RestoreError::Version { .. }),
                 _ => matches!(refused, RestoreError::Damaged { .. }),
             };
@@ -424,7 +430,8 @@ fn a_damaged_or_foreign_snapshot_is_refused_by_name() {
     }
     let mut older = blob.clone();
     older[8] = 1;
-    assert_eq!(restore(&older).to_string(), "expected a snapshot of version 2, found version 1");
+    let expected = "the snapshot is of version 1, which no release has written";
+    assert_eq!(restore(&older).to_string(), expected);
     let small = Limits { input_bytes: 100, ..Limits::default() };
     assert!(matches!(
         Engine::restore(&blob, &shop(), small),
@@ -438,7 +445,7 @@ fn a_damaged_or_foreign_snapshot_is_refused_by_name() {
 }
 
 #[test]
-fn a_fork_keeps_for_itself_what_its_edits_make_otherwise() {
+fn a_fork_shares_the_rows_that_its_edits_do_not_change() {
     let mut definitions = shop();
     definitions
         .views
@@ -457,7 +464,7 @@ fn a_fork_keeps_for_itself_what_its_edits_make_otherwise() {
     };
     let beside = |engine: &Engine, fork: &Engine| -> usize {
         let views = engine.views.all.iter().zip(&fork.views.all);
-        views.map(|(view, fork)| view.table.memory_beside(&fork.table.keep(), None)).sum()
+        views.map(|(view, fork)| view.table.memory_beside(&fork.table.checkpoint(), None)).sum()
     };
     let edits = [
         Edit::drop(Position::new(3_000)),
@@ -477,9 +484,36 @@ fn a_fork_keeps_for_itself_what_its_edits_make_otherwise() {
     assert_ne!(fork.digest(), engine.digest());
     let (own, all) = (beside(&engine, &fork), memory(&engine));
     assert!(own * 20 < all, "{own} bytes of {all}");
-    // What is shared stays what it was when one of them goes on.
+    // Shared data does not change when one of the engines continues.
     let digest = engine.digest();
     feed(&mut fork, &[("Cancelled", "7", "{}"), ("Placed", "8", r#"{"region":"r1","total":3}"#)]);
     fork.seek(Position::new(10));
     assert_eq!(engine.digest(), digest);
+}
+
+#[test]
+fn an_event_inserted_before_earlier_ones_is_out_of_order() {
+    let event = |day: u8| NewEvent {
+        id: day.to_string(),
+        source: "/shop".into(),
+        event_type: "Placed".into(),
+        subject: "order-1".into(),
+        time: format!("2026-01-0{day}T00:00:00Z").parse().ok(),
+        data: "{}".into(),
+    };
+    let mut engine = Engine::default();
+    for day in [1, 2] {
+        engine.append(Epoch::new(1), &event(day)).unwrap();
+    }
+    assert_eq!(engine.log().out_of_order(), None);
+
+    engine.insert(Position::new(1), Epoch::new(1), &[event(3)]).unwrap();
+
+    assert_eq!(engine.log().out_of_order().unwrap().first, Position::new(3));
+    let stored = engine.store(Position::START);
+    let mut opened = Engine::default();
+    opened.read_stored(&stored).unwrap();
+    assert_eq!(opened.log().out_of_order(), engine.log().out_of_order());
+    engine.order_by_time().unwrap();
+    assert_eq!(engine.log().out_of_order(), None);
 }

@@ -1,41 +1,36 @@
-//! Where in the log the views are.
-
-use alloc::vec::Vec;
+//! The positions of the views in the log.
 
 use super::{Fold, ViewState};
 use crate::Position;
-use crate::cell::Cell;
-use crate::table::{Change, Slot, Table};
 
-/// The playhead.
+/// The playhead, and how far events were folded.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Timeline {
-    /// The position before the first event that is kept.
+    /// The position before the first event of the log.
     base: Position,
-    /// The playhead: the views are true at this position.
+    /// The playhead: the position that the views show.
     pub(super) position: Position,
     /// The last event that was folded.
     pub(super) folded: Position,
 }
 
 impl Timeline {
-    /// A timeline that begins after `base`.
     pub(super) fn new(base: Position) -> Self {
         Self { base, position: base, folded: base }
     }
 
-    /// The number of an event in the histories. Events in memory are fewer than 2^32.
+    /// Returns the number of an event in the histories. A log has fewer than 2^32 events.
     pub(super) fn event(&self, position: Position) -> u32 {
         u32::try_from(position.get() - self.base.get()).unwrap_or(u32::MAX)
     }
 
-    /// The position of an event by its number in the histories.
+    /// Returns the position of the event with this number in the histories.
     pub(super) fn position_of(&self, event: u32) -> Position {
         Position::new(self.base.get() + u64::from(event))
     }
 
-    /// Takes the views to a position among the events that were folded: all of them, or none if what
-    /// one of them needs cannot be read back. Whether it did.
+    /// Moves the table views to a position among the folded events. Returns false and moves none if
+    /// one of them cannot read back the history that it needs.
     pub(super) fn cross(&self, position: Position, views: &mut [ViewState]) -> bool {
         let event = self.event(position.min(self.folded));
         let is_table = |view: &&mut ViewState| !matches!(view.fold, Fold::Query { .. });
@@ -46,34 +41,5 @@ impl Timeline {
             view.table.cross(event);
         }
         true
-    }
-}
-
-/// Changes rows of one view on behalf of one event.
-#[derive(Debug)]
-pub(crate) struct Recorder<'a> {
-    pub(crate) table: &'a mut Table,
-    /// What the event did so far.
-    pub(crate) changes: &'a mut Vec<Change>,
-}
-
-impl Recorder<'_> {
-    pub(crate) fn reborrow(&mut self) -> Recorder<'_> {
-        Recorder { table: self.table, changes: self.changes }
-    }
-
-    /// Puts a row through the table's door and remembers what that undid.
-    pub(crate) fn put(&mut self, slot: Slot, after: Option<&[Cell]>) {
-        self.table.put(slot, after, &mut |change| self.changes.push(change));
-        if let Some(retention) = &mut self.table.retention {
-            retention.touch(slot, after.is_some());
-        }
-    }
-
-    /// Undoes what this event did to the view.
-    pub(crate) fn take_back(&mut self) {
-        for change in self.changes.drain(..).rev() {
-            self.table.take_back(change);
-        }
     }
 }

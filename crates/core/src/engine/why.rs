@@ -1,4 +1,4 @@
-//! Why a cell is what it is.
+//! The reasons for a cell's value.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -12,70 +12,68 @@ use crate::query::{Origin, OriginRow};
 use crate::table::{Slot, Table};
 use crate::{Epoch, Key, Log, Position, ReadError, Value};
 
-/// Why a cell is what it is at the playhead.
+/// The reasons for a cell's value at the playhead.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Why {
-    /// What is in the cell.
+    /// The cell's value.
     pub value: Value,
-    /// The events that made it, in order. In a derived view: those that made the cells that it
-    /// rests on, as far as contributions are listed.
+    /// The events that wrote the cell, in order. In a derived view: those that wrote the source
+    /// cells, as far as contributions are listed.
     pub causes: Vec<Cause>,
-    /// In a derived view: what it rests on, with what gives the most first or, for a `MIN`, the
-    /// least. What they give to a `COUNT` or `SUM` adds up to it.
+    /// In a derived view: the rows that the cell is computed from. The largest contributions come
+    /// first or, for a `MIN`, the smallest. For a `COUNT` or `SUM` they add up to the value.
     pub contributions: Vec<Contribution>,
-    /// How many contributions there are beside those listed.
+    /// The number of contributions that are not listed.
     pub rest: usize,
 }
 
 /// An event that wrote a cell.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cause {
-    /// The event.
+    /// The position of the event.
     pub position: Position,
-    /// The leadership term that it was accepted in.
+    /// The epoch in which it was accepted.
     pub epoch: Epoch,
-    /// Its name, unique within its source.
+    /// Its id, unique within its source.
     pub id: String,
-    /// What happened.
+    /// Its type.
     pub event_type: String,
     /// The table view that the cell is in.
     pub view: String,
-    /// The row there.
+    /// The key of the row.
     pub key: Key,
-    /// The column there; none where it matters only that the row came.
+    /// The column; none if it only matters that the row was created.
     pub column: Option<String>,
-    /// What was in the cell.
+    /// The value before the event.
     pub before: Value,
-    /// What the event put there.
+    /// The value after the event.
     pub after: Value,
-    /// The clause that did, such as `on.OrderPlaced.set.total`; none in a view that is written in a
-    /// program.
+    /// The clause that wrote the cell, such as `on.OrderPlaced.set.total`; none in a view that is
+    /// written in a program.
     pub clause: Option<String>,
 }
 
-/// What a cell of a derived view rests on.
+/// A source of a cell in a derived view.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Contribution {
-    /// What it gives to an aggregate: 1 to a count, to others a value. NULL where nothing is
-    /// aggregated.
+    /// The share in an aggregate: 1 in a count, a value in others. NULL if nothing is aggregated.
     pub amount: Value,
-    /// The row, or the rows where views are joined. Why their cells are what they are can be asked
-    /// in turn.
+    /// The row, or the rows if views are joined. [`Engine::why`] explains their cells in turn.
     pub rows: Vec<SourceRow>,
 }
 
-/// A row that a cell of a derived view rests on.
+/// A row from which a cell of a derived view is computed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SourceRow {
     /// The view that it is in.
     pub view: String,
-    /// What names it there.
+    /// The key of the row.
     pub key: Key,
-    /// The columns that matter; none if it matters only that the row is there.
+    /// The columns that are used; none if it only matters that the row exists.
     pub columns: Vec<String>,
 }
 
-/// Why it cannot be said why a cell is what it is. Nothing was changed.
+/// A cell whose value cannot be explained. Nothing was changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum WhyError {
@@ -93,24 +91,25 @@ pub enum WhyError {
     /// The view has no such column.
     #[error("no column `{column}`; there are {known}")]
     UnknownColumn {
-        /// The column.
+        /// The name that was asked for.
         column: String,
-        /// Those that are.
+        /// The view's columns.
         known: String,
     },
 }
 
-/// A cell, or with no column whether there is a row.
+/// A cell or, without a column, the existence of a row.
 #[derive(Debug, Clone, Copy)]
-struct Place {
+struct CellLocation {
     view: usize,
     slot: Slot,
     column: Option<usize>,
 }
 
 impl Engine {
-    /// Why a cell of a row is what it is at the playhead: the events that made it. In a derived view
-    /// also the rows that it rests on, the first so many of them, and how many there are beside.
+    /// Explains the value of a cell at the playhead: returns the events that wrote it. In a derived
+    /// view, it also returns the rows that the cell is computed from, at most `most`, and the
+    /// number of the others.
     ///
     /// ```
     /// use everview_core::{
@@ -161,7 +160,8 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// When there is no such view, row or column, or something that was spilled cannot be read back.
+    /// Returns an error if there is no such view, row or column, or if spilled data cannot be read
+    /// back.
     pub fn why(
         &mut self,
         view: &str,
@@ -183,7 +183,7 @@ impl Engine {
             position: self.timeline.position,
         })?;
         let value = dictionary.value(row[column]);
-        let place = Place { view: number, slot, column: Some(column) };
+        let place = CellLocation { view: number, slot, column: Some(column) };
         let mut why = Why { value, causes: Vec::new(), contributions: Vec::new(), rest: 0 };
         if self.views.all[number].is_derived() {
             let (origins, rest) = self.views.origins(place, most);
@@ -203,14 +203,14 @@ impl Engine {
         Ok(why)
     }
 
-    /// Finds the events behind what a cell of a derived view rests on.
+    /// Finds the events that wrote the source cells of a derived view.
     fn trace(&mut self, view: usize, origins: &[Origin], most: usize, causes: &mut Vec<Cause>) {
         for OriginRow { input, key, columns } in origins.iter().flat_map(|origin| &origin.rows) {
             let Some(view) = self.views.source_of(view, *input) else { continue };
             let Some(slot) = self.views.all[view].table.find(key) else { continue };
             let whole = columns.is_empty().then_some(None);
             for column in columns.iter().map(|column| Some(*column)).chain(whole) {
-                let place = Place { view, slot, column };
+                let place = CellLocation { view, slot, column };
                 if self.views.all[view].is_derived() {
                     let (origins, _) = self.views.origins(place, most);
                     self.trace(view, &origins, most, causes);
@@ -221,8 +221,8 @@ impl Engine {
         }
     }
 
-    /// Finds the events that wrote a cell of a table view, since its row came.
-    fn causes(&mut self, place: Place, causes: &mut Vec<Cause>) {
+    /// Finds the events that wrote a cell of a table view since its row was created.
+    fn causes(&mut self, place: CellLocation, causes: &mut Vec<Cause>) {
         let mut text = EventText::default();
         let table = &self.views.all[place.view].table;
         let mut written: Vec<(u32, Option<Vec<Cell>>, Cell)> = Vec::new();
@@ -261,7 +261,7 @@ impl Engine {
 }
 
 impl Views {
-    /// The number of a source of a derived view.
+    /// Returns the number of the view that a derived view reads as this input.
     fn source_of(&self, view: usize, input: usize) -> Option<usize> {
         match &self.all[view].fold {
             Fold::Query { sources, .. } => sources.get(input).copied(),
@@ -269,8 +269,9 @@ impl Views {
         }
     }
 
-    /// What a cell of a derived view rests on, and how much there is beside.
-    fn origins(&mut self, place: Place, most: usize) -> (Vec<Origin>, usize) {
+    /// Returns the sources of a cell in a derived view, at most `most`, and the number of the
+    /// others.
+    fn origins(&mut self, place: CellLocation, most: usize) -> (Vec<Origin>, usize) {
         let (mut asked, mut tables): (Option<&mut ViewState>, _) = (None, Vec::new());
         for (index, view) in self.all.iter_mut().enumerate() {
             if index == place.view {
@@ -308,12 +309,12 @@ impl Views {
         }
     }
 
-    /// The clause that wrote a cell last when the event at a position was folded.
+    /// Returns the clause that wrote a cell last when the event at a position was folded.
     fn clause(
         &mut self,
         log: &Log,
         position: Position,
-        place: Place,
+        place: CellLocation,
         before: Option<&[Cell]>,
     ) -> Option<String> {
         self.read_batch(log, position.previous(), position);

@@ -1,84 +1,133 @@
-//! CSV lines as JSON objects.
+//! Turns CSV lines into JSON objects.
 
 use alloc::borrow::Cow;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::RefuseReason;
+use super::column::CsvColumns;
 use crate::json::quote;
 
-/// The names of the fields, and what separates them.
+/// The header of a CSV file: the names of the fields and the separator.
 #[derive(Debug, Clone)]
 pub(super) struct Header {
     names: Vec<String>,
+    dialect: Dialect,
+}
+
+/// How the fields of a line are separated.
+#[derive(Debug, Clone, Copy)]
+struct Dialect {
     delimiter: u8,
+    /// The space around fields is not part of them.
+    is_spaced: bool,
 }
 
 impl Header {
-    /// Reads the first line. The delimiter is the one that occurs most often in it.
-    pub(super) fn parse(line: &str) -> Result<Self, RefuseReason> {
+    /// Reads the header line. If no delimiter is given, it is the one that occurs most often in the
+    /// line. If a space follows each delimiter, the space around fields is ignored.
+    pub(super) fn parse(line: &str, delimiter: Option<u8>) -> Result<Self, RefuseReason> {
         let count = |delimiter: &u8| line.bytes().filter(|byte| byte == delimiter).count();
         // The last of several maxima wins, so the comma stands last.
-        let delimiter = *b"|\t;,".iter().max_by_key(|delimiter| count(delimiter)).unwrap_or(&b',');
-        let names = fields(line, delimiter)?.into_iter().map(Cow::into_owned).collect();
-        Ok(Self { names, delimiter })
+        let most = || *b"|\t;,".iter().max_by_key(|delimiter| count(delimiter)).unwrap_or(&b',');
+        let delimiter = delimiter.unwrap_or_else(most);
+        let mut later = line.split(char::from(delimiter)).skip(1).peekable();
+        let is_spaced = later.peek().is_some() && later.all(|field| field.starts_with(' '));
+        let dialect = Dialect { delimiter, is_spaced };
+        let names = fields(line, dialect)?.iter().map(|name| name.trim_ascii().into()).collect();
+        Ok(Self { names, dialect })
     }
 
-    /// The JSON object of a line. A field without text is null, and one that JSON would write as
-    /// the same number is that number (`01` and `1e3` stay texts).
-    pub(super) fn object(&self, line: &str) -> Result<String, RefuseReason> {
-        let fields = fields(line, self.delimiter)?;
+    /// Returns the number of names that are not empty.
+    pub(super) fn filled(&self) -> usize {
+        self.names.iter().filter(|name| !name.is_empty()).count()
+    }
+
+    /// Returns true if this line may be a title, a comment or a line of headings above the header.
+    pub(super) fn is_title(&self) -> bool {
+        self.filled() < 2 || self.filled() * 2 <= self.names.len() || self.is_comment()
+    }
+
+    pub(super) fn is_comment(&self) -> bool {
+        self.names[0].starts_with('#')
+    }
+
+    /// Returns a name that several columns share.
+    pub(super) fn repeated_name(&self) -> Option<String> {
+        let mut names: Vec<&String> = self.names.iter().filter(|name| !name.is_empty()).collect();
+        names.sort_unstable();
+        names.windows(2).find(|pair| pair[0] == pair[1]).map(|pair| pair[0].clone())
+    }
+
+    /// Returns true if a line has only delimiters and space.
+    pub(super) fn is_empty(&self, line: &str) -> bool {
+        line.bytes().all(|byte| byte == self.dialect.delimiter || byte.is_ascii_whitespace())
+    }
+
+    pub(super) const fn delimiter(&self) -> u8 {
+        self.dialect.delimiter
+    }
+
+    pub(super) fn name(&self, column: usize) -> Option<&str> {
+        self.names.get(column).map(String::as_str)
+    }
+
+    /// Returns a line as a JSON object. An empty field becomes null. The kind of its column decides
+    /// about any other.
+    pub(super) fn object(
+        &self,
+        line: &str,
+        columns: &mut CsvColumns,
+    ) -> Result<String, RefuseReason> {
+        let mut fields = fields(line, self.dialect)?;
+        while fields.len() > self.names.len() && fields.last().is_some_and(|last| last.is_empty()) {
+            fields.pop();
+        }
         if fields.len() != self.names.len() {
             let (expected, found) = (self.names.len(), fields.len());
             return Err(RefuseReason::FieldCount { expected, found });
         }
         let mut out = String::with_capacity(line.len() * 2);
         out.push('{');
-        for (name, field) in self.names.iter().zip(&fields) {
+        for (column, (name, field)) in self.names.iter().zip(&fields).enumerate() {
             if out.len() > 1 {
                 out.push(',');
             }
             quote(name, &mut out);
             out.push(':');
-            if field.is_empty() {
-                out.push_str("null");
-            } else if is_number(field) {
-                out.push_str(field);
-            } else {
-                quote(field, &mut out);
-            }
+            columns.put(column, field, &mut out);
         }
         out.push('}');
         Ok(out)
     }
 }
 
-fn is_number(field: &str) -> bool {
-    let digits = field.strip_prefix('-').unwrap_or(field);
-    let (whole, fraction) = digits.split_once('.').unwrap_or((digits, "0"));
-    let all_digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
-    let leading_zero = whole.len() > 1 && whole.starts_with('0');
-    all_digits(whole) && all_digits(fraction) && !leading_zero && field.len() <= 18
-}
-
-fn fields(line: &str, delimiter: u8) -> Result<Vec<Cow<'_, str>>, RefuseReason> {
+/// Returns the fields of a line. In a field that does not begin with a quote, quotes are plain
+/// characters.
+fn fields(line: &str, dialect: Dialect) -> Result<Vec<Cow<'_, str>>, RefuseReason> {
+    let Dialect { delimiter, is_spaced } = dialect;
     let line = line.strip_suffix('\r').unwrap_or(line);
     let bytes = line.as_bytes();
     let mut fields = Vec::new();
     let mut at = 0;
     loop {
-        if bytes.get(at) == Some(&b'"') {
-            let (field, end) = quoted(line, at)?;
+        let spaces = bytes[at..].iter().take_while(|byte| **byte == b' ').count();
+        if bytes.get(at + spaces) == Some(&b'"') {
+            let (field, end) = quoted(line, at + spaces)?;
             fields.push(field);
             at = end;
+            if is_spaced {
+                at += bytes[at..].iter().take_while(|byte| **byte == b' ').count();
+            }
         } else {
             let rest = &bytes[at..];
             let end = memchr::memchr(delimiter, rest).unwrap_or(rest.len());
-            if let Some(quote) = memchr::memchr(b'"', &rest[..end]) {
-                let problem = "a quote within a field that does not begin with one";
-                return Err(RefuseReason::Quote { problem, offset: at + quote });
+            if memchr::memchr(b'\n', &rest[..end]).is_some() {
+                let offset = memchr::memchr(b'"', bytes).unwrap_or(0);
+                return Err(RefuseReason::Quote { problem: NEVER_CLOSED, offset });
             }
-            fields.push(Cow::Borrowed(&line[at..at + end]));
+            let field = &line[at..at + end];
+            fields.push(Cow::Borrowed(if is_spaced { field.trim_ascii() } else { field }));
             at += end;
         }
         match bytes.get(at) {
@@ -92,13 +141,16 @@ fn fields(line: &str, delimiter: u8) -> Result<Vec<Cow<'_, str>>, RefuseReason> 
     }
 }
 
-/// A field in quotes that opens at `open`, with doubled quotes made single, and where it ends.
+/// The problem with a quote that swallows the following lines.
+pub(super) const NEVER_CLOSED: &str = "a quote that is never closed";
+
+/// Returns the text of a quoted field that begins at `open`, and the offset after its closing
+/// quote.
 fn quoted(line: &str, open: usize) -> Result<(Cow<'_, str>, usize), RefuseReason> {
     let mut at = open + 1;
     loop {
         let Some(quote) = memchr::memchr(b'"', &line.as_bytes()[at..]) else {
-            let problem = "a quote that is never closed";
-            return Err(RefuseReason::Quote { problem, offset: open });
+            return Err(RefuseReason::Quote { problem: NEVER_CLOSED, offset: open });
         };
         at += quote + 1;
         if line.as_bytes().get(at) == Some(&b'"') {

@@ -1,39 +1,31 @@
-//! Cutting a stream of bytes into records.
+//! Cuts a stream of bytes into records.
 
 use alloc::vec::Vec;
 
-use super::{BYTE_ORDER_MARK, Format, Place, RefuseReason};
+use super::framed::RECORD_SEPARATOR;
+use super::{BYTE_ORDER_MARK, Format, InputPlace, RefuseReason};
 use crate::json::{JsonError, JsonProblem};
 
 /// A piece of the input.
-pub(super) enum Cut<'a> {
+pub(super) enum InputPiece<'a> {
     /// The bytes of one record.
     Record(&'a [u8]),
-    /// Bytes that are none, or only the beginning of them when they are too many.
+    /// Bytes that are not a record, with the reason. If there are too many, these are only the
+    /// first of them.
     Refused(&'a [u8], RefuseReason),
 }
 
-/// Whoever takes in what was cut.
-pub(super) trait Cuts {
-    /// Takes the record that a line begins with, if it is one that can be told without looking for
-    /// the line's end; the bytes of it and of what ends the line.
-    fn line(&mut self, place: Place, rest: &[u8]) -> Option<usize>;
+/// Receives the pieces of an input.
+pub(super) trait PieceSink {
+    /// Takes the line at the start of `rest` if it is a record of a known shape, without a search
+    /// for its end. Returns the length of the line with its end, or none if the line was not taken.
+    fn known_line(&mut self, place: InputPlace, rest: &[u8]) -> Option<usize>;
 
-    /// Takes a piece.
-    fn cut(&mut self, place: Place, cut: Cut<'_>);
+    /// Takes a piece that begins at `place`.
+    fn piece(&mut self, place: InputPlace, piece: InputPiece<'_>);
 }
 
-impl<F: FnMut(Place, Cut<'_>)> Cuts for F {
-    fn line(&mut self, _: Place, _: &[u8]) -> Option<usize> {
-        None
-    }
-
-    fn cut(&mut self, place: Place, cut: Cut<'_>) {
-        self(place, cut);
-    }
-}
-
-/// Cuts records, however the bytes arrive.
+/// Cuts an input into records. The bytes may come in chunks of any size.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Framer {
     state: State,
@@ -41,29 +33,31 @@ pub(super) struct Framer {
     /// The beginning of a record whose end has not come yet.
     carry: Vec<u8>,
     /// Where the record begins.
-    start: Place,
+    start: InputPlace,
     /// Where the next byte is.
-    next: Place,
-    /// The record is too long and was refused; its end is still to come.
+    next: InputPlace,
+    /// The current record was refused because it is too long. Its end is still to come.
     skipping: bool,
-    /// Whether a line ends its record even within quotes: so are lines read again that a quote had
-    /// swallowed, since each of them could swallow the rest once more.
+    /// A line ends its record even within quotes. This is set while lines are read again that an
+    /// unclosed quote had swallowed. Each of them could swallow the others once more.
     lines_only: bool,
 }
 
-impl Default for Place {
+impl Default for InputPlace {
     fn default() -> Self {
         Self { line: 1, offset: 0 }
     }
 }
 
-/// What the next byte means.
+/// The position in the format's grammar, which decides what the next byte means.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 enum State {
     #[default]
     Line,
     Csv(Csv),
     Array(Array),
+    /// JSON values one after the other, each of any number of lines.
+    Values(Array),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -79,23 +73,25 @@ enum Csv {
 enum Array {
     Before,
     Between,
-    /// Inside an element, with the depth of its brackets.
-    Element(u32),
-    String(u32),
-    Escape(u32),
+    /// Inside an element, with the number of open brackets.
+    Element(u64),
+    String(u64),
+    Escape(u64),
     After,
+    /// In text that does not belong after an array.
+    Rest,
 }
 
-/// What a byte does to the record it stands in.
+/// The step that a byte causes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Step {
-    /// It is part of the record.
+enum FrameStep {
+    /// The byte is part of the record.
     Take,
-    /// It stands between records.
+    /// The byte is between records.
     Skip,
-    /// It is the last of the record.
+    /// The byte is the last of the record.
     TakeAndEnd,
-    /// The record ended before it.
+    /// The record ended before the byte.
     End,
 }
 
@@ -109,16 +105,27 @@ impl Framer {
         Self { state, record_bytes, ..Self::default() }
     }
 
+    /// Returns a framer that continues in the middle of an input.
+    #[cfg(test)]
+    pub(super) fn at(self, place: InputPlace) -> Self {
+        Self { start: place, next: place, ..self }
+    }
+
+    /// Expects JSON values one after the other from here on, each of any number of lines.
+    pub(super) const fn expect_values(&mut self) {
+        self.state = State::Values(Array::Between);
+    }
+
     pub(super) const fn bytes(&self) -> u64 {
         self.next.offset
     }
 
-    pub(super) const fn place(&self) -> Place {
+    pub(super) const fn place(&self) -> InputPlace {
         self.next
     }
 
-    pub(super) fn feed(&mut self, chunk: &[u8], sink: &mut impl Cuts) {
-        // Where the part of the record that lies in this chunk begins.
+    pub(super) fn feed(&mut self, chunk: &[u8], sink: &mut impl PieceSink) {
+        // The start of the current record's part in this chunk.
         let mut from = 0;
         let mut at = 0;
         while at < chunk.len() {
@@ -126,7 +133,7 @@ impl Framer {
                 while from == at
                     && self.carry.is_empty()
                     && !self.skipping
-                    && let Some(taken) = sink.line(self.start, &chunk[at..])
+                    && let Some(taken) = sink.known_line(self.start, &chunk[at..])
                 {
                     at += taken;
                     from = at;
@@ -149,23 +156,23 @@ impl Framer {
             let mut step = self.step(byte);
             if self.lines_only && byte == b'\n' {
                 self.state = State::Csv(Csv::FieldStart);
-                step = Step::End;
+                step = FrameStep::End;
             }
             let is_empty = self.carry.is_empty() && from == at && !self.skipping;
             self.next.offset += 1;
             self.next.line += u64::from(byte == b'\n');
             at += 1;
             match step {
-                Step::Take => {}
-                // Space after the array, but within what should not be there either.
-                Step::Skip if !is_empty => {}
-                Step::TakeAndEnd => {
+                FrameStep::Take => {}
+                // Space in text that does not belong after an array is part of that text.
+                FrameStep::Skip if !is_empty => {}
+                FrameStep::TakeAndEnd => {
                     self.emit(&chunk[from..at], sink);
                     from = at;
                     self.start = self.next;
                 }
-                Step::End | Step::Skip => {
-                    if step == Step::End && !is_empty {
+                FrameStep::End | FrameStep::Skip => {
+                    if step == FrameStep::End && !is_empty {
                         self.emit(&chunk[from..at - 1], sink);
                     }
                     from = at;
@@ -177,7 +184,7 @@ impl Framer {
     }
 
     /// Keeps the beginning of a record for the next chunk, unless it is too long already.
-    fn keep(&mut self, part: &[u8], sink: &mut impl Cuts) {
+    fn keep(&mut self, part: &[u8], sink: &mut impl PieceSink) {
         if self.skipping {
             return;
         }
@@ -188,31 +195,31 @@ impl Framer {
                     let carry = core::mem::take(&mut self.carry);
                     return self.reread_after_quote(&carry, sink);
                 }
-                // What follows on this line is part of it, and its end is that of the record.
+                // The rest of this line belongs to the record, which ends with the line.
                 self.state = State::Csv(Csv::Unquoted);
             }
             let reason = RefuseReason::TooLong { limit: self.record_bytes };
-            sink.cut(self.start, Cut::Refused(&self.carry, reason));
+            sink.piece(self.start, InputPiece::Refused(&self.carry, reason));
             self.carry = Vec::new();
             self.skipping = true;
         }
     }
 
-    fn emit(&mut self, part: &[u8], sink: &mut impl Cuts) {
+    fn emit(&mut self, part: &[u8], sink: &mut impl PieceSink) {
         if core::mem::take(&mut self.skipping) {
             return;
         }
         if self.carry.is_empty() {
-            return self.give(part, sink);
+            return self.send(part, sink);
         }
         let mut whole = core::mem::take(&mut self.carry);
         whole.extend_from_slice(part);
-        self.give(&whole, sink);
+        self.send(&whole, sink);
         whole.clear();
         self.carry = whole;
     }
 
-    fn give(&self, bytes: &[u8], sink: &mut impl Cuts) {
+    fn send(&self, bytes: &[u8], sink: &mut impl PieceSink) {
         let bytes = if self.start.offset == 0 {
             bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes)
         } else {
@@ -220,15 +227,15 @@ impl Framer {
         };
         if bytes.len() > self.record_bytes {
             let reason = RefuseReason::TooLong { limit: self.record_bytes };
-            return sink.cut(self.start, Cut::Refused(bytes, reason));
+            return sink.piece(self.start, InputPiece::Refused(bytes, reason));
         }
         if !bytes.trim_ascii().is_empty() {
-            sink.cut(self.start, Cut::Record(bytes));
+            sink.piece(self.start, InputPiece::Record(bytes));
         }
     }
 
-    /// The end of the input.
-    pub(super) fn finish(&mut self, sink: &mut impl Cuts) {
+    /// Ends the input.
+    pub(super) fn finish(&mut self, sink: &mut impl PieceSink) {
         let carry = core::mem::take(&mut self.carry);
         if core::mem::take(&mut self.skipping) {
             return;
@@ -239,84 +246,110 @@ impl Framer {
                 self.finish(sink);
             }
             (State::Array(Array::Before), _) if self.next.offset == 0 => {}
-            (State::Array(Array::After), None) => {}
-            (State::Array(Array::After), Some(found)) => {
+            (State::Array(Array::After | Array::Rest), None) => {}
+            (State::Array(Array::Rest), Some(found)) => {
                 let problem = JsonProblem::Unexpected { expected: "the end", found: *found };
                 let reason = RefuseReason::Json(JsonError { offset: 0, problem });
-                sink.cut(self.start, Cut::Refused(&carry, reason));
+                sink.piece(self.start, InputPiece::Refused(&carry, reason));
             }
             (State::Array(_), _) => {
-                sink.cut(self.start, Cut::Refused(&carry, RefuseReason::Unfinished));
+                sink.piece(self.start, InputPiece::Refused(&carry, RefuseReason::Unfinished));
             }
-            (State::Line | State::Csv(_), _) => self.give(&carry, sink),
+            (State::Line | State::Csv(_) | State::Values(_), _) => self.send(&carry, sink),
         }
     }
 
-    /// A quote that is never closed has swallowed the lines after it: its own line is refused, and
-    /// the others are read again.
-    fn reread_after_quote(&mut self, carry: &[u8], sink: &mut impl Cuts) {
+    /// Refuses the line of a quote that is never closed, and reads the lines again that it
+    /// swallowed. `carry` has all of them.
+    fn reread_after_quote(&mut self, carry: &[u8], sink: &mut impl PieceSink) {
         let line = memchr::memchr(b'\n', carry).unwrap_or(carry.len());
         let offset = memchr::memchr(b'"', carry).unwrap_or(0);
         let reason = RefuseReason::Quote { problem: "a quote that is never closed", offset };
-        sink.cut(self.start, Cut::Refused(&carry[..line], reason));
+        sink.piece(self.start, InputPiece::Refused(&carry[..line], reason));
         let rest = carry.get(line + 1..).unwrap_or(&[]);
         self.state = State::Csv(Csv::FieldStart);
         self.next =
-            Place { line: self.start.line + 1, offset: self.start.offset + line as u64 + 1 };
+            InputPlace { line: self.start.line + 1, offset: self.start.offset + line as u64 + 1 };
         self.start = self.next;
         self.lines_only = true;
         self.feed(rest, sink);
         self.lines_only = false;
     }
 
-    fn step(&mut self, byte: u8) -> Step {
+    fn step(&mut self, byte: u8) -> FrameStep {
         match &mut self.state {
-            State::Line => Step::End,
+            State::Line => FrameStep::End,
             State::Csv(csv) => csv.step(byte),
+            // After an array, there may be another one or single events.
+            State::Array(Array::After) if matches!(byte, b'[' | b'{') => {
+                self.expect_values();
+                self.step(byte)
+            }
             State::Array(array) => array.step(byte),
+            State::Values(value) => value.step_between_lines(byte),
         }
     }
 }
 
 impl Csv {
-    fn step(&mut self, byte: u8) -> Step {
+    fn step(&mut self, byte: u8) -> FrameStep {
         let quoted = *self == Self::Quoted;
         *self = match (*self, byte) {
             (Self::Quoted, b'"') => Self::Quote,
             (Self::FieldStart | Self::Quote, b'"') | (Self::Quoted, _) => Self::Quoted,
-            (_, b',' | b';' | b'\t' | b'|' | b'\n') => Self::FieldStart,
+            (Self::FieldStart, b' ') | (_, b',' | b';' | b'\t' | b'|' | b'\n') => Self::FieldStart,
             _ => Self::Unquoted,
         };
-        if byte == b'\n' && !quoted { Step::End } else { Step::Take }
+        if byte == b'\n' && !quoted { FrameStep::End } else { FrameStep::Take }
     }
 }
 
 impl Array {
-    fn step(&mut self, byte: u8) -> Step {
+    fn step(&mut self, byte: u8) -> FrameStep {
         let space = byte.is_ascii_whitespace();
         let (next, step) = match (*self, byte) {
-            (Self::Before, b'[') | (Self::Between, b',') => (Self::Between, Step::Skip),
-            (Self::Between, b']') => (Self::After, Step::Skip),
-            (Self::Before, _) => (*self, Step::Skip),
-            (Self::Between | Self::After, _) if space => (*self, Step::Skip),
-            (Self::Between, b'"') => (Self::String(0), Step::Take),
-            (Self::Between, b'{' | b'[') => (Self::Element(1), Step::Take),
-            (Self::Between, _) => (Self::Element(0), Step::Take),
-            (Self::Element(depth), b'{' | b'[') => (Self::Element(depth + 1), Step::Take),
-            (Self::Element(0), b']') => (Self::After, Step::End),
-            (Self::Element(0), b',') => (Self::Between, Step::End),
-            (Self::Element(1), b'}' | b']') => (Self::Between, Step::TakeAndEnd),
+            (Self::Before, b'[') | (Self::Between, b',') => (Self::Between, FrameStep::Skip),
+            (Self::Between, b']') => (Self::After, FrameStep::Skip),
+            (Self::Before, _) => (*self, FrameStep::Skip),
+            (Self::Between | Self::After, _) if space => (*self, FrameStep::Skip),
+            (Self::After, _) => (Self::Rest, FrameStep::Take),
+            (Self::Between, b'"') => (Self::String(0), FrameStep::Take),
+            (Self::Between, b'{' | b'[') => (Self::Element(1), FrameStep::Take),
+            (Self::Between, _) => (Self::Element(0), FrameStep::Take),
+            (Self::Element(depth), b'{' | b'[') => (Self::Element(depth + 1), FrameStep::Take),
+            (Self::Element(0), b']') => (Self::After, FrameStep::End),
+            (Self::Element(0), b',') => (Self::Between, FrameStep::End),
+            (Self::Element(1), b'}' | b']') => (Self::Between, FrameStep::TakeAndEnd),
             (Self::Element(depth), b'}' | b']') => {
-                (Self::Element(depth.saturating_sub(1)), Step::Take)
+                (Self::Element(depth.saturating_sub(1)), FrameStep::Take)
             }
-            (Self::String(depth), b'\\') => (Self::Escape(depth), Step::Take),
-            (Self::String(depth), b'"') => (Self::Element(depth), Step::Take),
+            (Self::String(depth), b'\\') => (Self::Escape(depth), FrameStep::Take),
+            (Self::String(depth), b'"') => (Self::Element(depth), FrameStep::Take),
             (Self::Element(depth), b'"') | (Self::Escape(depth), _) => {
-                (Self::String(depth), Step::Take)
+                (Self::String(depth), FrameStep::Take)
             }
-            (state, _) => (state, Step::Take),
+            (state, _) => (state, FrameStep::Take),
         };
         *self = next;
         step
+    }
+
+    /// Does the same for values without an array around them. Text other than an object or array
+    /// goes up to the end of its line.
+    fn step_between_lines(&mut self, byte: u8) -> FrameStep {
+        let is_between = byte.is_ascii_whitespace() || byte == RECORD_SEPARATOR || byte == b',';
+        match (*self, byte) {
+            (Self::Between, _) if is_between || BYTE_ORDER_MARK.contains(&byte) => FrameStep::Skip,
+            (Self::Between, b'{' | b'[') => self.step(byte),
+            (Self::Rest, b'\n') => {
+                *self = Self::Between;
+                FrameStep::End
+            }
+            (Self::Between | Self::Rest, _) => {
+                *self = Self::Rest;
+                FrameStep::Take
+            }
+            _ => self.step(byte),
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! Which field of a record is what of an event.
+//! Reads a record's envelope: the mapping says which of its fields holds which part of the event.
 
 use alloc::borrow::Cow;
 use alloc::format;
@@ -7,32 +7,36 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::RefuseReason;
-use crate::Timestamp;
+use super::times::{self, Times};
+use crate::NewEvent;
+use crate::closest::closest;
 use crate::json::{Json, JsonError, Scanned, Scanner};
 use crate::log::{EnvelopePaths, Record, Role};
 
 /// The envelope mapping: for each part of an event, the field of the record that holds it.
 ///
-/// A field is a name or a path such as `meta.type`; a name with dots in it is put in double quotes.
+/// A field is a name or a path such as `meta.type`. A name that contains dots is put in double
+/// quotes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Mapping {
-    /// The event's id. Without one, the record's number in its input is the id.
+    /// The event's id. By default it is the number of the record in its input.
     pub id: Option<String>,
-    /// Where the event comes from. Without one, it is the input's name.
+    /// The event's source. By default it is the name of the input.
     pub source: Option<String>,
-    /// What happened. Without one, every event is a `record`.
+    /// The event's type. By default it is `record`.
     pub event_type: Option<String>,
-    /// The stream. Without one, it is the source.
+    /// The event's stream. By default it is the source.
     pub subject: Option<String>,
-    /// When it happened: a text, or a number of milliseconds since 1970.
+    /// The time when it happened, as a text or a number. By default the event has none.
     pub time: Option<String>,
-    /// The source's own count, in which a gap or a step back is noticed.
+    /// The sequence number that the source gives the event. A gap or a step back in these numbers
+    /// is noticed.
     pub sequence: Option<String>,
-    /// What is to be known about it. Without one, it is the whole record.
+    /// The event's data. By default it is the whole record.
     pub data: Option<String>,
 }
 
-/// A field of a mapping that cannot be read.
+/// A field of a mapping that is not a valid path.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{field}`: expected names separated by dots, each plain or in double quotes")]
 pub struct MappingError {
@@ -41,7 +45,7 @@ pub struct MappingError {
 }
 
 impl Mapping {
-    /// The attributes of CloudEvents 1.0.
+    /// Returns the mapping for CloudEvents 1.0.
     pub fn cloud_events() -> Self {
         Self {
             id: Some("id".into()),
@@ -54,47 +58,12 @@ impl Mapping {
         }
     }
 
-    /// A mapping that suits a record by the names of its fields, to be shown and corrected before
-    /// it is used; none if no field looks like the event's type.
-    pub fn guess(record: &str) -> Option<Self> {
-        let json = Json::parse(record).ok()?;
-        let has = |field: &str| json.get(field).is_some_and(|value| !value.is_null());
-        if has("id") && has("source") && has("type") {
-            return Some(Self::cloud_events());
-        }
-        let first = |candidates: &[&str]| {
-            let is = |name: &str, candidate: &str| name.eq_ignore_ascii_case(candidate);
-            let found = candidates.iter().find_map(|candidate| {
-                json.members().find(|(name, value)| is(name, candidate) && is_scalar(*value))
-            });
-            found.map(|(name, _)| quote_field(&name))
-        };
-        let time = first(&TIMES).filter(|field| {
-            let path = parse_path(field).unwrap_or_default();
-            path.first()
-                .and_then(|name| json.get(name))
-                .is_some_and(|value| time(value.into()).is_ok())
-        });
-        let data = json
-            .members()
-            .find(|(name, value)| DATA.contains(&&**name) && value.text().starts_with('{'))
-            .map(|(name, _)| quote_field(&name));
-        Some(Self {
-            id: first(&IDS),
-            source: first(&["source"]),
-            event_type: Some(first(&TYPES)?),
-            subject: first(&SUBJECTS),
-            time,
-            sequence: None,
-            data,
-        })
-    }
-
     pub(super) fn compile(&self) -> Result<Roles, MappingError> {
         let path = |field: &Option<String>| field.as_deref().map(parse_path).transpose();
+        let is_open = *self != Self::default() && *self != Self::cloud_events();
         Ok(Roles {
-            shape: Vec::new(),
-            paths: [
+            is_open,
+            ..Roles::new([
                 path(&self.id)?,
                 path(&self.source)?,
                 path(&self.event_type)?,
@@ -102,61 +71,33 @@ impl Mapping {
                 path(&self.time)?,
                 path(&self.sequence)?,
                 path(&self.data)?,
-            ],
+            ])
         })
     }
 }
 
-const IDS: [&str; 5] = ["id", "event_id", "eventId", "event-id", "uuid"];
-const TYPES: [&str; 10] = [
-    "type",
-    "event_type",
-    "eventType",
-    "event",
-    "event_name",
-    "concept:name",
-    "activity",
-    "action",
-    "kind",
-    "name",
-];
-const SUBJECTS: [&str; 14] = [
-    "subject",
-    "stream",
-    "stream_id",
-    "streamId",
-    "aggregate_id",
-    "aggregateId",
-    "case:concept:name",
-    "case",
-    "case_id",
-    "caseId",
-    "entity_id",
-    "order_id",
-    "orderId",
-    "key",
-];
-const TIMES: [&str; 11] = [
-    "time",
-    "timestamp",
-    "time:timestamp",
-    "occurred_at",
-    "occurredAt",
-    "created_at",
-    "createdAt",
-    "datetime",
-    "date",
-    "ts",
-    "at",
-];
-const DATA: [&str; 3] = ["data", "payload", "body"];
+/// Reads an event from CloudEvents 1.0 JSON.
+pub(crate) fn cloud_event(json: &str) -> Result<NewEvent, RefuseReason> {
+    let paths = CLOUD_EVENT_FIELDS.map(|name| Some([name.to_string()].into()));
+    let Record { id, source, event_type, subject, time, raw, data, .. } =
+        Roles::new(paths).read(json, "", 0)?;
+    let data = if data.is_empty() { "null" } else { &raw[data] };
+    Ok(NewEvent {
+        id: id.into(),
+        source: source.into(),
+        event_type: event_type.into(),
+        subject: subject.into(),
+        time,
+        data: data.into(),
+    })
+}
 
-fn is_scalar(value: Json<'_>) -> bool {
+pub(super) fn is_scalar(value: Json<'_>) -> bool {
     !value.is_null() && !value.text().starts_with(['{', '['])
 }
 
-/// A name as a field of a mapping, in quotes if it needs them.
-fn quote_field(name: &str) -> String {
+/// Returns a name as a field of a mapping, in quotes if it needs them.
+pub(super) fn quote_field(name: &str) -> String {
     if name.contains(['.', '"']) {
         format!("\"{}\"", name.replace('"', "\"\""))
     } else {
@@ -193,20 +134,32 @@ fn parse_path(field: &str) -> Result<Vec<String>, MappingError> {
     }
 }
 
-/// The type of records that do not say theirs.
+/// The attributes of CloudEvents, in the order of [`Role`].
+const CLOUD_EVENT_FIELDS: [&str; 7] =
+    ["id", "source", "type", "subject", "time", "sequence", "data"];
+
+/// The type of events whose mapping has no type field.
 pub(crate) const DEFAULT_TYPE: &str = "record";
 
-/// A mapping with its fields as paths, in the order of [`Role`].
+/// A mapping with its fields as paths, and what was found in the records so far.
 #[derive(Debug, Clone)]
 pub(super) struct Roles {
     paths: EnvelopePaths,
-    /// The fields of the last record in order, as they are written and with their colons, each with
-    /// the roles whose path begins there: the next record mostly has the same.
+    /// The fields of the last record in their order, because the next record mostly has the same.
+    /// Each is written as in the record, with its comma and colon. The bits are the roles whose
+    /// path begins with this field.
     shape: Vec<(String, u8)>,
+    /// Some fields are still open, and the first record decides them: see [`Self::complete`].
+    is_open: bool,
+    /// The roles whose fields were found in some record, one bit each.
+    found: u8,
+    /// The first record, in which similar names are looked for if a field is missing.
+    example: Option<String>,
+    pub(super) times: Times,
 }
 
 impl Role {
-    /// As messages say it.
+    /// Returns the name of the role in messages.
     const fn name(self) -> &'static str {
         match self {
             Self::Id => "id",
@@ -221,11 +174,50 @@ impl Role {
 }
 
 impl Roles {
+    fn new(paths: EnvelopePaths) -> Self {
+        let (shape, times) = (Vec::new(), Times::default());
+        Self { paths, shape, is_open: false, found: 0, example: None, times }
+    }
+
     pub(super) const fn paths(&self) -> &EnvelopePaths {
         &self.paths
     }
 
-    /// Checks a record and reads its envelope. `number` is the record's in its input.
+    /// Returns true if [`Self::complete`] has to be called before the first record is read.
+    pub(super) const fn is_open(&self) -> bool {
+        self.is_open
+    }
+
+    /// Completes the mapping from the first record, if there is one.
+    ///
+    /// If the record has a name with dots in it, the mapping may name it without quotes. If the
+    /// record is CloudEvents JSON, the fields that the mapping leaves out are those of CloudEvents,
+    /// unless the mapping names an id, a source and a type.
+    pub(super) fn complete(&mut self, first: Option<Json<'_>>) {
+        self.is_open = false;
+        let Some(first) = first else { return };
+        for path in self.paths.iter_mut().flatten().filter(|path| path.len() > 1) {
+            let name = path.join(".");
+            if first.get(&path[0]).is_none() && first.get(&name).is_some() {
+                *path = [name].into();
+            }
+        }
+        let needed = [Role::Id, Role::Source, Role::Type];
+        let is_complete = needed.iter().all(|role| self.paths[*role as usize].is_some());
+        if !is_complete && first.get("specversion").is_some() {
+            for (path, name) in self.paths.iter_mut().zip(CLOUD_EVENT_FIELDS) {
+                path.get_or_insert_with(|| [name.to_string()].into());
+            }
+        }
+    }
+
+    /// Ignores the times of records from now on.
+    pub(super) fn forget_time(&mut self) {
+        self.paths[Role::Time as usize] = None;
+    }
+
+    /// Checks a record and reads its envelope. `input` is the name of the input, and `number` the
+    /// record's number in it.
     pub(super) fn read<'a>(
         &mut self,
         text: &'a str,
@@ -233,7 +225,62 @@ impl Roles {
         number: u64,
     ) -> Result<Record<'a>, RefuseReason> {
         let (raw, found) = self.find(text)?;
+        for (role, value) in found.iter().enumerate() {
+            self.found |= u8::from(value.is_some()) << role;
+        }
+        if self.example.is_none() {
+            self.example = Some(raw.into());
+        }
         self.record(raw, &found, input, number)
+    }
+
+    /// Returns the field that the mapping names for the stream, if some record had it and it is not
+    /// `subject`.
+    pub(super) fn chosen_subject(&self) -> Option<String> {
+        let path = self.paths[Role::Subject as usize].as_ref()?;
+        let is_found = self.found & 1 << Role::Subject as usize != 0;
+        (is_found && *path != ["subject"]).then(|| self.field(Role::Subject))
+    }
+
+    /// Returns the fields that no record had, each with the name of its role and a field with a
+    /// similar name. The optional attributes of CloudEvents are left out.
+    pub(super) fn never_found(&self) -> Vec<(String, &'static str, Option<String>)> {
+        let Some(example) = &self.example else { return Vec::new() };
+        let is_standard = self.is_cloud_events();
+        let roles = [
+            Role::Id,
+            Role::Source,
+            Role::Type,
+            Role::Subject,
+            Role::Time,
+            Role::Sequence,
+            Role::Data,
+        ];
+        let missing = roles.into_iter().zip(CLOUD_EVENT_FIELDS).filter_map(|(role, name)| {
+            let path = self.paths[role as usize].as_ref()?;
+            let is_optional = is_standard && *path == [name];
+            let is_found = self.found & 1 << role as usize != 0;
+            (!is_found && !is_optional).then_some((role, path))
+        });
+        missing
+            .map(|(role, path)| {
+                let closest = closest_field(Json::from_checked(example), path);
+                (self.field(role), role.name(), closest)
+            })
+            .collect()
+    }
+
+    /// Returns the range of a string in a record through which a path of the mapping leads. The
+    /// string may hold JSON with the field.
+    pub(super) fn string_on_path(&self, record: &str) -> Option<Range<usize>> {
+        self.paths.iter().flatten().find_map(|path| {
+            let (_, way) = path.split_last()?;
+            let mut json = Json::from_checked(record);
+            way.iter().find_map(|name| {
+                json = json.get(name).unwrap_or(Json::NULL);
+                json.text().starts_with('"').then(|| range(record, json.text()))
+            })
+        })
     }
 
     fn record<'a>(
@@ -253,8 +300,9 @@ impl Roles {
         let id = required(Role::Id)?.unwrap_or_else(|| Cow::Owned(number.to_string()));
         let event_type = required(Role::Type)?.unwrap_or(Cow::Borrowed(DEFAULT_TYPE));
         let subject = text_of(Role::Subject)?.unwrap_or_else(|| source.clone());
-        let time = field(Role::Time).filter(|value| !value.json.is_null()).map(time).transpose();
-        let time = time.map_err(|error| self.not_a_time(error))?;
+        let time = field(Role::Time).filter(|value| !times::is_none(value.json));
+        let read = |value: Scanned<'_>| self.times.read(value.json, || self.field(Role::Time));
+        let time = time.map(read).transpose()?;
         let sequence = text_of(Role::Sequence)?.and_then(|text| text.parse().ok());
         let data = match (&self.paths[Role::Data as usize], field(Role::Data)) {
             (None, _) => 0..raw.len(),
@@ -264,7 +312,8 @@ impl Roles {
         Ok(Record { id, source, event_type, subject, time, sequence, raw, data })
     }
 
-    /// The values of the roles in a record, which is checked from end to end on the way.
+    /// Returns the record without the space around it and the value of each role, and checks the
+    /// whole record on the way.
     fn find<'a>(
         &mut self,
         text: &'a str,
@@ -299,8 +348,8 @@ impl Roles {
         Ok((raw, found))
     }
 
-    /// Steps to a record's field number `index`: the roles whose path begins with it, one bit each,
-    /// or nothing at the end of the record.
+    /// Steps to field number `index` of a record. Returns the roles whose path begins with this
+    /// field, one bit each, or none at the end of the record.
     fn next_member(
         &mut self,
         scanner: &mut Scanner<'_>,
@@ -321,7 +370,7 @@ impl Roles {
             roles |= 1 << SPEC_VERSION;
         }
         self.shape.truncate(index);
-        // A record of very many fields is no shape to expect again.
+        // Records with very many fields rarely repeat their shape.
         if index < 64 {
             let comma = if index == 0 { "" } else { "," };
             self.shape.push((format!("{comma}{name}:"), roles));
@@ -329,11 +378,11 @@ impl Roles {
         Ok(Some(roles))
     }
 
-    fn is_cloud_events(&self) -> bool {
+    pub(super) fn is_cloud_events(&self) -> bool {
         matches!(&self.paths[Role::Data as usize], Some(path) if *path == ["data"])
     }
 
-    /// A field as text: a string, or a number or boolean as it is written.
+    /// Returns a field as text: a string, or a number or boolean as it is written.
     fn text<'a>(
         &self,
         role: Role,
@@ -361,13 +410,25 @@ impl Roles {
     fn missing(&self, role: Role) -> RefuseReason {
         RefuseReason::Missing { field: self.field(role), role: role.name() }
     }
-
-    fn not_a_time(&self, error: crate::TimestampError) -> RefuseReason {
-        RefuseReason::Time { field: self.field(Role::Time), error }
-    }
 }
 
-/// A bit beside those of the roles: the version of CloudEvents, which must be 1.0.
+/// Returns the field of a record whose path is most similar to one that the record lacks.
+fn closest_field(record: Json<'_>, path: &[String]) -> Option<String> {
+    let mut json = record;
+    for (depth, name) in path.iter().enumerate() {
+        if let Some(inner) = json.get(name) {
+            json = inner;
+            continue;
+        }
+        let names: Vec<_> = json.members().map(|(name, _)| name).collect();
+        let closest = closest(name, names.iter().map(|name| &**name))?;
+        let found = path[..depth].iter().map(String::as_str).chain([closest]);
+        return Some(found.map(quote_field).collect::<Vec<_>>().join("."));
+    }
+    None
+}
+
+/// The bit after those of the roles. It stands for the version of CloudEvents, which must be 1.0.
 const SPEC_VERSION: usize = 7;
 
 fn check_version(value: Json<'_>) -> Result<(), RefuseReason> {
@@ -378,17 +439,7 @@ fn check_version(value: Json<'_>) -> Result<(), RefuseReason> {
     Err(RefuseReason::Field { field: "specversion".into(), expected: "\"1.0\"", found })
 }
 
-fn time(value: Scanned<'_>) -> Result<Timestamp, crate::TimestampError> {
-    if let Some(text) = value.as_str() {
-        return text.parse();
-    }
-    if let Some(millis) = value.json.as_i64() {
-        return Ok(Timestamp::from_millis(millis));
-    }
-    value.json.text().parse()
-}
-
-/// Where a part that borrows from `whole` lies in it.
+/// Returns the range of a part that borrows from `whole`.
 fn range(whole: &str, part: &str) -> Range<usize> {
     let start = part.as_ptr().addr() - whole.as_ptr().addr();
     start..start + part.len()

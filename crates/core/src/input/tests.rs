@@ -1,12 +1,16 @@
+mod forms;
+mod identity;
+
 use alloc::format;
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::{Format, Limits, Mapping, Reader};
-use crate::{Engine, Position};
+use super::frame::Framer;
+use super::{Format, InputPlace, Mapping, Reader};
+use crate::{Engine, Limits, Position};
 
-/// What an engine makes of an input that comes in pieces of `size` bytes: a line for each event,
-/// then one for each refused record.
+/// Reads an input in chunks of `size` bytes. Returns a line for each event, then one for each
+/// refused record.
 fn read_in(
     size: usize,
     format: Format,
@@ -32,7 +36,7 @@ fn read_in(
     events.chain(refused).collect()
 }
 
-/// The same, in pieces of every small size, which must not matter.
+/// Does the same in chunks of every small size, which must not change the result.
 fn read(format: Format, mapping: &Mapping, input: impl AsRef<[u8]>) -> Vec<String> {
     let input = input.as_ref();
     let whole = read_in(input.len().max(1), format, mapping, input, Limits::default());
@@ -53,14 +57,14 @@ fn event(id: &str) -> String {
 }
 
 #[test]
-fn lines_are_read_with_any_line_ends_and_without_the_last() {
+fn lines_may_have_any_line_end_and_the_last_one_none() {
     let input = format!("\u{feff}{}\r\n\n  \n{}\n{}", event("1"), event("2"), event("3"));
     assert_eq!(ndjson(input), ["/s 1 T x {\"n\":1}", "/s 2 T x {\"n\":2}", "/s 3 T x {\"n\":3}"]);
     assert!(ndjson("").is_empty());
 }
 
 #[test]
-fn a_bad_record_is_refused_and_the_rest_carries_on() {
+fn a_bad_record_is_refused_and_the_others_are_read() {
     let nested = "[".repeat(10_000);
     let mut input = Vec::new();
     for line in [
@@ -94,7 +98,7 @@ fn a_bad_record_is_refused_and_the_rest_carries_on() {
             "/s 3 T /s null",
             "not JSON: expected a value, found the end at byte 6",
             "expected a JSON object, found null",
-            "expected a JSON object, found an array",
+            "expected a JSON object, found a number",
             "no `type`, which is the event's type",
             "`id`: expected a text or a number, found an object",
             "`time`: expected a time such as 2026-11-22T10:00:00Z, found `yesterday`",
@@ -109,7 +113,7 @@ fn a_bad_record_is_refused_and_the_rest_carries_on() {
 }
 
 #[test]
-fn duplicates_are_dropped_and_a_source_that_counts_back_is_refused_with_both_numbers() {
+fn duplicates_are_dropped_but_not_events_with_a_lower_sequence() {
     let line = |id: &str, sequence: &str| {
         format!(
             "{{\"id\":\"{id}\",\"source\":\"/s\",\"type\":\"T\",\"sequence\":\"{sequence}\"}}\n"
@@ -125,13 +129,9 @@ fn duplicates_are_dropped_and_a_source_that_counts_back_is_refused_with_both_num
     let intake = engine.intake();
     assert_eq!(
         (intake.accepted, intake.duplicates, intake.refused, intake.gap_count),
-        (3, 1, 1, 1)
+        (4, 1, 0, 1)
     );
     assert_eq!((intake.gaps[0].expected, intake.gaps[0].found), (6, 9));
-    assert_eq!(
-        intake.refusals[0].reason.to_string(),
-        "expected sequence 10 or later from `/s`, found 7"
-    );
 }
 
 #[test]
@@ -159,7 +159,7 @@ fn an_array_is_read_element_by_element() {
 }
 
 #[test]
-fn what_follows_an_array_is_refused_as_one_with_the_space_in_it() {
+fn text_after_an_array_is_refused_as_one_record() {
     assert_eq!(
         read(Format::JsonArray, &Mapping::cloud_events(), "[]\n }\n{ y"),
         ["line 2 byte 4: not JSON: expected the end, found `}` at byte 0"]
@@ -179,19 +179,19 @@ fn csv_becomes_events_through_a_mapping() {
         read(Format::Csv, &mapping, input),
         [
             "/file 1 Opened c1 {\"what\":\"Opened\",\"case.id\":\"c1\",\"at\":\"2026-01-01\",\"n\":\"01\",\"note\":\"a \\\"b\\\";\\nc\"}",
-            "/file 2 Closed c1 {\"what\":\"Closed\",\"case.id\":\"c1\",\"at\":\"2026-01-02\",\"n\":-2.50,\"note\":null}",
+            "/file 2 Closed c1 {\"what\":\"Closed\",\"case.id\":\"c1\",\"at\":\"2026-01-02\",\"n\":\"-2.50\",\"note\":null}",
         ]
     );
 }
 
 #[test]
-fn a_broken_quote_costs_its_own_line_only() {
+fn a_broken_quote_only_affects_its_own_line() {
     let mapping = Mapping { event_type: Some("a".into()), ..Mapping::default() };
     assert_eq!(
         read(Format::Csv, &mapping, "a,b\nx,y\"z\n\"x\"y,1\nok,1,2\n\"open,1\nlast,2\n"),
         [
-            "/file 5 last /file {\"a\":\"last\",\"b\":2}",
-            "line 2 byte 4: a quote within a field that does not begin with one at byte 3",
+            "/file 1 x /file {\"a\":\"x\",\"b\":\"y\\\"z\"}",
+            "/file 5 last /file {\"a\":\"last\",\"b\":\"2\"}",
             "line 3 byte 10: text after the quote that closes a field at byte 3",
             "line 4 byte 17: expected 2 fields as in the header, found 3",
             "line 5 byte 24: a quote that is never closed at byte 0",
@@ -200,7 +200,20 @@ fn a_broken_quote_costs_its_own_line_only() {
 }
 
 #[test]
-fn quotes_that_swallow_each_other_cost_their_lines_and_no_stack() {
+fn a_record_of_several_lines_with_too_many_fields_is_refused_as_one() {
+    let mapping = Mapping { event_type: Some("a".into()), ..Mapping::default() };
+    assert_eq!(
+        read(Format::Csv, &mapping, "a,b\nA,x\nB,\"see\nx,y\nend\",3\nC,z\n"),
+        [
+            "/file 1 A /file {\"a\":\"A\",\"b\":\"x\"}",
+            "/file 3 C /file {\"a\":\"C\",\"b\":\"z\"}",
+            "line 3 byte 8: expected 2 fields as in the header, found 3",
+        ]
+    );
+}
+
+#[test]
+fn many_broken_quotes_do_not_overflow_the_stack() {
     let mapping = Mapping { event_type: Some("a".into()), ..Mapping::default() };
     let input = format!("a,b\n{}ok,1\n", "x\",\"\n".repeat(200_000));
     let limits = Limits { kept: 1, ..Limits::default() };
@@ -214,7 +227,7 @@ fn quotes_that_swallow_each_other_cost_their_lines_and_no_stack() {
 }
 
 #[test]
-fn the_rest_of_a_line_that_is_too_long_is_no_event() {
+fn the_rest_of_a_line_that_is_too_long_is_skipped() {
     let mapping = Mapping { event_type: Some("a".into()), ..Mapping::default() };
     let limits = Limits { record_bytes: 100, ..Limits::default() };
     let input = format!("a,b\n\"{},y\nok,1\n", "x".repeat(250));
@@ -228,7 +241,7 @@ fn the_rest_of_a_line_that_is_too_long_is_no_event() {
 }
 
 #[test]
-fn a_record_or_an_input_beyond_the_limits_is_refused_without_keeping_it() {
+fn records_and_inputs_beyond_the_limits_are_refused() {
     let limits = Limits { record_bytes: 100, input_bytes: 700, ..Limits::default() };
     let input = format!(
         "{}\n{{\"a\":\"{}\"}}\n{}\n{}",
@@ -246,9 +259,32 @@ fn a_record_or_an_input_beyond_the_limits_is_refused_without_keeping_it() {
                 "/s 2 T x {\"n\":2}",
                 "line 2 byte 85: longer than the 100 bytes that a record may have",
                 "line 4 byte 579: longer than the 100 bytes that a record may have",
-                "line 4 byte 700: the input goes on after the 700 bytes that it may have; the rest is not read",
+                "line 4 byte 700: the input goes on after the 700 bytes that `Limits::input_bytes` allows: the rest is not read",
             ],
             "in {size}s"
+        );
+    }
+}
+
+#[test]
+fn an_input_may_be_larger_than_four_gibibytes() {
+    let far = InputPlace { offset: 5 << 30, line: 30_000_000_000 };
+    for (format, input, before) in [
+        (Format::Ndjson, format!("{}\n{{\n{}\n", event("1"), event("2")), 1),
+        (Format::JsonArray, format!("[{},\n3,\n{}]", event("1"), event("2")), 3),
+    ] {
+        let limits = Limits::default();
+        let mut engine = Engine::new(limits);
+        let mut reader = Reader::new(format, &Mapping::cloud_events(), "/file", limits).unwrap();
+        reader.framer = Framer::new(format, limits.record_bytes).at(far);
+        engine.read(&mut reader, input.as_bytes());
+        engine.finish(&mut reader);
+        let [refused] = &engine.intake().refusals[..] else { panic!("{:?}", engine.intake()) };
+        let place = (far.line + 1, far.offset + event("1").len() as u64 + before);
+        assert_eq!((refused.line, refused.offset), place, "{format:?}");
+        assert_eq!(
+            (engine.intake().accepted, reader.bytes()),
+            (2, far.offset + input.len() as u64)
         );
     }
 }
@@ -260,12 +296,17 @@ fn a_mapping_is_guessed_from_the_names_of_the_fields() {
     assert_eq!(guess.event_type.as_deref(), Some("concept:name"));
     assert_eq!(guess.subject.as_deref(), Some("case:concept:name"));
     assert_eq!(guess.time.as_deref(), Some("time:timestamp"));
+    let guess = "{\"Case ID\":1,\"dd-MM-yyyy:HH.mm\":\"30-12-2010:11.02\",\"Activity\":\"Opened\"}";
+    let guess = Mapping::guess(guess).unwrap();
+    assert_eq!(guess.event_type.as_deref(), Some("Activity"));
+    assert_eq!(guess.subject.as_deref(), Some("Case ID"));
+    assert_eq!(guess.time.as_deref(), Some("\"dd-MM-yyyy:HH.mm\""));
     assert_eq!(Mapping::guess("{\"temperature\":3}"), None);
     assert_eq!(Mapping::guess("7"), None);
 }
 
 #[test]
-fn a_field_that_is_no_path_is_refused() {
+fn an_invalid_path_in_a_mapping_is_refused() {
     for field in ["", "a..b", "\"a", "a.", "\"a\"b"] {
         let mapping = Mapping { id: Some(field.into()), ..Mapping::default() };
         let error = Reader::new(Format::Ndjson, &mapping, "/f", Limits::default()).unwrap_err();
@@ -274,16 +315,16 @@ fn a_field_that_is_no_path_is_refused() {
 }
 
 #[test]
-fn the_format_shows_in_the_first_bytes() {
+fn the_format_is_detected_from_the_first_bytes() {
     assert_eq!(Format::detect(b" \n[{"), Format::JsonArray);
     assert_eq!(Format::detect(b"\xef\xbb\xbf{}"), Format::Ndjson);
     assert_eq!(Format::detect(b"id,type\n"), Format::Csv);
 }
 
 #[test]
-fn a_record_by_itself_is_not_taken_for_one_of_its_length_that_was_looked_at_before() {
-    // The first of each two has a time that is none, so it is looked at by itself once more; the
-    // second is as long as it is, and the last of the input.
+fn a_record_is_not_mistaken_for_an_earlier_one_of_the_same_length() {
+    // The first event of each pair has the time `null`, so its shape is looked up once more on its
+    // own. The second one is as long, and the last of the input.
     let pair = |ids: [u8; 2]| {
         let [none, last] = ids;
         let none = format!(
@@ -306,7 +347,7 @@ fn a_record_by_itself_is_not_taken_for_one_of_its_length_that_was_looked_at_befo
 }
 
 #[test]
-fn a_shape_of_several_lines_is_not_one_of_lines() {
+fn events_of_several_lines_are_read_with_a_known_and_an_unknown_shape() {
     let pretty = "{\n\"type\":\"T\",\"id\":\"1\",\n\"source\":\"/s\"}";
     let lines = pretty.replace("\"1\"", "\"2\"") + "\n";
     let read = |warm: bool| {
@@ -320,7 +361,7 @@ fn a_shape_of_several_lines_is_not_one_of_lines() {
         let mut reader = Reader::new(Format::Ndjson, &mapping, "/file", Limits::default()).unwrap();
         engine.read(&mut reader, lines.as_bytes());
         engine.finish(&mut reader);
-        engine.intake().refused
+        (engine.intake().accepted, engine.intake().refused)
     };
-    assert_eq!((read(true), read(false)), (3, 3));
+    assert_eq!((read(true), read(false)), ((2, 0), (1, 0)));
 }

@@ -1,35 +1,35 @@
-//! One pass over JSON text that checks it and tells where its values begin and end.
+//! A scanner that checks JSON text in one pass and finds where its values begin and end.
 
 use alloc::borrow::Cow;
 
 use super::{Json, MAX_DEPTH};
 
-/// A text that is not well-formed JSON. Nothing was read from it.
+/// A text that is not valid JSON. Nothing was read from it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{problem} at byte {offset}")]
 pub struct JsonError {
-    /// Bytes from the start of the text.
+    /// The offset in the text, in bytes.
     pub offset: usize,
-    /// What is wrong there.
+    /// The problem there.
     pub problem: JsonProblem,
 }
 
-/// What is wrong with a JSON text.
+/// The problem with a JSON text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum JsonProblem {
-    /// It stops too early.
+    /// The text ends too early.
     #[error("expected {expected}, found the end")]
     End {
-        /// What should have followed.
+        /// The expected text.
         expected: &'static str,
     },
-    /// Another character than the grammar allows.
+    /// The grammar does not allow this character.
     #[error("expected {expected}, found `{}`", char::from(*found).escape_default())]
     Unexpected {
-        /// What may stand there.
+        /// The expected text.
         expected: &'static str,
-        /// The byte that does.
+        /// The first byte of the character.
         found: u8,
     },
     /// Nested deeper than [`MAX_DEPTH`].
@@ -44,12 +44,11 @@ pub enum JsonProblem {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Scanned<'a> {
     pub(crate) json: Json<'a>,
-    /// Whether it is a string without escapes.
+    /// True if it is a string without escapes.
     plain: bool,
 }
 
 impl<'a> Scanned<'a> {
-    /// The string, if it is one.
     pub(crate) fn as_str(self) -> Option<Cow<'a, str>> {
         if self.plain {
             let text = self.json.text();
@@ -65,12 +64,12 @@ impl<'a> From<Json<'a>> for Scanned<'a> {
     }
 }
 
-/// Reads along a text.
+/// Reads the values of a text one after the other.
 #[derive(Debug, Clone)]
 pub(crate) struct Scanner<'a> {
     text: &'a str,
     at: usize,
-    /// Whether a value was read already inside the object or array that is being walked.
+    /// True if a value was already read in the current object or array.
     begun: bool,
 }
 
@@ -79,7 +78,7 @@ impl<'a> Scanner<'a> {
         Self { text, at: 0, begun: false }
     }
 
-    /// A scanner just behind the bracket that opens `text`, if it is that bracket.
+    /// Returns a scanner after the first byte of `text`, if that is the bracket `open`.
     pub(crate) fn inside(text: &'a str, open: u8) -> Option<Self> {
         (text.as_bytes().first() == Some(&open)).then_some(Self { text, at: 1, begun: false })
     }
@@ -93,7 +92,7 @@ impl<'a> Scanner<'a> {
     }
 
     pub(crate) fn space(&mut self) {
-        // Mostly there is none, and every other byte of JSON is greater.
+        // Mostly there is no space, and all other bytes of JSON are greater.
         while let Some(byte) = self.peek()
             && byte <= b' '
             && matches!(byte, b' ' | b'\t' | b'\n' | b'\r')
@@ -124,7 +123,6 @@ impl<'a> Scanner<'a> {
         if self.at < self.text.len() { Err(self.unexpected("the end")) } else { Ok(()) }
     }
 
-    /// Passes one value.
     pub(crate) fn spanned_value(&mut self) -> Result<Scanned<'a>, JsonError> {
         self.space();
         let start = self.at;
@@ -138,9 +136,8 @@ impl<'a> Scanner<'a> {
         Ok(Scanned { json, plain })
     }
 
-    /// Steps to the next field if it is this one: a name with its quotes and the colon and, but for
-    /// the first field, with the comma before, as it stands where no space is. Otherwise nothing is
-    /// passed.
+    /// Reads the next field's name if it is this one. `field` has the quotes, the colon and, except
+    /// for the first field, the comma before the name, all without spaces. Otherwise reads nothing.
     pub(crate) fn take_member(&mut self, field: &str) -> bool {
         let found = starts_with(&self.text.as_bytes()[self.at..], field.as_bytes());
         if found {
@@ -150,8 +147,8 @@ impl<'a> Scanner<'a> {
         found
     }
 
-    /// Steps to the next field of the object it is inside of: its name, quotes included, or nothing
-    /// when the object closes.
+    /// Reads the name of the next field in the current object, quotes included. Returns none at the
+    /// closing bracket.
     pub(crate) fn member_name(&mut self) -> Result<Option<&'a str>, JsonError> {
         self.space();
         if self.peek() == Some(b'}') {
@@ -168,7 +165,7 @@ impl<'a> Scanner<'a> {
         Ok(Some(&self.text[start..end]))
     }
 
-    /// Passes a field's name and colon; where the name ends.
+    /// Reads a field's name and the colon. Returns where the name ends.
     fn name(&mut self) -> Result<usize, JsonError> {
         self.string("a field name")?;
         let end = self.at;
@@ -177,11 +174,17 @@ impl<'a> Scanner<'a> {
         Ok(end)
     }
 
-    /// Passes one value of any depth up to the limit, without recursion: a hostile text must not
-    /// reach the end of the stack.
+    /// Reads one value that is nested at most [`MAX_DEPTH`] deep.
     pub(crate) fn value(&mut self) -> Result<(), JsonError> {
-        // One bit a level: set for an object.
-        let mut levels: u128 = 0;
+        self.value_within(MAX_DEPTH)
+    }
+
+    /// Reads one value that is nested at most `deepest` deep, which may be up to twice
+    /// [`MAX_DEPTH`]. It does not recurse, so a hostile text cannot overflow the stack.
+    pub(crate) fn value_within(&mut self, deepest: usize) -> Result<(), JsonError> {
+        // Each level has a bit, which is set for an object. The first levels are put aside while
+        // there are more.
+        let (mut levels, mut first_levels): (u128, u128) = (0, 0);
         let mut depth = 0;
         loop {
             self.space();
@@ -193,11 +196,14 @@ impl<'a> Scanner<'a> {
                     if self.peek() == Some(if is_object { b'}' } else { b']' }) {
                         self.at += 1;
                     } else {
-                        if depth == MAX_DEPTH {
+                        if depth == deepest {
                             return Err(JsonError {
                                 offset: self.at,
                                 problem: JsonProblem::TooDeep,
                             });
+                        }
+                        if depth == MAX_DEPTH {
+                            first_levels = levels;
                         }
                         depth += 1;
                         levels = levels << 1 | u128::from(is_object);
@@ -236,7 +242,7 @@ impl<'a> Scanner<'a> {
                 }
                 self.at += 1;
                 depth -= 1;
-                levels >>= 1;
+                levels = if depth == MAX_DEPTH { first_levels } else { levels >> 1 };
             }
         }
     }
@@ -249,7 +255,7 @@ impl<'a> Scanner<'a> {
         Err(self.unexpected("`true`, `false` or `null`"))
     }
 
-    /// Passes a string; whether it has no escapes.
+    /// Reads a string. Returns true if it has no escapes.
     fn string(&mut self, expected: &'static str) -> Result<bool, JsonError> {
         self.expect(b'"', expected)?;
         let mut plain = true;
@@ -340,8 +346,8 @@ impl<'a> Scanner<'a> {
     }
 }
 
-/// Whether some bytes begin with others. Most names are shorter than it takes to call a function
-/// that compares memory.
+/// Returns true if `bytes` begin with `start`. Most names are so short that a call to a function
+/// that compares memory would take longer.
 #[inline]
 pub(crate) fn starts_with(bytes: &[u8], start: &[u8]) -> bool {
     let Some(mut bytes) = bytes.get(..start.len()) else { return false };
@@ -364,19 +370,19 @@ pub(crate) fn starts_with(bytes: &[u8], start: &[u8]) -> bool {
     is_long || bytes.iter().zip(start).all(|(a, b)| a == b)
 }
 
-/// How many of the first bytes stand for themselves within a string: no quote, backslash or control
-/// character.
+/// Returns the number of leading bytes that need no escape in a string: no quote, backslash or
+/// control character.
 pub(super) fn plain_bytes(bytes: &[u8]) -> usize {
     plain_text(bytes).0
 }
 
-/// The same, and whether they are all ASCII. Eight are looked at together, since most of a text are
-/// such bytes.
+/// Returns the same, and whether these bytes are all ASCII. Looks at eight bytes at a time, because
+/// most bytes of a text are plain.
 #[inline]
 pub(crate) fn plain_text(bytes: &[u8]) -> (usize, bool) {
     const ONES: u64 = 0x0101_0101_0101_0101;
     const HIGHS: u64 = 0x8080_8080_8080_8080;
-    // The lowest mark is always right; one above it may come from a borrow.
+    // The lowest mark is always right. A higher one may come from a borrow.
     let marks_below = |word: u64, limit: u64| word.wrapping_sub(ONES * limit) & !word & HIGHS;
     let mut at = 0;
     let mut seen = 0;
@@ -398,7 +404,7 @@ pub(crate) fn plain_text(bytes: &[u8]) -> (usize, bool) {
     (at + count, seen & HIGHS == 0)
 }
 
-/// Whether a text may stand between the quotes of a string.
+/// Returns true if a text is valid between the quotes of a string.
 pub(crate) fn is_inside_of_string(text: &str) -> bool {
     let quoted = ["\"", text, "\""].concat();
     let mut scanner = Scanner::new(&quoted);

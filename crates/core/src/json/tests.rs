@@ -11,7 +11,7 @@ fn a_value_is_read_in_place() {
 
     let names: Vec<_> = json.members().map(|(name, _)| name.into_owned()).collect();
     assert_eq!(names, ["a", "b", "a"]);
-    assert!(json.get("a").unwrap().is_null(), "the last of two counts");
+    assert!(json.get("a").unwrap().is_null(), "the last one counts");
     assert_eq!(json.get("b").unwrap().get("c").unwrap().as_str().unwrap(), "xé😀/");
     let first = json.members().next().unwrap().1;
     assert_eq!(first.elements().map(Json::text).collect::<Vec<_>>(), ["1", "-2.5e3", "true"]);
@@ -19,7 +19,7 @@ fn a_value_is_read_in_place() {
 }
 
 #[test]
-fn what_is_not_json_is_refused_where_it_breaks() {
+fn invalid_json_is_refused_with_the_offset() {
     for (text, offset) in [
         ("", 0),
         ("{", 1),

@@ -1,9 +1,9 @@
-//! Going through an object or array whose text was checked before.
+//! Iteration over an object or array whose text was checked before.
 
 use super::scan::plain_bytes;
 
-/// Steps from value to value. The text is known to be well formed, so nothing is checked again; if
-/// it were not, the walk would end early and nothing worse.
+/// Steps from value to value. The text is known to be valid, so nothing is checked again. With an
+/// invalid text, the iteration would merely end early.
 #[derive(Debug, Clone)]
 pub(super) struct Walker<'a> {
     text: &'a str,
@@ -11,7 +11,8 @@ pub(super) struct Walker<'a> {
 }
 
 impl<'a> Walker<'a> {
-    /// A walker behind the bracket that opens `text`; at the end if that is another.
+    /// Creates a walker after the first byte of `text` if that is the bracket `open`, otherwise at
+    /// the end.
     pub(super) fn inside(text: &'a str, open: u8) -> Self {
         let is_open = text.as_bytes().first() == Some(&open);
         Self { text, at: if is_open { 1 } else { text.len() } }
@@ -24,7 +25,8 @@ impl<'a> Walker<'a> {
         }
     }
 
-    /// The next value, or the next name of an object; nothing at the closing bracket.
+    /// Returns the next value or, in an object, the next name or value. Returns none at the closing
+    /// bracket.
     pub(super) fn next_value(&mut self) -> Option<&'a str> {
         self.separators();
         let bytes = self.text.as_bytes();

@@ -1,52 +1,53 @@
-//! Looking at the next records of an input before they are taken.
+//! Lookups for the next records of an input, before these are taken.
 //!
-//! Whether an event is known and which stream it belongs to is found in large tables, whose parts lie
-//! far from each other in memory. Asking for a number of events at once lets the processor fetch
-//! what they need together.
+//! Large tables tell whether an event is known and which stream it belongs to. Their entries are
+//! spread over memory. When many records are looked up at once, the processor fetches the entries
+//! together.
 
 use alloc::vec::Vec;
 use core::hint::black_box;
 
 use super::append::name;
-use super::shape::{KindCode, Span};
-use super::{Key, Log, Seen};
+use super::shape::{HoleSpan, KindCode};
+use super::{EventKey, Log, Seen};
 use crate::text::hash;
 
-/// How many records are looked at together.
+/// The number of records that are looked up together.
 const MOST: usize = 64;
 
-/// The records that were looked at, and not yet taken.
+/// The records that were looked up and not yet taken.
 #[derive(Debug, Clone, Default)]
 pub(super) struct LookedAt {
     records: Vec<Ahead>,
     taken: usize,
-    /// What stands in the holes of all of them.
-    pub(super) spans: Vec<Span>,
+    /// The values in the holes of all these records.
+    pub(super) spans: Vec<HoleSpan>,
 }
 
 /// A record whose shape is known.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Ahead {
     pub(crate) shape: usize,
-    /// The bytes of the record.
+    /// The length of the record in bytes.
     pub(crate) len: usize,
-    /// Where it lies in memory and how many bytes there were from there on: by both it is known
-    /// again. A record may be asked for by itself too, and be as long as all that was left elsewhere.
+    /// The record's address, and the number of bytes from there to the end of the input. Only both
+    /// together identify it: the record may also be passed alone, and another input may have as
+    /// many bytes left.
     address: usize,
     rest: usize,
     spans: (usize, usize),
-    /// What it is recognised by, if its id is usual.
-    pub(super) key: Option<Key>,
-    /// The hash of its stream's name.
+    /// The key by which it is recognised when it is repeated, if its id stands in a hole without
+    /// escapes.
+    pub(super) key: Option<EventKey>,
     subject_hash: u32,
-    /// The code of its stream, if it was there already.
+    /// The number of its stream, if the log already had it.
     pub(super) subject: Option<u32>,
 }
 
 impl Ahead {
-    /// What stands in its holes, of what stands in those of all.
+    /// Returns the values in the record's holes, out of those of all records.
     #[inline]
-    pub(super) fn of<'a>(&self, spans: &'a [Span]) -> &'a [Span] {
+    pub(super) fn of<'a>(&self, spans: &'a [HoleSpan]) -> &'a [HoleSpan] {
         &spans[self.spans.0..self.spans.1]
     }
 }
@@ -60,13 +61,13 @@ impl LookedAt {
 }
 
 impl Log {
-    /// Forgets what it has looked at: other bytes follow.
+    /// Drops the records that were looked up, because other bytes follow.
     pub(crate) fn look_elsewhere(&mut self) {
         self.ahead.clear();
     }
 
-    /// The record that some bytes begin with, if its shape is known. Bytes that it is asked of one
-    /// after the other are the rest of each other, unless it was told to look elsewhere.
+    /// Returns the record at the start of `bytes`, if its shape is known. Successive calls pass the
+    /// rest of the same bytes, unless [`Log::look_elsewhere`] was called in between.
     #[inline]
     pub(crate) fn find(&mut self, kind: KindCode, bytes: &[u8]) -> Option<Ahead> {
         let LookedAt { records, taken, .. } = &mut self.ahead;
@@ -82,7 +83,7 @@ impl Log {
         first
     }
 
-    /// Looks at the records that some bytes begin with, as many as have known shapes.
+    /// Looks up the records at the start of `bytes`, as long as their shapes are known.
     fn look(&mut self, kind: KindCode, bytes: &[u8]) {
         let Self { ahead, shapes, subjects, seen, seeds, .. } = self;
         ahead.clear();
@@ -111,7 +112,7 @@ impl Log {
                 _ => break,
             }
         }
-        // Nothing here waits for anything else.
+        // None of these lookups waits for another one.
         let touched = ahead.records.iter().fold(0, |touched, record| {
             let key = record.key.map_or(0, |key| seen.touch(key));
             touched ^ key ^ subjects.touch(record.subject_hash)

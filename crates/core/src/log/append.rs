@@ -1,21 +1,43 @@
-//! Events into a log.
+//! Appends events to a log.
 
 use alloc::borrow::Cow;
+use alloc::format;
+use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
 
 use super::ahead::Ahead;
 use super::parts::last_of;
 use super::segment::Entry;
-use super::shape::{EnvelopePaths, HoleKind, KindCode, Shape, Span};
-use super::{AppendError, Gap, Key, Log, Recognition, Record, Seen, index_of};
+use super::shape::{EnvelopePaths, HoleKind, HoleSpan, KindCode, Shape};
+use super::{
+    AppendError, EventKey, Gap, Log, MOST_EVENTS, Recognition, Record, Seen, index_of,
+    sequence_after, version_bits,
+};
 use crate::json::Json;
-use crate::{Epoch, NewEvent, Position, Timestamp};
+use crate::{Epoch, NewEvent, Position, TimeFormat, Timestamp};
 
-/// What an event says of itself that decides whether it is taken.
+/// The parts of an event that decide whether it is accepted.
 struct Claim<'a> {
     source: u32,
     id: &'a [u8],
     sequence: Option<u64>,
+}
+
+/// The id for a record without one: a text followed by a number.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Unnamed<'a> {
+    pub(crate) prefix: &'a str,
+    pub(crate) number: Option<u64>,
+}
+
+impl Unnamed<'_> {
+    pub(crate) fn id(self) -> String {
+        match (self.prefix, self.number) {
+            ("", Some(number)) => number.to_string(),
+            (prefix, Some(number)) => format!("{prefix}{number}"),
+            (prefix, None) => prefix.into(),
+        }
+    }
 }
 
 impl Log {
@@ -23,7 +45,7 @@ impl Log {
     ///
     /// # Errors
     ///
-    /// Why it is not taken; the log is as it was.
+    /// Returns an error if the event is not accepted. The log is then unchanged.
     pub fn append(&mut self, epoch: Epoch, event: &NewEvent) -> Result<Position, AppendError> {
         let data = Json::parse(&event.data)
             .map_err(|error| AppendError::InvalidData { id: event.id.clone(), error })?;
@@ -32,7 +54,8 @@ impl Log {
         self.ahead.clear();
         if let Some(found) = self.find(kind, raw.as_bytes())
             && found.len == raw.len()
-            && let Some(result) = self.append_found(epoch, &found, (raw.as_bytes(), 0))
+            && let Some(result) =
+                self.append_found(epoch, &found, (raw.as_bytes(), Unnamed::default()))
         {
             return result.map(|_| self.head());
         }
@@ -50,21 +73,44 @@ impl Log {
         self.append_record(epoch, Some(kind), &record).map(|_| self.head())
     }
 
-    /// The kind of the records of an input that are read by these paths.
+    /// Returns the kind of the records of an input that are read by these paths.
     pub(crate) fn kind(&mut self, paths: &EnvelopePaths, input: &str) -> KindCode {
         self.shapes.kind(paths, input)
     }
 
-    /// Appends the record that [`Log::find`] found, which has these bytes. Nothing, if something in
-    /// it is unusual and has to be looked at more closely.
+    /// Returns the prefix of the ids that are numbers of records.
+    pub(crate) fn prefix(&self, kind: KindCode) -> Rc<str> {
+        self.shapes.prefix(kind)
+    }
+
+    /// Returns the paths by which the records of a kind are read, and the name of their input.
+    pub(crate) fn read_by(&self, kind: KindCode) -> (&EnvelopePaths, &str) {
+        self.shapes.read_by(kind)
+    }
+
+    /// Returns the kind for the same records if their id field is not used as the id.
+    pub(crate) fn unnamed(&mut self, kind: KindCode) -> KindCode {
+        self.shapes.unnamed(kind)
+    }
+
+    /// Returns the content of the string that holds the data of a record found by [`Log::find`], if
+    /// its data is a string.
+    #[inline]
+    pub(crate) fn closed_data<'a>(&self, found: &Ahead, bytes: &'a [u8]) -> Option<&'a [u8]> {
+        let hole = self.shapes.get(found.shape)?.closed?;
+        Some(found.of(&self.ahead.spans).get(hole)?.of(bytes))
+    }
+
+    /// Appends the record that [`Log::find`] found in these bytes. Returns `None` if the record has
+    /// an unusual part and must be parsed.
     pub(crate) fn append_found(
         &mut self,
         epoch: Epoch,
         found: &Ahead,
-        (bytes, number): (&[u8], u64),
+        (bytes, unnamed): (&[u8], Unnamed<'_>),
     ) -> Option<Result<Option<Gap>, AppendError>> {
         let spans = core::mem::take(&mut self.ahead.spans);
-        let result = self.append_spans(epoch, found, (bytes, number), found.of(&spans));
+        let result = self.append_spans(epoch, found, (bytes, unnamed), found.of(&spans));
         self.ahead.spans = spans;
         result
     }
@@ -73,8 +119,8 @@ impl Log {
         &mut self,
         epoch: Epoch,
         found: &Ahead,
-        (bytes, number): (&[u8], u64),
-        spans: &[Span],
+        (bytes, unnamed): (&[u8], Unnamed<'_>),
+        spans: &[HoleSpan],
     ) -> Option<Result<Option<Gap>, AppendError>> {
         let shape = self.shapes.get(found.shape)?;
         let name = |hole: usize| name(shape, hole, bytes, spans);
@@ -84,18 +130,18 @@ impl Log {
         };
         let time = match shape.time {
             None => None,
-            Some(hole) => Some(time(name(hole)?, shape.holes[hole].kind)?),
+            Some(hole) => Some(time(name(hole)?, shape.holes[hole].kind, shape.times)?),
         };
         let (event_type, source) = (shape.event_type, shape.source);
-        // A record that names no stream is of the one of its source's name.
+        // A record without a stream belongs to the stream with the name of its source.
         let subject = match (found.subject, shape.subject) {
             (None, Some(hole)) => Some(name(hole)?),
             _ => None,
         };
-        let numbered = shape.id.is_none().then(|| number.to_string());
-        let id = match (&numbered, shape.id) {
+        let given = shape.id.is_none().then(|| unnamed.id());
+        let id = match (&given, shape.id) {
             (None, Some(hole)) => name(hole)?,
-            (number, _) => number.as_ref().map_or(&[][..], String::as_bytes),
+            (given, _) => given.as_ref().map_or(&[][..], String::as_bytes),
         };
         let key = found.key.unwrap_or_else(|| Seen::key(self.seeds[source as usize], id));
         let gap = match self.admit(epoch, key, &Claim { source, id, sequence }) {
@@ -107,6 +153,7 @@ impl Log {
             self.subjects.add_bytes(subject, 0)
         });
         let place = self.place(subject, (event_type, source));
+        self.chronology.note(time);
         let Self { parts, shapes, .. } = self;
         if let (Some(segment), Some(shape)) = (last_of(parts), shapes.get(found.shape)) {
             segment.push(place, (found.shape, shape), (bytes, spans), time);
@@ -117,8 +164,8 @@ impl Log {
         Some(Ok(gap))
     }
 
-    /// Appends a record whose text was checked, and learns its shape if its kind is known; the
-    /// numbers its source left out before it.
+    /// Appends a checked record, and learns its shape if its kind is known. Returns the gap in the
+    /// sequence numbers before it, if there is one.
     pub(crate) fn append_record(
         &mut self,
         epoch: Epoch,
@@ -135,13 +182,14 @@ impl Log {
         }
         let subject = self.subjects.add(&record.subject, 0);
         let place = self.place(subject, (event_type, source));
+        self.chronology.note(record.time);
         if let Some(segment) = last_of(&mut self.parts) {
             segment.push_whole(place, (event_type, source), record);
         }
         Ok(gap)
     }
 
-    /// The code of a source.
+    /// Returns the code of a source. Adds the source if it is new.
     pub(super) fn source(&mut self, name: &str) -> u32 {
         let code = self.sources.add(name, 0);
         if self.seeds.len() <= code as usize {
@@ -151,14 +199,16 @@ impl Log {
         code
     }
 
-    /// Takes an event in by name, if it may come next; the numbers its source left out before it.
+    /// Checks that an event may come next, and records its key, sequence number and epoch. Returns
+    /// the gap in the sequence numbers before it, if there is one.
     fn admit(
         &mut self,
         epoch: Epoch,
-        key: Key,
+        key: EventKey,
         claim: &Claim<'_>,
     ) -> Result<Option<Gap>, AppendError> {
         self.check()?;
+        self.check_room(1)?;
         if epoch < self.epoch() {
             return Err(AppendError::Fenced { expected: self.epoch(), found: epoch });
         }
@@ -173,23 +223,19 @@ impl Log {
             let id = super::text(claim.id).to_string();
             return Err(AppendError::Duplicate { source_name: source_name(), id });
         }
-        let mut gap = None;
         let last = self.sequences[source];
-        if let (Some(found), Some(last)) = (claim.sequence, last) {
-            let expected = last.saturating_add(1);
-            if found < expected {
-                if is_recognised {
-                    self.seen.remove_last();
-                }
-                let source_name = source_name();
-                return Err(AppendError::SequenceBack { source_name, expected, found });
-            }
+        // A lower number is not a count of the source but of a stream, so it is ignored.
+        let counts_on = |found: &u64| last.is_none_or(|last| sequence_after(last) <= *found);
+        let sequence = claim.sequence.filter(counts_on);
+        let mut gap = None;
+        if let (Some(found), Some(expected)) = (sequence, last.map(sequence_after))
+            && expected < found
+        {
             let position = self.head().next();
-            let source = source_name;
-            gap = (found > expected).then(|| Gap { position, source: source(), expected, found });
+            gap = Some(Gap { position, source: source_name(), expected, found });
         }
-        if claim.sequence.is_some() {
-            self.sequences[source] = claim.sequence;
+        if sequence.is_some() {
+            self.sequences[source] = sequence;
             self.sequenced.push((self.len, claim.source, last));
         }
         if epoch > self.epoch() {
@@ -198,7 +244,14 @@ impl Log {
         Ok(gap)
     }
 
-    /// Makes room for the next event, and counts it.
+    /// Returns an error if the log cannot keep so many more events.
+    #[inline]
+    pub(super) fn check_room(&self, events: usize) -> Result<(), AppendError> {
+        let has_room = events <= MOST_EVENTS - self.len;
+        if has_room { Ok(()) } else { Err(AppendError::Full { limit: MOST_EVENTS as u64 }) }
+    }
+
+    /// Starts a new segment if necessary, and counts the next event.
     #[inline]
     fn place(&mut self, subject: u32, (event_type, source): (u32, u32)) -> Entry {
         self.begin_segment();
@@ -207,10 +260,10 @@ impl Log {
         self.next_of(subject)
     }
 
-    /// What is kept of the next event beside its bytes, which is of this stream.
+    /// Returns the entry of the next event, which belongs to this stream.
     #[inline]
     pub(super) fn next_of(&mut self, subject: u32) -> Entry {
-        let version = u32::try_from(self.subjects.add_one(subject)).unwrap_or(u32::MAX);
+        let version = version_bits(self.subjects.add_one(subject));
         self.len += 1;
         let number = index_of(self.len);
         let of_stream = subject as usize;
@@ -221,13 +274,13 @@ impl Log {
     }
 }
 
-/// The text that stands in a hole, if it has no escapes, or the number or boolean as it is written.
+/// Returns the text in a hole if it has no escapes, or the number or boolean as written.
 #[inline]
 pub(super) fn name<'a>(
     shape: &Shape,
     hole: usize,
     bytes: &'a [u8],
-    spans: &[Span],
+    spans: &[HoleSpan],
 ) -> Option<&'a [u8]> {
     let span = spans.get(hole)?;
     let is_name = match shape.holes[hole].kind {
@@ -238,13 +291,13 @@ pub(super) fn name<'a>(
     is_name.then(|| span.of(bytes))
 }
 
-/// The moment that stands in a hole, if that is usual.
-fn time(value: &[u8], kind: HoleKind) -> Option<Timestamp> {
+/// Returns the time in a hole, if it has one of the usual forms.
+fn time(value: &[u8], kind: HoleKind, times: TimeFormat) -> Option<Timestamp> {
     match kind {
         HoleKind::Scalar => {
-            let millis = core::str::from_utf8(value).ok()?.parse().ok()?;
-            Some(Timestamp::from_millis(millis))
+            let number = core::str::from_utf8(value).ok()?.parse().ok()?;
+            if times.suits(number) { times.read_integer(number) } else { None }
         }
-        _ => Timestamp::from_bytes(value),
+        _ => Timestamp::from_plain(value).or_else(|| times.read_written(value).ok()),
     }
 }

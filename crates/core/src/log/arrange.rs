@@ -1,4 +1,4 @@
-//! Events of a log in another order.
+//! Puts events of a log into another order.
 
 use alloc::rc::Rc;
 use alloc::string::ToString as _;
@@ -7,44 +7,50 @@ use alloc::vec::Vec;
 use core::iter;
 use core::ops::Range;
 
-use super::parts::{Part, Place, last_of};
+use super::parts::{LogPart, SegmentLocation, last_of};
 use super::segment::Segment;
-use super::{AppendError, EventText, Key, Log, Recognition};
+use super::{AppendError, EventKey, EventText, Log, Recognition, sequence_after};
 use crate::{Epoch, Position};
 
-/// Events one after the other, by where they were.
+/// Consecutive events, by their positions before the new order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Run {
+pub(crate) struct EventRun {
     pub(crate) after: Position,
     pub(crate) count: u64,
-    /// The epoch that they are of in their new place, if not each of its own.
+    /// The epoch that they get in their new place. Without it, each keeps its own.
     pub(crate) epoch: Option<Epoch>,
 }
 
-/// What a log knew of a run before it was arranged.
-struct Known {
+/// The data of a run that is not in segments.
+struct KnownRun {
     indices: Range<usize>,
-    /// Where each epoch begins, counted from the first event.
+    /// The start of each epoch, counted from the first event, and the epoch.
     epochs: Vec<(usize, Epoch)>,
-    /// Sources with their sequence numbers, by the event counted from the first.
+    /// Sequence numbers: the event, counted from the first, its source and the number.
     sequences: Vec<(usize, u32, u64)>,
-    /// By what the events are recognised.
-    keys: Vec<Key>,
+    /// The keys by which the events are recognised when they are repeated.
+    keys: Vec<EventKey>,
 }
 
 impl Log {
-    /// Puts the events after a position in this order, byte for byte what they were. Those that are
-    /// left out are forgotten. It takes time for the events after the position, not for the log, and
-    /// memory for the segments of which something is otherwise then.
+    /// Puts the events after a position into the order of `runs`, byte for byte as they were.
+    /// Events in no run are dropped. The time depends on the number of events after the position,
+    /// not on the log. Only segments that change take memory.
     ///
     /// # Errors
     ///
-    /// When a source would count back, or a part of the log cannot be read back; the log is as it was.
-    pub(crate) fn arrange(&mut self, after: Position, runs: &[Run]) -> Result<(), AppendError> {
+    /// Returns an error if a source's sequence numbers would go back, or if a part of the log
+    /// cannot be read back. The log is unchanged then.
+    pub(crate) fn arrange(
+        &mut self,
+        after: Position,
+        runs: &[EventRun],
+    ) -> Result<(), AppendError> {
         let first = self.index(after.next()).unwrap_or(self.len);
         let sequences = self.sequences_after(first);
+        let receipts = self.arranged_receipts(after, runs);
         let runs = runs.iter().filter(|run| run.count > 0);
-        let runs: Vec<Known> = runs.map(|run| self.know(run, first, &sequences)).collect();
+        let runs: Vec<KnownRun> = runs.map(|run| self.know(run, first, &sequences)).collect();
         let numbers = runs.iter().flat_map(|run| &run.sequences);
         self.check_sequences(first, numbers.map(|(_, source, number)| (*source, *number)))?;
         let begin = self.locate(first).map_or(self.parts.len(), |(number, _)| number);
@@ -52,13 +58,17 @@ impl Log {
         self.bring_back(begin)?;
         let here = self.parts.get(begin..).unwrap_or_default().to_vec();
         self.truncate(after);
+        self.chronology.is_broken = true;
+        self.receipts = receipts;
         self.ahead.clear();
         for run in runs {
             self.enter(&run);
             let Range { mut start, end } = run.indices;
             while start < end {
                 let number = parts.partition_point(|part| part.first <= start).saturating_sub(1);
-                let Some(Part { first, place: Place::Here(segment) }) = here.get(number) else {
+                let Some(LogPart { first, place: SegmentLocation::Here(segment) }) =
+                    here.get(number)
+                else {
                     break;
                 };
                 let within = start - first..segment.entries.len().min(end - first);
@@ -74,7 +84,7 @@ impl Log {
         Ok(())
     }
 
-    fn know(&self, run: &Run, first: usize, sequences: &[(u64, u32, u64)]) -> Known {
+    fn know(&self, run: &EventRun, first: usize, sequences: &[(u64, u32, u64)]) -> KnownRun {
         let start = self.index(run.after.next()).unwrap_or(self.len);
         let indices = start..start + usize::try_from(run.count).unwrap_or(usize::MAX);
         let later = self.epochs.iter().filter(|(index, _)| start < *index && *index < indices.end);
@@ -94,11 +104,11 @@ impl Log {
             .collect();
         let is_recognised = self.recognition == Recognition::Done;
         let keys = self.keys(start).take(if is_recognised { indices.len() } else { 0 }).collect();
-        Known { indices, epochs, sequences, keys }
+        KnownRun { indices, epochs, sequences, keys }
     }
 
-    /// Notes what is known of the events of a run, which come next.
-    fn enter(&mut self, run: &Known) {
+    /// Adds what is known of a run. Its events are appended next.
+    fn enter(&mut self, run: &KnownRun) {
         for (offset, epoch) in &run.epochs {
             if *epoch > self.epoch() {
                 self.epochs.push((self.len + offset, *epoch));
@@ -113,7 +123,8 @@ impl Log {
         }
     }
 
-    /// Whether sources only count on if they give these numbers after those before an index.
+    /// Checks that no source counts back if these numbers follow those before the event with the
+    /// index `first`.
     fn check_sequences(
         &self,
         first: usize,
@@ -125,16 +136,15 @@ impl Log {
         }
         for (source, found) in numbers {
             let last = latest[source as usize].replace(found);
-            if let Some(last) = last.filter(|last| *last >= found) {
+            if let Some(expected) = last.map(sequence_after).filter(|expected| found < *expected) {
                 let source_name = self.source_name(source).to_string();
-                let expected = last.saturating_add(1);
                 return Err(AppendError::SequenceBack { source_name, expected, found });
             }
         }
         Ok(())
     }
 
-    /// Appends an event as a segment keeps it that is or was one of this log's.
+    /// Appends an event that is or was in this log, from a segment that has it.
     fn repeat(&mut self, from: &Segment, index: usize) {
         let Some(subject) = from.entries.get(index).map(|entry| entry.subject) else { return };
         self.begin_segment();
@@ -146,14 +156,14 @@ impl Log {
         }
     }
 
-    /// Shares with another log what is the same in both, beside the segments.
+    /// Shares equal data with another log, apart from the segments.
     pub(crate) fn share(&mut self, other: &Self) {
         self.latest.share(&other.latest);
         self.subjects.share_counts(&other.subjects);
     }
 
-    /// The last position up to which this log and another hold the same; none if neither was ever a
-    /// copy of the other or both of a third. It takes time for the segments, and for the events of one.
+    /// Returns the last position up to which two logs are equal. Returns none if they were not
+    /// copied from one log. It takes time for the segments, and for the events of one of them.
     pub(crate) fn parting(&self, other: &Self) -> Option<Position> {
         if !Rc::ptr_eq(&self.origin, &other.origin) || self.base != other.base {
             return None;

@@ -1,29 +1,29 @@
-//! Names that recur, kept once and counted.
+//! Names that recur, stored once and counted.
 
 use crate::list::List;
 use crate::text::{self, Texts};
 
-/// A table of names, numbered from 0 in the order they first appeared.
+/// A table of names, numbered from 0 in the order of their first appearance.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Names {
+pub(crate) struct NameTable {
     texts: Texts,
     counts: List<u64>,
-    /// The code that was added last: names often come in runs.
+    /// The number of the name that was added last: the same name often comes several times in a
+    /// row.
     last: u32,
 }
 
-impl Names {
-    /// Makes room for so many more names.
+impl NameTable {
     pub(crate) fn reserve(&mut self, names: usize) {
         self.texts.reserve(names);
     }
 
-    /// The code of a name, which counts so many times more.
+    /// Adds to the count of a name, and returns its number.
     pub(crate) fn add(&mut self, name: &str, count: u64) -> u32 {
         self.add_bytes(name.as_bytes(), count)
     }
 
-    /// The same of a name by its bytes.
+    /// Does the same for a name in bytes.
     #[inline]
     pub(crate) fn add_bytes(&mut self, name: &[u8], count: u64) -> u32 {
         let last = self.last as usize;
@@ -36,17 +36,17 @@ impl Names {
         self.last
     }
 
-    /// Lets copies share the names that there are.
+    /// Lets copies share the names that are there now.
     pub(crate) fn share(&mut self) {
         self.texts.share();
     }
 
-    /// Shares with other names the counts that are the same.
+    /// Shares equal counts with other names.
     pub(crate) fn share_counts(&mut self, other: &Self) {
         self.counts.share(&other.counts);
     }
 
-    /// Counts a name once more; how often that is.
+    /// Adds one to the count of a name, and returns the count.
     #[inline]
     pub(crate) fn add_one(&mut self, code: u32) -> u64 {
         let count = &mut self.counts[code as usize];
@@ -70,13 +70,13 @@ impl Names {
         self.code_of_hashed(text::hash(name.as_bytes()), name.as_bytes())
     }
 
-    /// The same of a name with this hash, by its bytes.
+    /// Returns the number of a name in bytes, which has this hash.
     #[inline]
     pub(crate) fn code_of_hashed(&self, hash: u32, name: &[u8]) -> Option<u32> {
         self.texts.find_hashed(hash, name).and_then(|code| u32::try_from(code).ok())
     }
 
-    /// Sees to it that a name with this hash is found more quickly.
+    /// Fetches the entry of a hash into the processor's cache, see [`Texts::touch`].
     #[inline]
     pub(crate) fn touch(&self, hash: u32) -> u32 {
         self.texts.touch(hash)
@@ -90,12 +90,11 @@ impl Names {
         self.counts[code as usize]
     }
 
-    /// Each name with its count, in the order of their numbers.
+    /// Returns each name with its count, in the order of their numbers.
     pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = (&str, u64)> {
         self.texts.iter().zip(self.counts.iter())
     }
 
-    /// The bytes of memory it takes.
     pub(crate) fn memory(&self) -> usize {
         self.texts.memory() + self.counts.memory()
     }

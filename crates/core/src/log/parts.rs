@@ -1,7 +1,7 @@
-//! The segments of a log, wherever they lie.
+//! The segments of a log, in memory or spilled.
 //!
-//! A segment that is full never changes. Copies of a log share it, and so does a log whose events before
-//! it were edited: what it says of its events does not depend on how many there are before it.
+//! A full segment never changes, so copies of a log share it. A log whose earlier events were
+//! edited shares it too, because a segment does not depend on the number of events before it.
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
@@ -13,26 +13,26 @@ use super::{AppendError, Glance, Log};
 use crate::Position;
 use crate::cold::{ColdError, ColdStorage, Extent};
 
-/// How many segments are read back at most for events that are looked at together.
+/// The most segments that are read back for events that are folded together.
 const READ_TOGETHER: usize = 2;
 
 /// A segment in its place in a log.
 #[derive(Debug, Clone)]
-pub(super) struct Part {
+pub(super) struct LogPart {
     /// The index of its first event.
     pub(super) first: usize,
-    pub(super) place: Place,
+    pub(super) place: SegmentLocation,
 }
 
-/// Where a segment lies.
+/// Where a segment is kept.
 #[derive(Debug, Clone)]
-pub(super) enum Place {
+pub(super) enum SegmentLocation {
     Here(Rc<Segment>),
-    /// It is spilled.
+    /// The segment was spilled.
     Away(Rc<Extent>),
 }
 
-/// A segment, read back if need be.
+/// A segment, read back if necessary.
 #[derive(Debug)]
 pub(crate) enum AnySegment<'a> {
     Here(&'a Segment),
@@ -51,8 +51,8 @@ impl Deref for AnySegment<'_> {
     }
 }
 
-impl Place {
-    /// The segment, read back if it is spilled; none if it cannot be.
+impl SegmentLocation {
+    /// Returns the segment, read back if it is spilled. Returns none if that fails.
     pub(super) fn read(&self) -> Option<Rc<Segment>> {
         match self {
             Self::Here(segment) => Some(Rc::clone(segment)),
@@ -60,11 +60,18 @@ impl Place {
         }
     }
 
-    /// The bytes of memory that it takes.
     pub(super) fn memory(&self) -> usize {
         match self {
             Self::Here(segment) => segment.memory(),
             Self::Away(_) => 0,
+        }
+    }
+
+    /// Returns the size of its events in bytes, or slightly more if it is spilled.
+    pub(super) fn bytes(&self) -> usize {
+        match self {
+            Self::Here(segment) => segment.bytes.len(),
+            Self::Away(extent) => usize::try_from(extent.bytes()).unwrap_or(usize::MAX),
         }
     }
 
@@ -75,7 +82,7 @@ impl Place {
         }
     }
 
-    /// Whether two are one and the same segment.
+    /// Returns true if both are one and the same segment.
     fn is_same(&self, other: &Self) -> bool {
         if let (Self::Here(here), Self::Here(other)) = (self, other)
             && Rc::ptr_eq(here, other)
@@ -88,8 +95,8 @@ impl Place {
 }
 
 impl Log {
-    /// Why a part of the log cannot be read back, if one could not. What was asked of it since may
-    /// have been answered as if the log had ended before that part, and it takes no events.
+    /// Returns the error if a part of the log could not be read back. Since then, the log takes no
+    /// events, and it may have answered as if it ended before that part.
     #[inline]
     pub fn failure(&self) -> Option<&ColdError> {
         self.storage.as_ref()?.failure()
@@ -108,90 +115,98 @@ impl Log {
         self.storage.get_or_insert_with(|| storage.clone());
     }
 
-    /// Spills the older half of the segments in memory that nothing is added to. Whether there were
-    /// any, and the storage took them.
+    /// Spills the older half of the full segments that are in memory. Returns true if any was
+    /// spilled.
     pub(crate) fn spill(&mut self) -> bool {
-        let Self { parts, storage: Some(storage), .. } = self else { return false };
+        let Self { parts, storage: Some(storage), earlier, .. } = self else { return false };
+        if let Some(earlier) = earlier.as_mut().and_then(Rc::get_mut) {
+            earlier.set_storage(storage);
+            if earlier.spill() {
+                return true;
+            }
+        }
         let Some((_, full)) = parts.split_last_mut() else { return false };
-        let mut here: Vec<&mut Place> = full
+        let mut here: Vec<&mut SegmentLocation> = full
             .iter_mut()
             .map(|part| &mut part.place)
-            .filter(|place| matches!(place, Place::Here(_)))
+            .filter(|place| matches!(place, SegmentLocation::Here(_)))
             .collect();
         let older = here.len().div_ceil(2);
         let mut has_spilled = false;
         for place in &mut here[..older] {
-            let Place::Here(segment) = &**place else { continue };
+            let SegmentLocation::Here(segment) = &**place else { continue };
             let Some(extent) = segment.spill(storage) else { break };
-            **place = Place::Away(extent);
+            **place = SegmentLocation::Away(extent);
             has_spilled = true;
         }
         has_spilled
     }
 
-    /// The number of the segment with the event of an index, and the event's number there.
+    /// Returns the number of the segment that has the event with an index, and the event's place
+    /// there.
     #[inline]
     pub(super) fn locate(&self, index: usize) -> Option<(usize, usize)> {
-        // A segment has no more events than that, so it is this one, unless there are smaller ones.
+        // No segment has more events, so it is this one or, if there are smaller segments, a later
+        // one.
         let mut number = index / SEGMENT_EVENTS;
-        let follows = |part: &Part| part.first <= index;
+        let follows = |part: &LogPart| part.first <= index;
         if self.parts.get(number + 1).is_some_and(follows) {
             number += self.parts[number + 1..].partition_point(follows);
         }
         Some((number, index - self.parts.get(number)?.first))
     }
 
-    /// A segment by its number; none if it cannot be read back.
+    /// Returns a segment by its number, or none if it cannot be read back.
     #[inline]
     pub(super) fn segment(&self, number: usize) -> Option<AnySegment<'_>> {
         match &self.parts.get(number)?.place {
-            Place::Here(segment) => Some(AnySegment::Here(segment)),
-            away @ Place::Away(_) => away.read().map(AnySegment::Read),
+            SegmentLocation::Here(segment) => Some(AnySegment::Here(segment)),
+            away @ SegmentLocation::Away(_) => away.read().map(AnySegment::Read),
         }
     }
 
-    /// The segment with the event of an index, and the event's number there.
+    /// Returns the segment that has the event with an index, and the event's place there.
     #[inline]
     pub(super) fn segment_at(&self, index: usize) -> Option<(AnySegment<'_>, usize)> {
         let (number, within) = self.locate(index)?;
         Some((self.segment(number)?, within))
     }
 
-    /// The same of the event at a position.
+    /// Returns the same for the event at a position.
     #[inline]
     pub(crate) fn segment_of(&self, position: Position) -> Option<(AnySegment<'_>, usize)> {
         self.segment_at(self.index(position)?)
     }
 
-    /// How many events the last segment has room for.
+    /// Returns the number of events for which the last segment has room.
     pub(super) fn room(&self) -> usize {
         match self.parts.last().map(|part| &part.place) {
-            Some(Place::Here(segment)) => SEGMENT_EVENTS - segment.entries.len(),
-            Some(Place::Away(_)) | None => 0,
+            Some(SegmentLocation::Here(segment)) => segment.room(),
+            Some(SegmentLocation::Away(_)) | None => 0,
         }
     }
 
-    /// Sees to it that the last segment has room for an event.
+    /// Adds a segment if the last one is full.
     #[inline]
     pub(super) fn begin_segment(&mut self) {
         if self.room() == 0 {
             let segment = match self.parts.last_mut().map(|part| &mut part.place) {
-                Some(Place::Here(last)) => Segment::after(last),
-                Some(Place::Away(_)) | None => Segment::default(),
+                Some(SegmentLocation::Here(last)) => Segment::after(last),
+                Some(SegmentLocation::Away(_)) | None => Segment::default(),
             };
-            self.parts.push(Part { first: self.len, place: Place::Here(segment.into()) });
+            self.parts
+                .push(LogPart { first: self.len, place: SegmentLocation::Here(segment.into()) });
         }
     }
 
-    /// Adds a segment with the last events.
-    pub(super) fn push_segment(&mut self, segment: Segment) {
-        let first = self.len - segment.entries.len();
-        self.parts.push(Part { first, place: Place::Here(segment.into()) });
+    /// Adds a segment whose first event has this index.
+    pub(super) fn push_segment(&mut self, first: usize, segment: Segment) {
+        self.parts.push(LogPart { first, place: SegmentLocation::Here(segment.into()) });
     }
 
-    /// Adds the events of a segment that it had before or another log has: the segment itself, if it
-    /// says the same of them here.
-    pub(super) fn repeat_segment(&mut self, place: &Place, segment: &Rc<Segment>) {
+    /// Appends the events of a segment that this log had before or that another log has. If its
+    /// entries are the same here, the segment itself is shared.
+    pub(super) fn repeat_segment(&mut self, place: &SegmentLocation, segment: &Rc<Segment>) {
         let first = self.len;
         let mut entries = Vec::with_capacity(segment.entries.len());
         for (index, entry) in segment.entries.iter().enumerate() {
@@ -203,9 +218,9 @@ impl Log {
         } else {
             let (bytes, base) = (Rc::clone(&segment.bytes), segment.base);
             let segment = Segment { bytes, entries, base, written: OnceCell::new() };
-            Place::Here(segment.into())
+            SegmentLocation::Here(segment.into())
         };
-        self.parts.push(Part { first, place });
+        self.parts.push(LogPart { first, place });
     }
 
     /// Counts the type and the source of an event that a segment has.
@@ -216,22 +231,22 @@ impl Log {
         }
     }
 
-    /// Has the segments from a number on in memory.
+    /// Reads the segments from a number on back into memory.
     ///
     /// # Errors
     ///
-    /// When one cannot be read back; all is as it was.
+    /// Returns an error if one cannot be read back. Nothing has changed then.
     pub(super) fn bring_back(&mut self, number: usize) -> Result<(), AppendError> {
         let parts = self.parts.get_mut(number..).unwrap_or_default();
         let read: Option<Vec<_>> = parts.iter().map(|part| part.place.read()).collect();
         for (part, segment) in parts.iter_mut().zip(read.into_iter().flatten()) {
-            part.place = Place::Here(segment);
+            part.place = SegmentLocation::Here(segment);
         }
         Ok(self.check()?)
     }
 
-    /// Has in memory what events after a position need, up to the last of them or as far as a few
-    /// segments reach; where that ends. None if it cannot be read back.
+    /// Reads back the events after a position, up to `last` or as far as a few segments reach.
+    /// Returns the last position that is available, or none if a segment cannot be read back.
     #[inline]
     pub(crate) fn fetch(&self, after: Position, last: Position) -> Option<Position> {
         let (Some(index), Some(end)) = (self.index(after.next()), self.index(last)) else {
@@ -242,7 +257,7 @@ impl Log {
             if part.first > end {
                 break;
             }
-            if matches!(part.place, Place::Away(_)) {
+            if matches!(part.place, SegmentLocation::Away(_)) {
                 if fetched == READ_TOGETHER {
                     return Some(Position::new(self.base.get() + part.first as u64));
                 }
@@ -253,18 +268,20 @@ impl Log {
         Some(last)
     }
 
-    /// Forgets all segments but those of the first so many events. The last of those is in memory, if
-    /// it has others too.
+    /// Drops all events but the first `events`. If that cuts a segment, it must be in memory.
     pub(super) fn cut_segments(&mut self, events: usize) {
         while self.parts.pop_if(|part| part.first >= events).is_some() {}
-        let Some(Part { first, place: Place::Here(last) }) = self.parts.last_mut() else { return };
+        let Some(LogPart { first, place: SegmentLocation::Here(last) }) = self.parts.last_mut()
+        else {
+            return;
+        };
         let kept = events - *first;
         if kept < last.entries.len() {
             Rc::make_mut(last).truncate(kept);
         }
     }
 
-    /// How many events two logs have in the first segments that are one and the same.
+    /// Returns the number of events in the first segments that two logs share.
     pub(super) fn shared(&self, other: &Self) -> usize {
         let parts = self.parts.iter().zip(&other.parts);
         let shared = parts.take_while(|(mine, theirs)| mine.place.is_same(&theirs.place)).count();
@@ -272,14 +289,14 @@ impl Log {
     }
 }
 
-/// The segment that events are added to, which is copied if others have it.
+/// Returns the segment that events are added to. Copies it first if it is shared.
 #[inline]
-pub(super) fn last_of(parts: &mut [Part]) -> Option<&mut Segment> {
+pub(super) fn last_of(parts: &mut [LogPart]) -> Option<&mut Segment> {
     #[cold]
     fn copy(segment: &mut Rc<Segment>) {
         *segment = Rc::new(Segment::clone(segment));
     }
-    let Place::Here(segment) = &mut parts.last_mut()?.place else { return None };
+    let SegmentLocation::Here(segment) = &mut parts.last_mut()?.place else { return None };
     if Rc::get_mut(segment).is_none() {
         copy(segment);
     }

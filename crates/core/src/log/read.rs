@@ -1,31 +1,32 @@
-//! Events out of a log.
+//! Reads events from a log.
 
 use alloc::borrow::Cow;
 use alloc::string::{String, ToString as _};
 
 use super::segment::{Holes, Kept, Segment};
-use super::{EnvelopePaths, Held, Log, Shape, text};
+use super::{EnvelopePaths, HoleValue, Log, Shape, text};
 use crate::json::{Json, unescape};
-use crate::{Epoch, Event, Position, Timestamp};
+use crate::{Epoch, Event, Position, TimeFormat, Timestamp};
 
-/// Room for the texts of an event.
+/// Buffers for the texts of an event. They are reused from event to event.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct EventText {
     pub(super) raw: String,
     pub(super) id: String,
-    /// Where the data lies in the record; empty when there is none.
+    /// The range of the data in the record. It is empty if there is none.
     data: (usize, usize),
 }
 
 impl EventText {
-    /// The event's data.
+    /// Returns the data of the event.
     pub(super) fn data(&self) -> &str {
         let data = self.raw.get(self.data.0..self.data.1).filter(|data| !data.is_empty());
-        data.unwrap_or(Json::NULL.text())
+        // The first release stored a space before some values that replaced an array.
+        data.map_or(Json::NULL.text(), str::trim_ascii_start)
     }
 }
 
-/// What is known of an event without its texts: names by their codes.
+/// The codes of an event's names.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Glance {
     pub(crate) event_type: u32,
@@ -33,8 +34,8 @@ pub(crate) struct Glance {
     pub(crate) subject: u32,
 }
 
-/// An event without the texts of its own.
-struct Rest<'a> {
+/// The parts of an event that do not need buffers.
+struct EventEnvelope<'a> {
     epoch: Epoch,
     version: u64,
     source: &'a str,
@@ -43,7 +44,7 @@ struct Rest<'a> {
     time: Option<Timestamp>,
 }
 
-impl<'a> Rest<'a> {
+impl<'a> EventEnvelope<'a> {
     fn event(self, position: Position, [id, data, raw]: [Cow<'a, str>; 3]) -> Event<'a> {
         let Self { epoch, version, source, event_type, subject, time } = self;
         Event { position, epoch, version, id, source, event_type, subject, time, data, raw }
@@ -51,7 +52,7 @@ impl<'a> Rest<'a> {
 }
 
 impl Log {
-    /// The event at `position`, if it is kept.
+    /// Returns the event at `position`, if it is kept.
     pub fn get(&self, position: Position) -> Option<Event<'_>> {
         let mut text = EventText::default();
         let rest = self.unpack(position, &mut text)?;
@@ -59,7 +60,8 @@ impl Log {
         Some(rest.event(position, [text.id, data, text.raw].map(Cow::Owned)))
     }
 
-    /// When the event at `position` happened, if it is kept and says so. Its texts are not put together.
+    /// Returns the time of the event at `position`, if it is kept and has one. The texts of the
+    /// event are not assembled.
     pub fn time(&self, position: Position) -> Option<Timestamp> {
         let (segment, index) = self.segment_of(position)?;
         match segment.open(index)?.1 {
@@ -68,14 +70,14 @@ impl Log {
                 let shape = self.shapes.get(number)?;
                 let hole = shape.time?;
                 holes.pass(shape, hole);
-                holes.next(shape, hole).time()
+                holes.next(shape, hole).time(shape.times)
             }
         }
     }
 
-    /// The place of an event in the order of the log: after the last of the events that `is_before`
-    /// holds for, where it holds for all up to some position and for none after that. It takes time
-    /// for a few of the events.
+    /// Returns the position of the last event for which `is_before` is true, or [`Log::base`] if
+    /// there is none. It must be true for all events up to some position and false for all later
+    /// ones. The search reads only a few events.
     ///
     /// ```
     /// use everview_core::{Log, Position};
@@ -95,7 +97,7 @@ impl Log {
         Position::new(first)
     }
 
-    /// The event at `position`, with its texts in the room that is given.
+    /// Returns the event at `position`. Its texts are borrowed from `text`.
     pub(crate) fn read<'a>(
         &'a self,
         position: Position,
@@ -105,7 +107,7 @@ impl Log {
         Some(rest.event(position, [&*text.id, text.data(), &text.raw].map(Cow::Borrowed)))
     }
 
-    fn unpack(&self, position: Position, into: &mut EventText) -> Option<Rest<'_>> {
+    fn unpack(&self, position: Position, into: &mut EventText) -> Option<EventEnvelope<'_>> {
         let index = self.index(position)?;
         let (segment, within) = self.segment_at(index)?;
         let (entry, kept) = segment.open(within)?;
@@ -124,9 +126,9 @@ impl Log {
                 (shape.event_type, shape.source, fill(shape, holes, subject, into))
             }
         };
-        Some(Rest {
+        Some(EventEnvelope {
             epoch: self.epoch_of(index),
-            version: entry.version.into(),
+            version: self.version_of(*entry),
             source: self.sources.name(source),
             event_type: self.types.name(event_type),
             subject,
@@ -134,7 +136,7 @@ impl Log {
         })
     }
 
-    /// The code of an event's source, and its id.
+    /// Returns the code of an event's source, and writes its id to `id`.
     pub(super) fn identity(&self, index: usize, id: &mut String) -> Option<u32> {
         id.clear();
         let (segment, within) = self.segment_at(index)?;
@@ -156,7 +158,8 @@ impl Log {
         Some(shape.source)
     }
 
-    /// The kind of record that the event at a position is of, if it is of a shape.
+    /// Returns the paths and the input by which the event at a position was read, if it has a
+    /// shape.
     pub(super) fn kind_of(&self, position: Position) -> Option<(&EnvelopePaths, &str)> {
         let (segment, index) = self.segment_of(position)?;
         match segment.open(index)?.1 {
@@ -165,19 +168,19 @@ impl Log {
         }
     }
 
-    /// A shape by its number.
+    /// Returns the shape with this number.
     #[inline]
     pub(crate) fn shape(&self, number: usize) -> Option<&Shape> {
         self.shapes.get(number)
     }
 
-    /// The codes of an event's names.
+    /// Returns the codes of an event's names.
     pub(crate) fn glance(&self, position: Position) -> Option<Glance> {
         let (segment, index) = self.segment_of(position)?;
         self.glance_in(&segment, index)
     }
 
-    /// The same of an event in a segment.
+    /// Returns the codes of the names of an event in a segment.
     pub(super) fn glance_in(&self, segment: &Segment, index: usize) -> Option<Glance> {
         let (entry, kept) = segment.open(index)?;
         let (event_type, source) = match kept {
@@ -191,7 +194,7 @@ impl Log {
     }
 }
 
-/// Puts an event together from its shape and what stands in the holes, and gives its time.
+/// Assembles an event from its shape and the values in the holes. Returns its time.
 fn fill(
     shape: &Shape,
     mut holes: Holes<'_>,
@@ -207,7 +210,7 @@ fn fill(
             held.write_id(subject, id);
         }
         if shape.time == Some(index) {
-            time = held.time();
+            time = held.time(shape.times);
         }
     });
     if shape.id.is_none() {
@@ -216,8 +219,8 @@ fn fill(
     time
 }
 
-impl Held<'_> {
-    /// Appends the id that stands in the hole.
+impl HoleValue<'_> {
+    /// Appends the value as an id.
     fn write_id(self, subject: &str, id: &mut String) {
         match self {
             Self::Text(bytes, true) => id.push_str(&unescape(text(bytes))),
@@ -225,14 +228,15 @@ impl Held<'_> {
         }
     }
 
-    /// The moment that it is, in the place of an event's time.
+    /// Returns the value as the time of an event, where times are written in this format.
     #[inline]
-    pub(crate) fn time(self) -> Option<Timestamp> {
+    pub(crate) fn time(self, times: TimeFormat) -> Option<Timestamp> {
         match self {
             Self::Moment(time) => Some(time),
-            Self::Integer(millis) => Some(Timestamp::from_millis(millis)),
-            Self::Text(bytes, _) => text(bytes).parse().ok(),
-            Self::Json(_) | Self::Subject => None,
+            Self::Integer(number) => times.read_integer(number),
+            Self::Text(bytes, _) => times.read(bytes).ok(),
+            Self::Json(bytes) => times.read_number(text(bytes).parse().ok()?),
+            Self::Subject => None,
         }
     }
 }

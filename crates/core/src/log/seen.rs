@@ -1,4 +1,4 @@
-//! Which events are in the log already.
+//! Recognises events that are already in the log.
 
 use twox_hash::XxHash64;
 
@@ -6,30 +6,31 @@ use super::DUPLICATE_WINDOW;
 use crate::hashed::Hashed;
 use crate::list::List;
 
-/// Beyond this many events, their numbers would take more bits than there are.
+/// The largest window. The numbers of more events would not fit into the index.
 const LARGEST_WINDOW: usize = 1 << 31;
 
-/// The source and id of the latest events, each as a hash of 96 bits: that two of 2^31 events share
-/// one by chance is less likely than that a disk gives back wrong bytes.
+/// The latest events, each as a 96-bit hash of its source and id. That two of 2^31 events have the
+/// same one is less likely than a disk that returns wrong bytes.
 #[derive(Debug, Clone)]
 pub(crate) struct Seen {
-    /// How many of the latest are known.
+    /// The number of events that are recognised.
     window: usize,
-    /// Their keys. When there are as many, a new one takes the place of the oldest.
-    keys: List<Key>,
-    /// The place of the oldest, and how many there are from there on.
+    /// The keys of these events. When there are as many as the window has, a new one replaces the
+    /// oldest.
+    keys: List<EventKey>,
+    /// The place of the oldest key, and the number of keys from there on.
     first: usize,
     len: usize,
-    /// The places of the keys.
+    /// An index of the keys' places.
     places: Hashed,
 }
 
-/// By what an event is recognised: 96 bits, in no more room than they need.
+/// The hash by which an event is recognised: 96 bits, without padding.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Key([u32; 3]);
+pub(crate) struct EventKey([u32; 3]);
 
-impl Key {
-    /// The key whose lower 96 bits are these.
+impl EventKey {
+    /// Creates a key from the lower 96 bits of a number.
     #[expect(clippy::cast_possible_truncation, reason = "each takes its own part of the key")]
     pub(crate) const fn of(bits: u128) -> Self {
         Self([bits as u32, (bits >> 32) as u32, (bits >> 64) as u32])
@@ -39,7 +40,7 @@ impl Key {
         self.0.iter().rev().fold(0, |bits, part| bits << 32 | u128::from(*part))
     }
 
-    /// A key is a hash already.
+    /// The key is a hash already, so a part of it serves.
     const fn hash(self) -> u32 {
         self.0[0]
     }
@@ -52,7 +53,7 @@ impl Default for Seen {
 }
 
 impl Seen {
-    /// A window of this many events, of at least one and far fewer than 2^32.
+    /// Creates a window of this many events. It has at least one and far fewer than 2^32.
     pub(crate) fn new(window: usize) -> Self {
         Self {
             window: window.clamp(1, LARGEST_WINDOW),
@@ -63,47 +64,46 @@ impl Seen {
         }
     }
 
-    /// How many of the latest are known.
     pub(crate) const fn window(&self) -> usize {
         self.window
     }
 
-    /// What the keys of a source begin from.
+    /// Returns the seed for the keys of a source.
     pub(crate) fn seed(source: &str) -> u64 {
         XxHash64::oneshot(0, source.as_bytes())
     }
 
-    /// Two hashes of 64 bits are quicker than one of 128 where numbers of 128 bits are not at home.
+    /// Two hashes of 64 bits are faster than one of 128 on platforms without 128-bit numbers.
     #[inline]
-    pub(crate) fn key(seed: u64, id: &[u8]) -> Key {
+    pub(crate) fn key(seed: u64, id: &[u8]) -> EventKey {
         let (low, high) = (XxHash64::oneshot(seed, id), XxHash64::oneshot(!seed, id));
-        Key::of(u128::from(high) << 64 | u128::from(low))
+        EventKey::of(u128::from(high) << 64 | u128::from(low))
     }
 
-    /// Sees to it that a key is found more quickly, as [`Hashed::touch`] does.
+    /// Fetches the entry of a key into the processor's cache, see [`Hashed::touch`].
     #[inline]
-    pub(crate) fn touch(&self, key: Key) -> u32 {
+    pub(crate) fn touch(&self, key: EventKey) -> u32 {
         self.places.touch(key.hash())
     }
 
-    pub(crate) fn contains(&self, key: Key) -> bool {
+    pub(crate) fn contains(&self, key: EventKey) -> bool {
         self.find(key).is_some()
     }
 
-    /// How many keys came after this one, if it is there.
-    pub(crate) fn back(&self, key: Key) -> Option<usize> {
+    /// Returns the number of keys that came after this one, if it is there.
+    pub(crate) fn back(&self, key: EventKey) -> Option<usize> {
         let place = self.find(key)? as usize;
         let index = (place + self.window - self.first) % self.window;
         Some(self.len - 1 - index)
     }
 
     #[inline]
-    fn find(&self, key: Key) -> Option<u32> {
+    fn find(&self, key: EventKey) -> Option<u32> {
         self.places.find(key.hash(), |place| self.keys[place as usize] == key)
     }
 
-    /// Adds a key, if it is not there yet; whether it was added.
-    pub(crate) fn add(&mut self, key: Key) -> bool {
+    /// Adds a key, unless it is there. Returns true if it was added.
+    pub(crate) fn add(&mut self, key: EventKey) -> bool {
         if self.len == self.window {
             let is_new = !self.contains(key);
             if is_new {
@@ -115,7 +115,7 @@ impl Seen {
     }
 
     /// Adds a key that is not there.
-    pub(crate) fn insert(&mut self, key: Key) {
+    pub(crate) fn insert(&mut self, key: EventKey) {
         if self.len == self.window {
             self.remove(self.first);
             self.first = self.place(1);
@@ -124,7 +124,7 @@ impl Seen {
     }
 
     #[inline]
-    fn put(&mut self, key: Key, is_new: bool) -> bool {
+    fn put(&mut self, key: EventKey, is_new: bool) -> bool {
         let place = self.place(self.len);
         let Self { keys, places, .. } = self;
         let is_it = |place: u32| !is_new && keys[place as usize] == key;
@@ -151,20 +151,19 @@ impl Seen {
         self.len -= 1;
     }
 
-    /// The place of the key that came so many after the oldest.
+    /// Returns the place of a key, counted from the oldest one.
     #[inline]
     const fn place(&self, index: usize) -> usize {
         let place = self.first + index;
         if place < self.window { place } else { place - self.window }
     }
 
-    /// The bytes of memory it takes.
     pub(crate) fn memory(&self) -> usize {
         self.keys.memory() + self.places.memory()
     }
 
-    /// The keys from the oldest to the latest.
-    pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = Key> {
+    /// Returns the keys, the oldest first.
+    pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = EventKey> {
         (0..self.len).map(|index| self.keys[self.place(index)])
     }
 }
@@ -178,7 +177,7 @@ fn narrow(place: usize) -> u32 {
 mod tests {
     use alloc::vec::Vec;
 
-    use super::{Key, Seen};
+    use super::{EventKey, Seen};
     use crate::Rng;
 
     #[test]
@@ -187,7 +186,7 @@ mod tests {
         for window in [1, 5, 64, 1_000] {
             let (mut seen, mut model) = (Seen::new(window), Vec::new());
             for _ in 0..5_000 {
-                let key = Key::of(rng.below(window as u64 * 2).into());
+                let key = EventKey::of(rng.below(window as u64 * 2).into());
                 let known = model.iter().rev().position(|known| *known == key);
                 assert_eq!((seen.contains(key), seen.back(key)), (known.is_some(), known));
                 if rng.below(4) == 0 {

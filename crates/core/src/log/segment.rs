@@ -1,4 +1,4 @@
-//! Events as a log keeps them: what stands in the holes of their shapes.
+//! Events as a log stores them: the values in the holes of their shapes.
 
 use alloc::rc::Rc;
 use alloc::string::String;
@@ -6,64 +6,70 @@ use alloc::vec::Vec;
 use core::cell::OnceCell;
 use core::fmt::Write as _;
 
-use super::shape::{HoleKind, Shape, Span};
-use super::{Index, Record};
+use super::shape::{HoleKind, HoleSpan, Shape};
+use super::{EventIndex, Record};
 use crate::Timestamp;
 use crate::cold::{ColdStorage, Extent};
+use crate::json::Json;
 use crate::pack::{self, Unpacker, fold_sign, unfold_sign};
 use crate::time::TEXT_BYTES;
 
-/// How many events a segment holds at most. Tests of logs with a few events are to have some of them.
+/// The most events in a segment. It is small in tests, so that short logs have several segments.
 pub(crate) const SEGMENT_EVENTS: usize = if cfg!(test) { 1 << 4 } else { 1 << 12 };
 
-/// A number of events one after the other.
+/// A segment with this many bytes takes no more events, however few it has. The reasons are that an
+/// event's offset is a 32-bit number, and that a segment is spilled and read back as a whole.
+pub(super) const SEGMENT_BYTES: usize = if cfg!(test) { 1 << 12 } else { 1 << 24 };
+
+/// Consecutive events.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Segment {
-    /// Shared with segments that have the same events, but with another past.
+    /// Shared with segments that have the same events after other earlier ones.
     pub(super) bytes: Rc<Vec<u8>>,
     pub(super) entries: Vec<Entry>,
-    /// Moments are counted from this one.
+    /// Times are stored relative to this one, in milliseconds.
     pub(super) base: i64,
-    /// Where it was written to, once it was: logs that share it need to do so only once.
+    /// The part of the cold storage that it was written to. Logs that share the segment write it
+    /// only once.
     pub(super) written: OnceCell<Rc<Extent>>,
 }
 
-/// What is kept of an event beside its bytes.
+/// The data of an event beside its bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Entry {
-    /// Where its bytes begin.
+    /// The offset of its bytes.
     pub(super) start: u32,
     pub(crate) subject: u32,
     pub(super) version: u32,
-    /// How many events ago the one before it in its stream was; 0 without one.
+    /// The distance to the event before it in its stream, in events; 0 if there is none.
     pub(super) back: u32,
 }
 
 impl Entry {
-    /// The event before it in its stream, if this is its own number.
-    pub(super) fn previous(self, number: Index) -> Option<Index> {
+    /// Returns the number of the event before it in its stream. `number` is its own.
+    pub(super) fn previous(self, number: EventIndex) -> Option<EventIndex> {
         let previous = number.get().checked_sub(self.back);
-        previous.filter(|previous| *previous < number.get()).and_then(Index::new)
+        previous.filter(|previous| *previous < number.get()).and_then(EventIndex::new)
     }
 }
 
-/// What stands in a hole.
+/// The value in a hole.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Held<'a> {
+pub(crate) enum HoleValue<'a> {
     /// The inside of a string, and whether it has escapes.
     Text(&'a [u8], bool),
-    /// The inside of a string that is a moment as [`Timestamp`] prints it, to the millisecond.
+    /// The inside of a string that is a time exactly as [`Timestamp`] prints it, in milliseconds.
     Moment(Timestamp),
     Integer(i64),
-    /// Any other value, as JSON.
+    /// Any other value as JSON, see [`json`].
     Json(&'a [u8]),
     /// The name of the event's stream.
     Subject,
 }
 
-/// How a record without a shape is kept.
+/// A record without a shape, as it is stored.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Whole<'a> {
+pub(crate) struct ShapelessRecord<'a> {
     pub(crate) event_type: u32,
     pub(crate) source: u32,
     pub(crate) time: Option<Timestamp>,
@@ -72,14 +78,14 @@ pub(crate) struct Whole<'a> {
     pub(crate) raw: &'a [u8],
 }
 
-/// An event's bytes, begun to be read.
+/// The stored bytes of an event, ready to be read.
 pub(crate) enum Kept<'a> {
-    /// The number of its shape, and what stands in its holes.
+    /// The number of its shape, and the values in its holes.
     Shaped(usize, Holes<'a>),
-    Whole(Whole<'a>),
+    Whole(ShapelessRecord<'a>),
 }
 
-/// Reads what stands in the holes of an event, one after the other.
+/// Reads the values in the holes of an event, one after the other.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Holes<'a> {
     unpacker: Unpacker<'a>,
@@ -87,7 +93,7 @@ pub(crate) struct Holes<'a> {
 }
 
 impl Segment {
-    /// An empty segment, beside one that is full.
+    /// Creates an empty segment after a full one, whose spare memory is freed.
     pub(super) fn after(last: &mut Rc<Self>) -> Self {
         if let Some(bytes) = Rc::get_mut(last).and_then(|last| Rc::get_mut(&mut last.bytes)) {
             bytes.shrink_to_fit();
@@ -96,12 +102,17 @@ impl Segment {
         Self { bytes, entries: Vec::with_capacity(SEGMENT_EVENTS), ..Self::default() }
     }
 
-    /// The bytes of memory it takes.
+    /// Returns the number of events for which it has room.
+    #[inline]
+    pub(super) fn room(&self) -> usize {
+        if self.bytes.len() < SEGMENT_BYTES { SEGMENT_EVENTS - self.entries.len() } else { 0 }
+    }
+
     pub(super) fn memory(&self) -> usize {
         self.bytes.capacity() + self.entries.capacity() * size_of::<Entry>()
     }
 
-    /// Keeps what `place` says of the next event; what its bytes are added to.
+    /// Adds the entry of the next event. Returns the buffer that its bytes belong into.
     #[inline]
     fn begin(&mut self, place: Entry) -> &mut Vec<u8> {
         let bytes = Rc::make_mut(&mut self.bytes);
@@ -110,13 +121,13 @@ impl Segment {
         bytes
     }
 
-    /// Keeps an event of a shape: `number` is that of the shape, and `id` is given where the text
-    /// does not have it.
+    /// Adds an event with a shape, whose number comes before it. If the shape has no hole for an
+    /// id, [`Segment::push_id`] has to follow.
     pub(super) fn push(
         &mut self,
         place: Entry,
         (number, shape): (usize, &Shape),
-        (record, spans): (&[u8], &[Span]),
+        (record, spans): (&[u8], &[HoleSpan]),
         time: Option<Timestamp>,
     ) {
         if self.entries.is_empty() {
@@ -150,12 +161,12 @@ impl Segment {
         }
     }
 
-    /// Keeps an id that stands in no hole, behind the event that was pushed last.
+    /// Adds an id that stands in no hole, after the event that was pushed last.
     pub(super) fn push_id(&mut self, id: &[u8]) {
         put_bytes(Rc::make_mut(&mut self.bytes), id);
     }
 
-    /// Keeps a record as it is.
+    /// Adds a record without a shape.
     pub(super) fn push_whole(
         &mut self,
         place: Entry,
@@ -174,8 +185,7 @@ impl Segment {
         put_bytes(out, record.raw.as_bytes());
     }
 
-    /// Keeps an event as another segment does, of which only the moments are counted otherwise, and
-    /// what `place` says of its stream.
+    /// Adds an event of another segment. Only its entry and the stored form of its time may differ.
     pub(super) fn copy<'a>(
         &mut self,
         (from, index): (&Self, usize),
@@ -197,7 +207,7 @@ impl Segment {
         {
             holes.pass(shape, time);
             let at = holes.unpacker.position();
-            if let Held::Moment(moment) = holes.next(shape, time) {
+            if let HoleValue::Moment(moment) = holes.next(shape, time) {
                 out.extend_from_slice(&bytes[copied..at]);
                 pack::put(out, fold_sign(moment.millis() - base) << 1);
                 copied = holes.unpacker.position();
@@ -206,8 +216,8 @@ impl Segment {
         out.extend_from_slice(&bytes[copied..]);
     }
 
-    /// Where it lies in a storage, after it was put there if it was not. None if the storage does not
-    /// take it.
+    /// Writes the segment to a storage, unless it is there. Returns the part, or none if the
+    /// storage does not take it.
     pub(super) fn spill(&self, storage: &ColdStorage) -> Option<Rc<Extent>> {
         let written = self.written.get().filter(|written| written.is_in(storage));
         if let Some(written) = written {
@@ -227,7 +237,7 @@ impl Segment {
         Some(extent)
     }
 
-    /// A segment as it was when it was spilled.
+    /// Reads a segment that was spilled.
     pub(super) fn of_spilled(spilled: &[u8]) -> Self {
         let mut unpacker = Unpacker::new(spilled, 0);
         let (base, count) = (unpacker.signed(), unpacker.index());
@@ -244,7 +254,6 @@ impl Segment {
         Self { bytes, entries, base, written: OnceCell::new() }
     }
 
-    /// Forgets all but the first so many events.
     pub(super) fn truncate(&mut self, events: usize) {
         self.written = OnceCell::new();
         if let Some(entry) = self.entries.get(events) {
@@ -257,7 +266,7 @@ impl Segment {
         }
     }
 
-    /// The bytes of an event, to be read.
+    /// Returns the entry of an event, and its bytes ready to be read.
     #[inline]
     pub(crate) fn open(&self, index: usize) -> Option<(&Entry, Kept<'_>)> {
         let entry = self.entries.get(index)?;
@@ -270,7 +279,7 @@ impl Segment {
     }
 }
 
-fn whole(mut unpacker: Unpacker<'_>) -> Whole<'_> {
+fn whole(mut unpacker: Unpacker<'_>) -> ShapelessRecord<'_> {
     let code = |number: u64| u32::try_from(number).unwrap_or(u32::MAX);
     let event_type = code(unpacker.number());
     let source = code(unpacker.number());
@@ -282,38 +291,38 @@ fn whole(mut unpacker: Unpacker<'_>) -> Whole<'_> {
         unpacker.bytes(len)
     });
     let time = is_timed.then(|| Timestamp::from_micros(micros));
-    Whole { event_type, source, time, data, id, raw }
+    ShapelessRecord { event_type, source, time, data, id, raw }
 }
 
 impl<'a> Holes<'a> {
-    /// What stands in the next hole, which is number `index` of this shape.
+    /// Reads the value in the next hole, which is number `index` of this shape.
     #[inline]
-    pub(crate) fn next(&mut self, shape: &Shape, index: usize) -> Held<'a> {
+    pub(crate) fn next(&mut self, shape: &Shape, index: usize) -> HoleValue<'a> {
         let kind = shape.holes[index].kind;
         if kind == HoleKind::Subject {
-            return Held::Subject;
+            return HoleValue::Subject;
         }
         let number = self.unpacker.number();
         let (content, flag) = (number >> 1, number & 1 == 1);
         match kind {
-            HoleKind::Time if !flag => {
-                Held::Moment(Timestamp::from_millis(self.base.wrapping_add(unfold_sign(content))))
-            }
-            HoleKind::Scalar if !flag => Held::Integer(unfold_sign(content)),
-            HoleKind::Text => Held::Text(self.bytes(content), flag),
-            HoleKind::Time => Held::Text(self.bytes(content), false),
-            _ => Held::Json(self.bytes(content)),
+            HoleKind::Time if !flag => HoleValue::Moment(Timestamp::from_millis(
+                self.base.wrapping_add(unfold_sign(content)),
+            )),
+            HoleKind::Scalar if !flag => HoleValue::Integer(unfold_sign(content)),
+            HoleKind::Text => HoleValue::Text(self.bytes(content), flag),
+            HoleKind::Time => HoleValue::Text(self.bytes(content), false),
+            _ => HoleValue::Json(self.bytes(content)),
         }
     }
 
-    /// Passes the first so many holes.
+    /// Skips the first `count` holes.
     pub(super) fn pass(&mut self, shape: &Shape, count: usize) {
         for hole in 0..count {
             let _ = self.next(shape, hole);
         }
     }
 
-    /// What [`Segment::push_id`] kept, behind the last hole.
+    /// Reads the id that [`Segment::push_id`] added after the last hole.
     pub(crate) fn id(&mut self) -> &'a [u8] {
         let len = self.unpacker.number() >> 1;
         self.bytes(len)
@@ -324,8 +333,7 @@ impl<'a> Holes<'a> {
     }
 }
 
-impl Held<'_> {
-    /// Appends the text that stands in the hole.
+impl HoleValue<'_> {
     pub(crate) fn write(self, subject: &str, out: &mut String) {
         match self {
             Self::Text(bytes, _) | Self::Json(bytes) => out.push_str(text(bytes)),
@@ -337,9 +345,15 @@ impl Held<'_> {
     }
 }
 
-/// Bytes that were a text when they were kept.
+/// Returns the text that was stored as these bytes.
 pub(crate) fn text(bytes: &[u8]) -> &str {
     core::str::from_utf8(bytes).unwrap_or_default()
+}
+
+/// Returns the JSON value that was stored as these bytes. The first release also stored the space
+/// before some values.
+pub(crate) fn json(bytes: &[u8]) -> Json<'_> {
+    Json::from_checked(text(bytes).trim_ascii_start())
 }
 
 fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
@@ -347,16 +361,16 @@ fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     out.extend_from_slice(bytes);
 }
 
-/// Whether a moment to the millisecond prints as this text.
+/// Returns true if the time prints as this text, in milliseconds.
 #[inline]
 fn is_as_printed(time: Timestamp, text: &[u8]) -> bool {
-    // Reading the text gave the moment, so that the letters and the number of digits decide.
+    // The time was read from this text, so only the letters and the number of digits can differ.
     matches!(text, [_, _, _, _, b'-', _, _, b'-', _, _, b'T', _, _, b':', _, _, b':', seconds @ ..]
         if matches!(seconds, [tens, _, b'.', _, _, _, b'Z'] if *tens != b'6'))
         && time.micros() % 1_000 == 0
 }
 
-/// The integer that is written so, if it leaves two bits of 64 free.
+/// Returns the integer that prints as this text, if it leaves two of 64 bits free.
 #[inline]
 fn integer(text: &[u8]) -> Option<i64> {
     let digits = text.strip_prefix(b"-").unwrap_or(text);

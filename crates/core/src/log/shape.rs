@@ -1,21 +1,25 @@
-//! What records of one kind have in common: their text, with a hole for each value that varies.
+//! Shapes: the text that records of one kind share, with a hole for each value that varies.
 //!
-//! Nearly all records of a stream are one of a few shapes. A record that has a known one is read by
-//! comparing what lies between its values, and stored as the values alone.
+//! Nearly all records of a stream have one of a few shapes. A record with a known shape is read by
+//! comparing the text between its values. Only the values are stored.
 
 mod example;
 mod learn;
 mod trie;
 
-use alloc::string::String;
+use alloc::borrow::Cow;
+use alloc::format;
+use alloc::rc::Rc;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::Record;
-use crate::sql::Step;
+use crate::TimeFormat;
+use crate::sql::PathStep;
 use trie::Trie;
-pub(crate) use trie::{Found, Span};
+pub(crate) use trie::{FoundShape, HoleSpan};
 
-/// The parts of an event that a mapping finds a field for, in the order of [`EnvelopePaths`].
+/// The parts of an event for which a mapping names a field, in the order of [`EnvelopePaths`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Role {
     Id,
@@ -27,89 +31,95 @@ pub(crate) enum Role {
     Data,
 }
 
-/// Of each role, the path of names to its field, if the mapping has one.
+/// The path to the field of each role, if the mapping has one.
 pub(crate) type EnvelopePaths = [Option<Vec<String>>; 7];
 
 /// A text with holes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Shape {
-    /// What stands between the holes, one piece after the other.
+    /// The text between the holes, one piece after the other.
     text: String,
-    /// Whether each of its records is within one line.
+    /// True if its records contain no line break.
     pub(crate) is_line: bool,
     pub(super) holes: Vec<Hole>,
     pub(crate) event_type: u32,
     pub(crate) source: u32,
-    /// The holes that the envelope reads.
+    /// The holes of the envelope's fields.
     pub(super) id: Option<usize>,
     pub(super) subject: Option<usize>,
     pub(crate) time: Option<usize>,
+    /// The format of its times.
+    pub(crate) times: TimeFormat,
     pub(super) sequence: Option<usize>,
-    /// Where the data begins and ends.
-    data: Option<(Mark, Mark)>,
-    /// The values in the data, each with its path.
+    /// The hole with the data as a string, possibly in base64. The string may contain JSON.
+    pub(super) closed: Option<usize>,
+    /// The start and the end of the data.
+    data: Option<(ShapeOffset, ShapeOffset)>,
+    /// The values in the data, with their paths.
     fields: Vec<(Vec<String>, Field)>,
 }
 
 /// A place for a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Hole {
-    /// Where the piece of text before it ends.
+    /// The end of the piece of text before it.
     piece_end: usize,
     pub(super) kind: HoleKind,
 }
 
-/// What stands in a hole.
+/// The kind of value in a hole.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum HoleKind {
-    /// The inside of a string.
+    /// The content of a string.
     Text,
     /// A number, `true`, `false` or `null`.
     Scalar,
-    /// An array.
+    /// An array. Some records may have another value there.
     Array,
-    /// The inside of a string that is the event's time.
+    /// The content of a string that is the event's time.
     Time,
-    /// The inside of a string that is the name of the event's stream, which is kept elsewhere.
+    /// The content of a string that is the name of the event's stream. The name is stored
+    /// elsewhere.
     Subject,
 }
 
-/// A place in a text with holes: behind so many holes, and so far into the pieces.
+/// A place in a shape: the number of holes before it, and the offset in the text.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Mark {
+struct ShapeOffset {
     holes: usize,
     text: usize,
 }
 
-/// What stands at a path of the data.
+/// The value at a path of the data.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Field {
     Hole(usize),
-    /// The same JSON value in all records of the shape.
+    /// A JSON value that all records of the shape share.
     Constant(String),
 }
 
-/// Where a view finds the value of a path.
+/// The result of looking up a path in a shape.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Finding<'a> {
-    /// There is none.
+    /// The records have no value there.
     Nothing,
     Hole(usize),
-    /// It is this JSON value.
+    /// All records have this JSON value there.
     Constant(&'a str),
-    /// It is not a value by itself: one has to look into the text.
+    /// The path ends at an object or leads into a value, so the text must be searched.
     Inside,
 }
 
 impl Shape {
-    /// The piece of text before a hole, or behind the last one.
+    /// Returns the piece of text before a hole, or the one after the last hole.
     fn piece(&self, hole: usize) -> &str {
         let start = hole.checked_sub(1).map_or(0, |before| self.holes[before].piece_end);
         let end = self.holes.get(hole).map_or(self.text.len(), |hole| hole.piece_end);
         &self.text[start..end]
     }
 
-    /// Puts a record together again from what stands in its holes; where its data lies.
+    /// Appends a record to `raw`. `value` writes the value of each hole. Returns the range of the
+    /// data.
     pub(super) fn fill(
         &self,
         raw: &mut String,
@@ -132,13 +142,10 @@ impl Shape {
         (ends[0], ends[1])
     }
 
-    /// Where the value of a path into the data is.
-    pub(crate) fn find(&self, path: &[Step]) -> Finding<'_> {
-        let matches =
-            |name: &String, step: &Step| matches!(step, Step::Field(field) if field == name);
+    /// Looks up a path into the data.
+    pub(crate) fn find(&self, path: &[PathStep]) -> Finding<'_> {
         for (names, field) in &self.fields {
-            let same =
-                names.iter().zip(path).take_while(|(name, step)| matches(name, step)).count();
+            let same = common_steps(names, path);
             match field {
                 Field::Hole(hole) if same == names.len() && same == path.len() => {
                     return Finding::Hole(*hole);
@@ -146,7 +153,7 @@ impl Shape {
                 Field::Constant(json) if same == names.len() && same == path.len() => {
                     return Finding::Constant(json);
                 }
-                // The path ends at an object, or goes on into a value.
+                // The path ends at an object or leads into a value.
                 _ if same == path.len() || same == names.len() => return Finding::Inside,
                 _ => {}
             }
@@ -155,34 +162,86 @@ impl Shape {
     }
 }
 
+impl Shape {
+    /// Returns the number of steps of a path that the data has, and the names of the fields at the
+    /// next step.
+    pub(super) fn fields_beside(&self, path: &[PathStep]) -> (usize, Vec<&str>) {
+        let depth = self.fields.iter().map(|(names, _)| common_steps(names, path)).max();
+        let depth = depth.unwrap_or(0);
+        let beside = self.fields.iter().filter(|(names, _)| common_steps(names, path) == depth);
+        (depth, beside.filter_map(|(names, _)| names.get(depth)).map(String::as_str).collect())
+    }
+}
+
+/// Returns the number of steps that a path has in common with these names, from the first on.
+#[inline]
+fn common_steps(names: &[String], path: &[PathStep]) -> usize {
+    names.iter().zip(path).take_while(|(name, step)| step.is_field(name)).count()
+}
+
 /// The shapes of a log's records.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Shapes {
     all: Vec<Shape>,
-    /// Of each shape, the kind of the records it was learned from.
+    /// The kind of the records from which each shape was learned.
     homes: Vec<KindCode>,
-    /// Those that a mapping gives its records.
-    kinds: Vec<Kind>,
+    /// The kinds of records. Each mapping and input has its own.
+    kinds: Vec<RecordKind>,
     own: Option<KindCode>,
 }
 
-/// Records that are read by the same paths, and what is known of them.
+/// Records that are read from one input by the same paths.
 #[derive(Debug, Clone)]
-struct Kind {
+struct RecordKind {
     paths: EnvelopePaths,
+    /// The name of the input and the format of its times, as [`input_with`] joins them.
     input: String,
+    /// The prefix for records whose ids are their numbers. It keeps apart the inputs that name the
+    /// same source. The first such input has no prefix.
+    prefix: Rc<str>,
     trie: Trie,
 }
 
-/// Which [`Kind`] records are of.
+impl RecordKind {
+    fn new(paths: &EnvelopePaths, input: &str) -> Self {
+        let (prefix, trie) = (Rc::default(), Trie::default());
+        Self { paths: paths.clone(), input: input.into(), prefix, trie }
+    }
+
+    /// Returns the name of the input and the format of its times.
+    fn input(&self) -> (&str, TimeFormat) {
+        let parts = self.input.rsplit_once(BEFORE_FORMAT);
+        let is_written = |format: &TimeFormat, text: &str| format.to_string() == text;
+        let known = parts.and_then(|(name, text)| {
+            let format =
+                text.parse::<TimeFormat>().ok().filter(|format| is_written(format, text))?;
+            Some((name, format))
+        });
+        known.unwrap_or((&*self.input, TimeFormat::default()))
+    }
+}
+
+/// Separates the name of an input from the format of its times.
+const BEFORE_FORMAT: char = '\n';
+
+/// Returns the name of an input together with the format of its times, unless that is the default.
+/// Both are stored with the events, so that their times are always read in the same way.
+pub(crate) fn input_with(name: &str, times: TimeFormat) -> Cow<'_, str> {
+    if times == TimeFormat::default() {
+        return Cow::Borrowed(name);
+    }
+    Cow::Owned(format!("{name}{BEFORE_FORMAT}{times}"))
+}
+
+/// The index of a [`RecordKind`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct KindCode(usize);
 
-/// More shapes than these are not learned, whatever the kinds.
+/// The most shapes that a log learns.
 pub(super) const MOST_SHAPES: usize = 1 << 14;
 
 impl Shapes {
-    /// The kind of the records that the log itself writes.
+    /// Returns the kind of the records that the log itself writes.
     pub(crate) fn own_kind(&mut self) -> KindCode {
         if let Some(kind) = self.own {
             return kind;
@@ -193,64 +252,95 @@ impl Shapes {
         kind
     }
 
-    /// The kind of the records that are read by these paths from this input.
+    /// Returns the kind of the records that are read by these paths from this input.
     pub(crate) fn kind(&mut self, paths: &EnvelopePaths, input: &str) -> KindCode {
-        let known = |kind: &Kind| kind.paths == *paths && kind.input == input;
+        let known = |kind: &RecordKind| kind.input == input && kind.paths == *paths;
         let code = self.kinds.iter().position(known).unwrap_or_else(|| {
-            let kind = Kind { paths: paths.clone(), input: input.into(), trie: Trie::default() };
+            let mut kind = RecordKind::new(paths, input);
+            let [id, source, ..] = paths;
+            let is_such =
+                |other: &RecordKind| other.paths == *paths && other.input().0 != kind.input().0;
+            if id.is_none() && source.is_some() && self.kinds.iter().any(is_such) {
+                kind.prefix = [kind.input().0, "#"].concat().into();
+            }
             self.kinds.push(kind);
             self.kinds.len() - 1
         });
         KindCode(code)
     }
 
-    /// The shape with this number.
+    /// Returns the paths by which the records of a kind are read, and the name of their input.
+    pub(crate) fn read_by(&self, kind: KindCode) -> (&EnvelopePaths, &str) {
+        let kind = &self.kinds[kind.0];
+        (&kind.paths, kind.input().0)
+    }
+
+    /// Returns true if the times of some records are read by a format of their own.
+    pub(super) fn have_time_formats(&self) -> bool {
+        self.all.iter().any(|shape| shape.times != TimeFormat::default())
+    }
+
+    /// Returns the kind for the same records if their id field is not used as the id.
+    pub(super) fn unnamed(&mut self, kind: KindCode) -> KindCode {
+        let RecordKind { paths, input, .. } = &self.kinds[kind.0];
+        let (mut paths, input) = (paths.clone(), input.clone());
+        paths[Role::Id as usize] = None;
+        self.kind(&paths, &input)
+    }
+
+    /// Returns the prefix of the ids that are numbers of records.
+    pub(super) fn prefix(&self, kind: KindCode) -> Rc<str> {
+        Rc::clone(&self.kinds[kind.0].prefix)
+    }
+
+    /// Returns the shape with this number.
     #[inline]
     pub(crate) fn get(&self, number: usize) -> Option<&Shape> {
         self.all.get(number)
     }
 
-    /// The shape of the record that some bytes begin with, if it is known; what stands in its holes
-    /// is added to `spans`.
+    /// Returns the shape of the record at the start of `bytes`, if it is known. Adds the values in
+    /// the holes to `spans`.
     #[inline]
     pub(crate) fn find(
         &self,
         kind: KindCode,
         bytes: &[u8],
-        spans: &mut Vec<Span>,
-    ) -> Option<Found> {
+        spans: &mut Vec<HoleSpan>,
+    ) -> Option<FoundShape> {
         self.kinds[kind.0].trie.find(bytes, spans)
     }
 
-    /// Learns the shape of a record, whose names have these codes. Nothing if it is one that cannot
-    /// be described, is known already or would be one too many.
+    /// Learns the shape of a record. Returns `None` if the record has no shape, if the shape is
+    /// known, or if there are too many.
     pub(super) fn learn(
         &mut self,
         kind: KindCode,
         record: &Record<'_>,
         names: (u32, u32),
     ) -> Option<()> {
-        let Kind { paths, trie, .. } = &self.kinds[kind.0];
+        let RecordKind { paths, trie, .. } = &self.kinds[kind.0];
         if trie.is_full() {
             return None;
         }
-        let shape = learn::shape(record, paths, names)?;
-        self.add(kind, shape).map(drop)
+        let (_, times) = self.kinds[kind.0].input();
+        let shape = learn::shape(record, (paths, times), names)?;
+        let known = self.all.iter().position(|known| *known == shape);
+        self.add(kind, shape, known.unwrap_or(self.all.len())).map(drop)
     }
 
-    /// Adds a shape of a kind; its number, if the kind did not have it.
-    fn add(&mut self, kind: KindCode, shape: Shape) -> Option<usize> {
+    /// Adds a shape to a kind. The number is that of an equal shape or the next free one. Returns
+    /// the number if the shape is new to the kind.
+    fn add(&mut self, kind: KindCode, shape: Shape, number: usize) -> Option<usize> {
         let pieces = (0..=shape.holes.len()).map(|hole| {
             let kind = shape.holes.get(hole).map(|hole| hole.kind);
             (shape.piece(hole).as_bytes(), kind)
         });
-        let known = self.all.iter().position(|known| *known == shape);
-        let number = known.unwrap_or(self.all.len());
         let is_full = number == MOST_SHAPES || self.kinds[kind.0].trie.is_full();
         if is_full || !self.kinds[kind.0].trie.add(pieces, number) {
             return None;
         }
-        if known.is_none() {
+        if number == self.all.len() {
             self.all.push(shape);
             self.homes.push(kind);
         }

@@ -1,13 +1,12 @@
-//! Events in Everview's own form, as bytes to keep elsewhere and to read back quickly.
+//! Stored events: events in Everview's own format, to keep elsewhere and to read back quickly.
 //!
-//! After the magic and the version come the names of types and sources, the kinds of records with
-//! their shapes, the names of streams, the epochs, the sequence numbers, and then blocks of events
-//! as the log keeps them. The last 16 bytes are the digest of all before them. Numbers are packed,
-//! and a list begins with its length.
+//! The magic and the version are followed by the names of types and sources, the kinds of records
+//! with their shapes, the names of streams, the epochs, the sequence numbers, and then by blocks of
+//! events as the log stores them. The last 16 bytes are the digest of everything before them.
+//! Numbers are packed, and a list begins with its length.
 //!
-//! A shape is told by an example, so that one read back is a shape like any that was learned, and
-//! what stands in its holes is checked before anything is taken: a checksum is no protection
-//! against who means harm.
+//! A shape is stored as an example, from which it is learned again. The values in its holes are
+//! checked before anything is accepted: a checksum is no protection against an attacker.
 
 mod blob;
 mod events;
@@ -19,62 +18,64 @@ use alloc::string::String;
 
 use crate::AppendError;
 use crate::cold::ColdError;
+use crate::version::unread;
 
 /// The first bytes of all stored events.
 const MAGIC: &[u8; 8] = b"evstored";
 
-/// The layout that this version writes and reads.
-const VERSION: u64 = 1;
+/// The first version of the format. It is still written if version 2 adds nothing to the events.
+const FIRST_VERSION: u64 = 1;
+/// The newest version: inputs may say how their times are written.
+const VERSION: u64 = 2;
 
-/// The bytes of the magic and the version.
+/// The size of the magic and the version.
 const HEAD_BYTES: usize = 16;
 
-/// The bytes of the checksum.
 const CHECKSUM_BYTES: usize = 16;
 
-/// Stored events that cannot be used. Nothing was taken.
+/// Stored events that cannot be used. None of them was accepted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum StoredError {
-    /// They are no stored events of Everview's.
-    #[error("these are no stored events of Everview's")]
+    /// The bytes are no stored events.
+    #[error("these are no stored events of Everview")]
     Foreign,
-    /// They are of a layout that this version does not read.
-    #[error("expected stored events of version {VERSION}, found version {found}")]
+    /// The layout is one that this release cannot read, mostly because a later one wrote it.
+    #[error("the stored events are of {}", unread(*.found, VERSION))]
     Version {
-        /// Their version.
+        /// The version of the layout.
         found: u64,
     },
     /// Bytes are missing or changed.
     #[error("the stored events are damaged: {detail} at byte {offset}")]
     Damaged {
-        /// Bytes from their start.
+        /// The offset from the start, in bytes.
         offset: usize,
-        /// What does not hold there.
+        /// The reason.
         detail: &'static str,
     },
-    /// They are more than [`crate::Limits::input_bytes`].
+    /// The bytes are more than [`crate::Limits::input_bytes`].
     #[error("expected at most {limit} bytes, found {found}")]
     TooLarge {
-        /// How many there may be.
+        /// The most bytes that are allowed.
         limit: u64,
-        /// How many there are.
+        /// The number of bytes.
         found: u64,
     },
-    /// What they would follow cannot be read back from where it was spilled to.
+    /// The events before them were spilled and cannot be read back.
     #[error(transparent)]
     Cold(#[from] ColdError),
-    /// The log does not take one of them.
+    /// The log refuses one of the events.
     #[error("event {number} of those stored: {error}")]
     Append {
-        /// Which one, counted from 1.
+        /// The number of that event, counted from 1.
         number: u64,
-        /// Why.
+        /// The reason.
         error: AppendError,
     },
 }
 
-/// What became of stored events.
+/// The outcome of reading stored events.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Taken {
     pub(crate) accepted: u64,
@@ -83,7 +84,7 @@ pub(crate) struct Taken {
     pub(crate) gaps: alloc::vec::Vec<super::Gap>,
 }
 
-/// A field's path, as a kind has it.
+/// The path of a field in a record, if there is one.
 type Path = Option<alloc::vec::Vec<String>>;
 
 #[cfg(test)]

@@ -2,7 +2,8 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::{AppendError, Log};
+use super::segment::{SEGMENT_BYTES, SEGMENT_EVENTS};
+use super::{AppendError, Log, MOST_EVENTS, Seen};
 use crate::{Epoch, NewEvent, Position};
 
 fn event(id: u64, subject: &str) -> NewEvent {
@@ -59,7 +60,7 @@ fn a_deposed_leader_is_fenced() {
 }
 
 #[test]
-fn what_was_cut_off_fences_nobody() {
+fn truncated_epochs_fence_nobody() {
     let mut log = log(&["a"]);
     log.append(Epoch::new(6), &event(2, "a")).unwrap();
     log.truncate(Position::new(1));
@@ -68,7 +69,7 @@ fn what_was_cut_off_fences_nobody() {
 }
 
 #[test]
-fn what_was_cut_off_can_be_appended_again() {
+fn truncated_events_can_be_appended_again() {
     let mut log = log(&["a", "b", "a", "c"]);
     log.truncate(Position::new(2));
 
@@ -101,4 +102,52 @@ fn every_event_keeps_its_own_epoch() {
     }
     let epochs: Vec<_> = log.after(Position::START).map(|event| event.epoch.get()).collect();
     assert_eq!(epochs, [0, 0, 2, 2, 5]);
+}
+
+#[test]
+fn a_segment_ends_when_it_has_many_events_or_many_bytes() {
+    let mut log = Log::new();
+    let text = "x".repeat(SEGMENT_BYTES / 4);
+    let lens = [[text.len(); 9], [0; 9], [0; 9]].concat();
+    let data =
+        |id: u64| format!("{{\"text\":\"{}\"}}", &text[..lens[usize::try_from(id).unwrap() - 1]]);
+    for id in 1..=lens.len() as u64 {
+        log.append(Epoch::new(1), &NewEvent { data: data(id), ..event(id, "a") }).unwrap();
+    }
+    let firsts: Vec<usize> = log.parts.iter().map(|part| part.first).collect();
+    assert_eq!(firsts, [0, 4, 8, 8 + SEGMENT_EVENTS]);
+
+    let mut back = Log::new();
+    back.read_stored(&log.store(Position::START), u64::MAX).unwrap();
+    assert!(back.parts.len() > lens.len().div_ceil(SEGMENT_EVENTS), "a block of many bytes is cut");
+    for log in [&log, &back] {
+        assert!(log.after(Position::START).map(|event| event.data).eq((1..=27).map(data)));
+        assert_eq!(log.stream("a").count(), lens.len());
+    }
+}
+
+#[test]
+fn a_log_that_is_full_refuses_what_it_could_not_find_again() {
+    let mut log = Log { len: MOST_EVENTS - 1, ..Log::new() };
+    log.append(Epoch::new(1), &event(1, "a")).unwrap();
+    let full = log.append(Epoch::new(1), &event(2, "a")).unwrap_err();
+    assert_eq!(full, AppendError::Full { limit: 4_294_967_294 });
+    assert_eq!((log.head().get(), log.version("a")), (4_294_967_294, 1));
+    assert!(log.append(Epoch::new(1), &event(2, "a")).is_err(), "it was not taken for known");
+}
+
+#[test]
+fn a_stream_counts_on_after_more_events_than_a_log_keeps() {
+    let before = u64::from(u32::MAX) - 1;
+    let streams = [("a".to_string(), before), ("b".to_string(), 7)];
+    let base = Position::new(before + 7);
+    let mut log = Log::resumed(base, Epoch::new(1), Seen::default(), streams, []);
+    for (id, subject) in (1..).zip(["a", "b", "a", "a"]) {
+        log.append(Epoch::new(1), &event(id, subject)).unwrap();
+    }
+    let versions = |log: &Log| log.after(base).map(|event| event.version).collect::<Vec<_>>();
+    assert_eq!(versions(&log), [before + 1, 8, before + 2, before + 3]);
+    assert_eq!(log.version_at(base.next()), before + 1);
+    log.truncate(Position::new(base.get() + 3));
+    assert_eq!(versions(&log), [before + 1, 8, before + 2]);
 }

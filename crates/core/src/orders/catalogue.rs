@@ -1,10 +1,10 @@
-//! What the made-up shop sells, and to whom.
+//! The articles and customers of the generated shop.
 
 use alloc::vec::Vec;
 
 use crate::Rng;
 
-/// Articles and their prices in cents, from the one that sells best.
+/// Articles and their prices in cents, the best-selling one first.
 pub(super) const ARTICLES: [(&str, u64); 24] = [
     ("tea-assam-250", 1_290),
     ("coffee-harar-500", 1_850),
@@ -32,7 +32,7 @@ pub(super) const ARTICLES: [(&str, u64); 24] = [
     ("machine-espresso", 64_900),
 ];
 
-/// Regions and how often of a hundred an order comes from there.
+/// Regions, and the percentage of orders that come from each.
 pub(super) const REGIONS: [(&str, u64); 5] =
     [("north", 34), ("west", 27), ("south", 21), ("east", 13), ("islands", 5)];
 
@@ -103,10 +103,10 @@ const LAST: [&str; 50] = [
     "Zhang",
 ];
 
-/// How many different customers there are.
+/// The number of different customers.
 pub(super) const CUSTOMERS: usize = FIRST.len() * LAST.len();
 
-/// The name of a customer. Neighbours in the ranking share neither part of their names.
+/// Returns the first and last name of a customer. Neighbours in the ranking differ in both.
 pub(super) fn customer(rank: usize) -> [&'static str; 2] {
     let first = rank % FIRST.len();
     [FIRST[first], LAST[(rank / FIRST.len() + first * 7) % LAST.len()]]
@@ -120,8 +120,8 @@ pub(super) fn below(rng: &mut Rng, bound: usize) -> usize {
     usize::try_from(rng.below(bound as u64)).unwrap_or(0)
 }
 
-/// Ranks drawn after Zipf's law: the second comes half as often as the first, the third a third.
-/// Whole numbers only, so that every platform draws the same.
+/// Draws ranks by Zipf's law: the second rank comes half as often as the first, the third a third
+/// as often. It uses whole numbers only, so that every platform draws the same.
 #[derive(Debug, Clone)]
 pub(super) struct Zipf {
     cumulated: Vec<u64>,

@@ -1,4 +1,4 @@
-//! A busy shop, made up from a seed.
+//! Generates the commands of a busy shop from a seed.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -17,29 +17,29 @@ const OPENING: Timestamp = Timestamp::from_millis(1_772_438_400_000);
 const SECOND: u64 = 1_000;
 const MINUTE: u64 = 60 * SECOND;
 
-/// A command of the made-up shop, and when it is given.
+/// A command of the generated shop, with its time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Generated {
-    /// When.
+    /// The time.
     pub time: Timestamp,
     /// The stream of the order.
     pub stream: String,
-    /// How many commands the order had before.
+    /// The number of earlier commands for the order.
     pub version: u64,
-    /// What is asked.
+    /// The command.
     pub command: OrderCommand,
-    /// What it comes to: the rules allow everything that is asked here.
+    /// The event that it causes. The rules allow every generated command.
     pub event: OrderEvent,
 }
 
 impl Generated {
-    /// The command as a command bus takes it, safe to be sent twice.
+    /// Returns the command for a command bus. It has a key, so it can safely be sent twice.
     pub fn to_command(&self) -> Command {
         let Self { stream, version, .. } = self;
         Command::new(stream.clone(), &self.command).with_key(format!("{stream}-{version}"))
     }
 
-    /// The event, as a command bus would have named it.
+    /// Returns the event with the id that a command bus would give it.
     pub fn to_event(&self) -> NewEvent {
         let Self { stream, version, .. } = self;
         NewEvent {
@@ -53,10 +53,10 @@ impl Generated {
     }
 }
 
-/// The commands of a made-up shop, in order of time and without end.
+/// The commands of a generated shop, in order of time and without end.
 ///
-/// A few customers buy much and many little; orders come in bursts; some are paid late, some never
-/// and some are called off. The same seed gives the same commands on every platform.
+/// A few customers buy much and many little. Orders come in bursts. Some are paid late, and some
+/// are cancelled. The same seed gives the same commands on every platform.
 ///
 /// ```
 /// use everview_core::orders::OrderStream;
@@ -70,25 +70,25 @@ pub struct OrderStream {
     rng: Rng,
     customers: Zipf,
     articles: Zipf,
-    /// When the next order is placed, in milliseconds.
+    /// The time of the next new order, in milliseconds.
     next_order: i64,
-    /// How many more orders come in the present burst.
+    /// The number of orders that are left in the current burst.
     burst: u64,
     orders: u64,
-    /// What happens next to each order, by time and number.
+    /// The next step of each open order, by time and number.
     open: BTreeMap<(i64, u64), OpenOrder>,
 }
 
 #[derive(Debug, Clone, Copy)]
 struct OpenOrder {
-    next: Step,
+    next: OrderStep,
     version: u64,
     total_cents: i64,
 }
 
 #[derive(Debug, Clone, Copy)]
-enum Step {
-    /// Add an item, and so many after it.
+enum OrderStep {
+    /// Adds an item, and `more` after it.
     Add {
         more: u64,
     },
@@ -98,7 +98,7 @@ enum Step {
 }
 
 impl OrderStream {
-    /// The shop of this seed.
+    /// Creates the shop of this seed.
     pub fn new(seed: u64) -> Self {
         Self {
             rng: Rng::new(seed),
@@ -111,7 +111,7 @@ impl OrderStream {
         }
     }
 
-    /// The events that the commands come to.
+    /// Returns the events that the commands cause.
     pub fn events(self) -> OrderEvents {
         OrderEvents(self)
     }
@@ -130,7 +130,7 @@ impl OrderStream {
         let customer = format!("{first} {last}");
         let region = String::from(self.region());
         let more = self.rng.below(3) + self.rng.below(3);
-        let order = OpenOrder { next: Step::Add { more }, version: 0, total_cents: 0 };
+        let order = OpenOrder { next: OrderStep::Add { more }, version: 0, total_cents: 0 };
         let command =
             OrderCommand::PlaceOrder { customer: customer.clone(), region: region.clone() };
         let event = OrderEvent::OrderPlaced { customer, region };
@@ -140,7 +140,7 @@ impl OrderStream {
 
     fn step(&mut self, place: (i64, u64), mut order: OpenOrder) -> Generated {
         let (asked, next) = match order.next {
-            Step::Add { more } => {
+            OrderStep::Add { more } => {
                 let (article, price) = ARTICLES[self.articles.draw(&mut self.rng)];
                 let sku = String::from(article);
                 let quantity = i64::from(self.rng.chance(250_000)) * self.small() + 1;
@@ -150,20 +150,21 @@ impl OrderStream {
                 let event = OrderEvent::ItemAdded { sku, quantity, price_cents };
                 ((command, event), Some(self.after_item(more)))
             }
-            Step::Pay => {
+            OrderStep::Pay => {
                 let method = String::from(pick(&mut self.rng, &METHODS));
                 let amount_cents = order.total_cents;
                 let command = OrderCommand::PayOrder { method: method.clone() };
                 let event = OrderEvent::OrderPaid { method, amount_cents };
-                let next = if self.rng.chance(30_000) { Step::Cancel } else { Step::Ship };
+                let next =
+                    if self.rng.chance(30_000) { OrderStep::Cancel } else { OrderStep::Ship };
                 ((command, event), Some(next))
             }
-            Step::Ship => {
+            OrderStep::Ship => {
                 let carrier = String::from(pick(&mut self.rng, &CARRIERS));
                 let command = OrderCommand::ShipOrder { carrier: carrier.clone() };
                 ((command, OrderEvent::OrderShipped { carrier }), None)
             }
-            Step::Cancel => {
+            OrderStep::Cancel => {
                 let reason = String::from(pick(&mut self.rng, &REASONS));
                 let command = OrderCommand::CancelOrder { reason: reason.clone() };
                 ((command, OrderEvent::OrderCancelled { reason }), None)
@@ -172,21 +173,21 @@ impl OrderStream {
         self.generated(place, order, asked, next)
     }
 
-    fn after_item(&mut self, more: u64) -> Step {
+    fn after_item(&mut self, more: u64) -> OrderStep {
         match more.checked_sub(1) {
-            Some(more) => Step::Add { more },
-            None if self.rng.chance(70_000) => Step::Cancel,
-            None => Step::Pay,
+            Some(more) => OrderStep::Add { more },
+            None if self.rng.chance(70_000) => OrderStep::Cancel,
+            None => OrderStep::Pay,
         }
     }
 
-    /// Gives out one command, and notes when the order goes on and how.
+    /// Returns one command, and schedules the next step of its order.
     fn generated(
         &mut self,
         (time, number): (i64, u64),
         order: OpenOrder,
         (command, event): (OrderCommand, OrderEvent),
-        next: Option<Step>,
+        next: Option<OrderStep>,
     ) -> Generated {
         if let Some(next) = next {
             let then = self.time_of(time, next);
@@ -197,13 +198,13 @@ impl OrderStream {
         Generated { time, stream, version: order.version, command, event }
     }
 
-    fn time_of(&mut self, now: i64, step: Step) -> i64 {
+    fn time_of(&mut self, now: i64, step: OrderStep) -> i64 {
         match step {
-            Step::Add { .. } => self.later(now, SECOND / 2, 15 * SECOND),
-            Step::Pay if self.rng.chance(150_000) => self.later(now, 5 * MINUTE, 90 * MINUTE),
-            Step::Pay => self.later(now, 3 * SECOND, 2 * MINUTE),
-            Step::Ship => self.later(now, MINUTE, 20 * MINUTE),
-            Step::Cancel => self.later(now, 10 * SECOND, 12 * MINUTE),
+            OrderStep::Add { .. } => self.later(now, SECOND / 2, 15 * SECOND),
+            OrderStep::Pay if self.rng.chance(150_000) => self.later(now, 5 * MINUTE, 90 * MINUTE),
+            OrderStep::Pay => self.later(now, 3 * SECOND, 2 * MINUTE),
+            OrderStep::Ship => self.later(now, MINUTE, 20 * MINUTE),
+            OrderStep::Cancel => self.later(now, 10 * SECOND, 12 * MINUTE),
         }
     }
 
@@ -239,7 +240,7 @@ impl Iterator for OrderStream {
     }
 }
 
-/// The events of a made-up shop, without end; see [`OrderStream`].
+/// The events of a generated shop, without end; see [`OrderStream`].
 ///
 /// ```
 /// use everview_core::orders::OrderStream;

@@ -1,80 +1,80 @@
-//! The commands and events of orders, and how they are written.
+//! The commands and events of orders, and their JSON form.
 
 use alloc::string::String;
 
 use crate::command::{Fields, Message, MessageError, ObjectWriter};
 use crate::json::Json;
 
-/// What can be asked about an order.
+/// A command for an order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum OrderCommand {
-    /// Begin an order.
+    /// Places an order.
     PlaceOrder {
-        /// Who orders.
+        /// The customer.
         customer: String,
-        /// Where it goes.
+        /// The region that it is sent to.
         region: String,
     },
-    /// Put something in it.
+    /// Adds an item.
     AddItem {
         /// The article.
         sku: String,
-        /// How many of it.
+        /// The quantity.
         quantity: i64,
-        /// What one of it costs.
+        /// The price of one article, in cents.
         price_cents: i64,
     },
-    /// Pay it.
+    /// Pays the order.
     PayOrder {
-        /// How: `card`, `transfer`.
+        /// The method, such as `card` or `transfer`.
         method: String,
     },
-    /// Send it on its way.
+    /// Ships the order.
     ShipOrder {
-        /// Who carries it.
+        /// The carrier.
         carrier: String,
     },
-    /// Call it off.
+    /// Cancels the order.
     CancelOrder {
-        /// Why; may be empty.
+        /// The reason, which may be empty.
         reason: String,
     },
 }
 
-/// What happened to an order.
+/// An event of an order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum OrderEvent {
-    /// It began.
+    /// The order was placed.
     OrderPlaced {
-        /// Who ordered.
+        /// The customer.
         customer: String,
-        /// Where it goes.
+        /// The region that it is sent to.
         region: String,
     },
-    /// Something was put in it.
+    /// An item was added.
     ItemAdded {
         /// The article.
         sku: String,
-        /// How many of it.
+        /// The quantity.
         quantity: i64,
-        /// What one of it costs.
+        /// The price of one article, in cents.
         price_cents: i64,
     },
-    /// It was paid.
+    /// The order was paid.
     OrderPaid {
-        /// How.
+        /// The method.
         method: String,
-        /// How much.
+        /// The amount in cents.
         amount_cents: i64,
     },
-    /// It went on its way.
+    /// The order was shipped.
     OrderShipped {
-        /// Who carries it.
+        /// The carrier.
         carrier: String,
     },
-    /// It was called off.
+    /// The order was cancelled.
     OrderCancelled {
-        /// Why.
+        /// The reason.
         reason: String,
     },
 }
@@ -95,7 +95,7 @@ impl Message for OrderCommand {
 
     fn data(&self) -> String {
         match self {
-            Self::PlaceOrder { customer, region } => who_and_where(customer, region),
+            Self::PlaceOrder { customer, region } => customer_and_region(customer, region),
             Self::AddItem { sku, quantity, price_cents } => item(sku, *quantity, *price_cents),
             Self::PayOrder { method } => ObjectWriter::new().text("method", method).finish(),
             Self::ShipOrder { carrier } => ObjectWriter::new().text("carrier", carrier).finish(),
@@ -139,7 +139,7 @@ impl Message for OrderEvent {
 
     fn data(&self) -> String {
         match self {
-            Self::OrderPlaced { customer, region } => who_and_where(customer, region),
+            Self::OrderPlaced { customer, region } => customer_and_region(customer, region),
             Self::ItemAdded { sku, quantity, price_cents } => item(sku, *quantity, *price_cents),
             Self::OrderPaid { method, amount_cents } => ObjectWriter::new()
                 .text("method", method)
@@ -173,7 +173,7 @@ impl Message for OrderEvent {
     }
 }
 
-fn who_and_where(customer: &str, region: &str) -> String {
+fn customer_and_region(customer: &str, region: &str) -> String {
     ObjectWriter::new().text("customer", customer).text("region", region).finish()
 }
 

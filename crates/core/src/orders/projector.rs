@@ -7,7 +7,7 @@ use crate::{Event, ProjectError, Projector, Rows, Value};
 
 /// The view `orders` of [`super::VIEWS`], written in Rust: a row for each order.
 ///
-/// The derived views work over it as over the declared one.
+/// Derived views can read it like the declared one.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct OrderRows;
 
@@ -72,7 +72,8 @@ impl Projector for MinuteRows {
         let OrderEvent::OrderPlaced { .. } = event else {
             return Ok(());
         };
-        // A time is written `2026-03-02T08:00:00.000Z`: its minute is the first sixteen letters.
+        // A time prints as `2026-03-02T08:00:00.000Z`, so its minute is the first sixteen
+        // characters.
         let minute = recorded.time.map_or(Value::Null, |time| Value::text(&time.to_string()[..16]));
         let key = [minute];
         let before = rows.get(&key).map_or(Value::Int(0), |row| row[1].clone());

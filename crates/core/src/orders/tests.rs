@@ -56,7 +56,7 @@ fn cancel() -> OrderCommand {
 }
 
 #[test]
-fn an_order_goes_from_placed_over_paid_to_shipped() {
+fn an_order_is_placed_then_paid_then_shipped() {
     given(&Orders, []).when(place()).then([placed()]);
     given(&Orders, [placed()]).when(add(2, 1_290)).then([added()]);
     given(&Orders, [placed(), added()]).when(pay()).then([paid()]);
@@ -129,7 +129,7 @@ fn quantities_and_prices_have_limits() {
 }
 
 #[test]
-fn texts_that_must_say_something_may_not_be_empty() {
+fn required_texts_may_not_be_empty() {
     let nobody = OrderCommand::PlaceOrder { customer: " ".to_owned(), region: "north".to_owned() };
     given(&Orders, []).when(nobody).then_rejected("expected a customer, found an empty text");
     let nothing = OrderCommand::AddItem { sku: String::new(), quantity: 1, price_cents: 1 };
@@ -151,7 +151,7 @@ fn commands_and_events_are_read_back_as_they_were_written() {
 }
 
 #[test]
-fn dispatching_the_made_up_commands_gives_the_made_up_events() {
+fn dispatching_the_generated_commands_gives_the_generated_events() {
     let mut bus = CommandBus::new();
     bus.register(Orders).unwrap();
     let mut log = Log::new();
@@ -161,21 +161,21 @@ fn dispatching_the_made_up_commands_gives_the_made_up_events() {
         assert!(matches!(outcome, Outcome::Accepted { .. }), "{generated:?}: {outcome:?}");
     }
     let dispatched: Vec<NewEvent> = log.after(Position::START).map(|e| e.to_new()).collect();
-    let made_up: Vec<NewEvent> = OrderStream::new(3).events().take(600).collect();
-    assert_eq!(dispatched, made_up);
+    let generated: Vec<NewEvent> = OrderStream::new(3).events().take(600).collect();
+    assert_eq!(dispatched, generated);
 }
 
 #[test]
-fn another_seed_makes_up_another_shop() {
+fn another_seed_generates_another_shop() {
     let events = |seed| OrderStream::new(seed).events().take(20).collect::<Vec<_>>();
     assert_eq!(events(1), events(1));
     assert_ne!(events(1), events(2));
 }
 
-/// Written down, so that no platform and no change makes up another shop unnoticed: digests in
-/// other tests rest on it.
+/// The expected values are fixed, so that no platform and no change generates another shop
+/// unnoticed: digests in other tests depend on it.
 #[test]
-fn the_made_up_shop_stays_the_same() {
+fn the_generated_shop_stays_the_same() {
     let mut hasher = Xxh3::new();
     let mut last = String::new();
     for event in OrderStream::new(42).events().take(100_000) {
@@ -187,7 +187,7 @@ fn the_made_up_shop_stays_the_same() {
 }
 
 #[test]
-fn the_made_up_shop_is_a_realistic_one() {
+fn the_generated_shop_is_realistic() {
     let generated: Vec<Generated> = OrderStream::new(42).take(60_000).collect();
     assert!(generated.is_sorted_by_key(|one| one.time));
     let mut types: BTreeMap<&str, usize> = BTreeMap::new();

@@ -1,7 +1,7 @@
-//! Events a batch at a time, as the columns that views read.
+//! Reads events in batches, as the columns that views use.
 //!
-//! What views read of the data of an event is taken out of the log once for all of them, by a plan
-//! that is made once for each shape.
+//! The values that views use are read from the log once for all views. A plan for each shape says
+//! where they are.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -10,36 +10,37 @@ use super::field::{Paths, number_error};
 use super::scope::{EventNames, NameCells};
 use crate::cell::{Cell, Dictionary};
 use crate::json::{Json, unescape};
-use crate::log::{EventText, Finding, Held, Holes, Kept, Shape, text};
+use crate::log::{EventText, Finding, HoleValue, Holes, Kept, Shape, json, text};
 use crate::sql::EvaluateError;
 use crate::upcast::{Lifted, Upcasters};
 use crate::{Log, Position, Timestamp, UpcastError, Value};
 
-/// How many events are looked at together.
+/// The number of events in a batch.
 pub(crate) const BATCH_EVENTS: u64 = 512;
 
-/// Some events that follow each other, mostly without those that no view reads.
+/// A batch of consecutive events. It usually lacks those that no view uses.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Batch {
-    columns: Columns,
-    /// Of each shape, how its events are read.
-    plans: Vec<Option<Plan>>,
-    /// Events that no upcaster could lift, with their types.
+pub(crate) struct EventBatch {
+    columns: BatchColumns,
+    /// The plan for each shape.
+    plans: Vec<Option<ShapePlan>>,
+    /// The events that could not be upcast, with their types.
     unlifted: Vec<(String, Position, UpcastError)>,
     text: EventText,
 }
 
-/// What is known of the events of a batch.
+/// The events of a batch with their values.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Columns {
+pub(crate) struct BatchColumns {
     pub(crate) events: Vec<BatchEvent>,
-    /// What each event has at the paths that are read, one event after the other.
+    /// The values at the paths in use, one event after the other.
     cells: Vec<Cell>,
-    /// The texts of what is read as JSON. A cell holds the number of its text, counted from 1, and
-    /// here is where it ends.
+    /// The texts of the values that are read as JSON. The cell of such a value is the number of its
+    /// text, from 1.
     json: String,
+    /// The end of each text in `json`.
     json_ends: Vec<usize>,
-    /// Numbers that cannot be kept, each with the place of its cell.
+    /// The numbers that are too large, each with the index of its cell.
     unreadable: Vec<(usize, EvaluateError)>,
 }
 
@@ -49,68 +50,68 @@ pub(crate) struct BatchEvent {
     pub(crate) position: Position,
     pub(crate) time: Option<Timestamp>,
     pub(crate) names: EventNames,
-    /// The number of its type as the views see it, by which they know what to do with it.
+    /// The number of its type. It selects the clauses that a view applies.
     pub(crate) kind: u32,
-    /// The log's number of its stream.
+    /// The number of its stream in the log.
     pub(crate) stream: u32,
 }
 
-/// What is known of a type of event.
+/// The properties of an event type.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct KindOf {
     pub(crate) number: u32,
-    /// Whether a view reads such events.
+    /// True if a view uses such events.
     pub(crate) is_read: bool,
-    /// Whether an upcaster may begin at them.
+    /// True if an upcaster may begin with such events.
     pub(crate) is_lifted: bool,
 }
 
 impl KindOf {
-    /// Of an event that views do not get to see.
+    /// The kind of events that are hidden from all views.
     const NONE: Self = Self { number: u32::MAX, is_read: false, is_lifted: false };
 }
 
-/// How the events of a shape are read.
+/// The plan for reading events of one shape.
 #[derive(Debug, Clone, Default)]
-struct Plan {
+struct ShapePlan {
     kind: KindOf,
-    /// Whether something is read that stands in no hole, so that the text has to be looked at.
+    /// True if a value is not in a hole, so that the text must be searched.
     is_text: bool,
-    /// The holes with what is read, in order, each with the slot.
+    /// The holes to read, in order, each with its slot.
     takes: Vec<(usize, usize)>,
-    /// How many of the holes have to be passed.
+    /// The number of holes to pass.
     holes: usize,
-    /// What all events of the shape share, by slot.
+    /// The values that all events of the shape share, by slot.
     shared: Vec<(usize, Cell)>,
     event_type: Cell,
     source: Cell,
 }
 
-/// What a batch is read from.
-pub(crate) struct Reading<'a> {
+/// The sources from which a batch is read.
+pub(crate) struct BatchSource<'a> {
     pub(crate) log: &'a Log,
     pub(crate) paths: &'a Paths,
     pub(crate) names: &'a mut NameCells,
     pub(crate) dictionary: &'a mut Dictionary,
     pub(crate) upcasters: &'a Upcasters,
-    /// Whether the events that no view reads matter too.
+    /// True to include events that no view uses.
     pub(crate) all: bool,
-    /// What is known of a type of event, by its name.
+    /// Returns the properties of an event type by its name.
     pub(crate) kind_of: &'a mut dyn FnMut(&str) -> KindOf,
 }
 
-impl Batch {
-    pub(crate) fn columns(&self) -> &Columns {
+impl EventBatch {
+    pub(crate) fn columns(&self) -> &BatchColumns {
         &self.columns
     }
 
-    /// Events that no upcaster could lift, with their types.
+    /// Returns the events that could not be upcast, with their types.
     pub(crate) fn unlifted(&self) -> &[(String, Position, UpcastError)] {
         &self.unlifted
     }
 
-    /// Reads the events after a position, up to the last.
-    pub(crate) fn read(&mut self, from: &mut Reading<'_>, after: Position, last: Position) {
+    /// Reads the events after a position, up to and including `last`.
+    pub(crate) fn read(&mut self, from: &mut BatchSource<'_>, after: Position, last: Position) {
         self.columns.clear();
         self.unlifted.clear();
         for number in after.next().get()..=last.get() {
@@ -119,7 +120,7 @@ impl Batch {
     }
 
     #[inline]
-    fn read_event(&mut self, from: &mut Reading<'_>, position: Position) -> Option<()> {
+    fn read_event(&mut self, from: &mut BatchSource<'_>, position: Position) -> Option<()> {
         let log = from.log;
         let (segment, index) = log.segment_of(position)?;
         let (entry, kept) = segment.open(index)?;
@@ -129,7 +130,7 @@ impl Batch {
         let shape = log.shape(number)?;
         if self.plans.get(number).is_none_or(Option::is_none) {
             self.plans.resize(self.plans.len().max(number + 1), None);
-            self.plans[number] = Some(Plan::new(shape, from));
+            self.plans[number] = Some(ShapePlan::new(shape, from));
         }
         let plan = self.plans[number].as_ref()?;
         if plan.kind.is_lifted || plan.is_text {
@@ -146,9 +147,9 @@ impl Batch {
         Some(())
     }
 
-    /// Reads an event by its text.
+    /// Reads an event by searching its text.
     #[cold]
-    fn read_text(&mut self, from: &mut Reading<'_>, position: Position) -> Option<()> {
+    fn read_text(&mut self, from: &mut BatchSource<'_>, position: Position) -> Option<()> {
         let codes = from.log.glance(position)?;
         let event = from.log.read(position, &mut self.text)?;
         let mut kind = (from.kind_of)(event.event_type);
@@ -181,8 +182,8 @@ impl Batch {
     }
 }
 
-impl Plan {
-    fn new(shape: &Shape, from: &mut Reading<'_>) -> Self {
+impl ShapePlan {
+    fn new(shape: &Shape, from: &mut BatchSource<'_>) -> Self {
         let mut plan = Self {
             kind: (from.kind_of)(from.log.type_name(shape.event_type)),
             holes: shape.time.map_or(0, |hole| hole + 1),
@@ -209,12 +210,12 @@ impl Plan {
     }
 }
 
-impl Columns {
-    /// What an event has in a slot: NULL if it has nothing there.
+impl BatchColumns {
+    /// Returns the value of an event in a slot. It is NULL if the event has none.
     ///
     /// # Errors
     ///
-    /// When it is a number that cannot be kept.
+    /// Returns an error if the value is a number that is too large to be kept.
     #[inline]
     pub(crate) fn value(
         &self,
@@ -235,7 +236,7 @@ impl Columns {
         found.map_or(EvaluateError::Overflow { operation: "number" }, |(_, error)| error.clone())
     }
 
-    /// The JSON that an event has in a slot that is read as such.
+    /// Returns the JSON of an event in a slot that is read as JSON.
     pub(crate) fn json(&self, event: usize, slot: usize, paths: &Paths) -> Option<Json<'_>> {
         let number = self.cells[event * paths.len() + slot].small_integer()?;
         let number = usize::try_from(number).ok()?;
@@ -251,21 +252,21 @@ impl Columns {
         self.unreadable.clear();
     }
 
-    /// Room for the cells of one more event.
+    /// Adds the cells of the next event, and returns the index of the first one.
     fn begin(&mut self, paths: &Paths) -> usize {
         let start = self.cells.len();
         self.cells.resize(start + paths.len(), Cell::NULL);
         start
     }
 
-    /// Takes what stands in the holes of an event; its time.
+    /// Reads the values in the holes of an event. Returns its time.
     #[inline]
     fn take(
         &mut self,
-        plan: &Plan,
+        plan: &ShapePlan,
         (shape, mut holes): (&Shape, Holes<'_>),
         subject: Cell,
-        from: &mut Reading<'_>,
+        from: &mut BatchSource<'_>,
     ) -> Option<Timestamp> {
         let start = self.begin(from.paths);
         for (slot, cell) in &plan.shared {
@@ -276,7 +277,7 @@ impl Columns {
         for hole in 0..plan.holes {
             let held = holes.next(shape, hole);
             if shape.time == Some(hole) {
-                time = held.time();
+                time = held.time(shape.times);
             }
             while let Some((_, slot)) = takes.next_if(|(taken, _)| *taken == hole) {
                 self.cells[start + slot] = if from.paths.is_json(*slot) {
@@ -292,27 +293,27 @@ impl Columns {
     #[inline]
     fn cell(
         &mut self,
-        held: Held<'_>,
+        held: HoleValue<'_>,
         subject: Cell,
         place: (usize, usize),
-        from: &mut Reading<'_>,
+        from: &mut BatchSource<'_>,
     ) -> Cell {
         match held {
-            Held::Text(bytes, false) => from.dictionary.text_bytes(bytes),
-            Held::Text(bytes, true) => from.dictionary.text(&unescape(text(bytes))),
-            Held::Moment(time) => Dictionary::moment(time),
-            Held::Integer(number) => from.dictionary.integer(number),
-            Held::Subject => subject,
-            Held::Json(bytes) => self.value_of(Json::from_checked(text(bytes)), place, from),
+            HoleValue::Text(bytes, false) => from.dictionary.text_bytes(bytes),
+            HoleValue::Text(bytes, true) => from.dictionary.text(&unescape(text(bytes))),
+            HoleValue::Moment(time) => Dictionary::moment(time),
+            HoleValue::Integer(number) => from.dictionary.integer(number),
+            HoleValue::Subject => subject,
+            HoleValue::Json(bytes) => self.value_of(json(bytes), place, from),
         }
     }
 
-    /// The cell of a JSON value that belongs at a place, in a slot.
+    /// Returns the cell of a JSON value for a place in the columns.
     fn value_of(
         &mut self,
         json: Json<'_>,
         (at, slot): (usize, usize),
-        from: &mut Reading<'_>,
+        from: &mut BatchSource<'_>,
     ) -> Cell {
         if let Some(value) = Value::from_json(json) {
             return from.dictionary.cell(&value);
@@ -321,23 +322,25 @@ impl Columns {
         Cell::UNREADABLE
     }
 
-    fn keep_json(&mut self, held: Held<'_>) -> Cell {
+    fn keep_json(&mut self, held: HoleValue<'_>) -> Cell {
         match held {
-            Held::Json(bytes) => self.push_json(text(bytes)),
-            Held::Integer(_) => self.push_json("0"),
-            Held::Text(..) | Held::Moment(_) | Held::Subject => self.push_json("\"\""),
+            HoleValue::Json(bytes) => self.push_json(json(bytes).text()),
+            HoleValue::Integer(_) => self.push_json("0"),
+            HoleValue::Text(..) | HoleValue::Moment(_) | HoleValue::Subject => {
+                self.push_json("\"\"")
+            }
         }
     }
 
-    /// Keeps the text of a JSON value; the cell that stands for it.
+    /// Stores the text of a JSON value and returns its cell.
     fn push_json(&mut self, json: &str) -> Cell {
         self.json.push_str(json);
         self.json_ends.push(self.json.len());
         Cell::of_count(self.json_ends.len())
     }
 
-    /// Looks for the paths in the data of an event.
-    fn look(&mut self, data: &str, from: &mut Reading<'_>) {
+    /// Finds the values in the data of an event.
+    fn look(&mut self, data: &str, from: &mut BatchSource<'_>) {
         let start = self.begin(from.paths);
         let paths = from.paths;
         paths.find(Json::from_checked(data), &mut |slot, json| {

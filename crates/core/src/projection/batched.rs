@@ -7,33 +7,32 @@ use core::fmt;
 
 use super::ProjectError;
 use crate::cell::{Cell, Dictionary};
-use crate::engine::Recorder;
-use crate::table::{Change, Table};
+use crate::table::{CellChange, Recorder, Table};
 use crate::upcast::Lifted;
 use crate::{Event, Row, Value};
 
-/// A pure fold from events to the rows of a view that takes many events at once: for code that is
-/// costly to call, such as that of another language.
+/// A pure function from events to the rows of a view that takes many events at once. It suits code
+/// that is costly to call, such as that of another language.
 ///
-/// As with a [`crate::Projector`], the same events give the same rows. How they are divided into
-/// batches is nobody's promise, so nothing may depend on it: an event sees the rows as the ones
-/// before it left them, within a batch too.
+/// As with a [`crate::Projector`], the same events must give the same rows. This must not depend on
+/// how the events are divided into batches: each event sees the rows as the events before it left
+/// them, within a batch too.
 pub trait BatchProjector: fmt::Debug {
-    /// The columns of the key, which come first.
+    /// Returns the columns of the key, which come first.
     fn key(&self) -> Vec<String>;
 
-    /// The other columns.
+    /// Returns the other columns.
     fn columns(&self) -> Vec<String>;
 
-    /// Whether it folds events of this type; others are ignored.
+    /// Returns true if it folds events of this type. Others are ignored.
     fn reads(&self, event_type: &str) -> bool;
 
-    /// Folds events, in their order, and answers for each what it does.
+    /// Folds events in their order, and returns the changes of each.
     ///
-    /// `row` gives rows, with all columns, as they were before the first of the events. After one
-    /// that is refused, those of the same subject wait, so they must be passed over and leave no
-    /// trace in what later ones see; what is answered for them is not looked at. With fewer answers
-    /// than events, it is asked again for the rest.
+    /// `row` returns a row with all columns, as it was before the first of these events. When an
+    /// event is refused, later events of the same subject wait behind it. They must be skipped and
+    /// must not affect other events; their results are ignored. If there are fewer results than
+    /// events, the function is called again for the rest.
     fn project(
         &self,
         events: &[Event<'_>],
@@ -41,10 +40,10 @@ pub trait BatchProjector: fmt::Debug {
     ) -> Vec<Result<Vec<RowChange>, ProjectError>>;
 }
 
-/// What an event does to one row.
+/// The change of one row by an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RowChange {
-    /// The row's name: a value for each column of the key.
+    /// The row's key: a value for each of its columns.
     pub key: Vec<Value>,
     /// The values of the other columns; none removes the row.
     pub values: Option<Vec<Value>>,
@@ -52,19 +51,19 @@ pub struct RowChange {
 
 /// An event to fold into a view.
 #[derive(Debug)]
-pub(crate) struct Pending<'a> {
-    /// As the log keeps it.
+pub(crate) struct PendingEvent<'a> {
+    /// The event as the log has it.
     pub(crate) event: Event<'a>,
-    /// What an upcaster made of it, if one did.
+    /// The event's type and data after upcasting, if an upcaster applied.
     pub(crate) lifted: Option<Lifted>,
-    /// The log's number of its subject.
+    /// The number of its stream in the log.
     pub(crate) stream: u32,
     /// Its number in the histories.
     pub(crate) number: u32,
 }
 
-impl Pending<'_> {
-    /// The event as the view sees it.
+impl PendingEvent<'_> {
+    /// Returns the event as the view sees it.
     fn seen(&self) -> Event<'_> {
         let Event { position, epoch, version, source, subject, time, .. } = self.event;
         let (event_type, data) = match &self.lifted {
@@ -76,43 +75,46 @@ impl Pending<'_> {
     }
 }
 
-/// What folds events in batches, and where they go.
+/// A batch projector, and the table that it writes to.
 #[derive(Debug)]
 pub(crate) struct Batched<'a> {
     pub(crate) projector: &'a dyn BatchProjector,
     pub(crate) table: &'a mut Table,
     pub(crate) dictionary: &'a mut Dictionary,
-    /// Room for what one event does.
-    pub(crate) changes: &'a mut Vec<Change>,
+    /// A buffer for the changes of one event.
+    pub(crate) changes: &'a mut Vec<CellChange>,
 }
 
 impl Batched<'_> {
-    /// Folds events; `refuse` is told of those that are set aside.
+    /// Folds events. Calls `refuse` for each event that is set aside.
     pub(crate) fn fold(
         &mut self,
-        mut events: Vec<Pending<'_>>,
+        mut events: Vec<PendingEvent<'_>>,
         refuse: &mut dyn FnMut(&Event<'_>, ProjectError),
     ) {
         loop {
-            events.retain(|Pending { event, stream, .. }| self.is_free(event, *stream, refuse));
+            events
+                .retain(|PendingEvent { event, stream, .. }| self.is_free(event, *stream, refuse));
             if events.is_empty() {
                 break;
             }
-            let asked: Vec<Event<'_>> = events.iter().map(Pending::seen).collect();
+            let asked: Vec<Event<'_>> = events.iter().map(PendingEvent::seen).collect();
             let row = |key: &[Value]| {
                 let slot = self.table.find_values(key, self.dictionary)?;
                 Some(self.dictionary.values(self.table.row(slot)?))
             };
             let mut answers = self.projector.project(&asked, &row);
             if answers.is_empty() {
-                answers.push(Err(ProjectError::Refused("there is no answer to it".into())));
+                answers.push(Err(ProjectError::Refused(
+                    "the projector returned no result for it".into(),
+                )));
             }
             let taken = self.take(&events, answers, refuse);
             events.drain(..taken);
         }
     }
 
-    /// Whether an event waits behind no other.
+    /// Returns true if an event waits behind no other. Otherwise calls `refuse`.
     fn is_free(
         &self,
         event: &Event<'_>,
@@ -126,27 +128,27 @@ impl Batched<'_> {
         first.is_none()
     }
 
-    /// Takes answers in; how many.
+    /// Applies the results of events. Returns how many are done.
     fn take(
         &mut self,
-        events: &[Pending<'_>],
+        events: &[PendingEvent<'_>],
         answers: Vec<Result<Vec<RowChange>, ProjectError>>,
         refuse: &mut dyn FnMut(&Event<'_>, ProjectError),
     ) -> usize {
         let mut taken = 0;
-        for (Pending { event, stream, number, .. }, answer) in events.iter().zip(answers) {
+        for (PendingEvent { event, stream, number, .. }, answer) in events.iter().zip(answers) {
             taken += 1;
             if !self.is_free(event, *stream, refuse) {
                 continue;
             }
-            let was_taken_for_good = answer.is_ok();
+            let is_accepted_by_projector = answer.is_ok();
             match answer.and_then(|changes| self.put(&changes)) {
                 Ok(()) => self.table.history.push(*number, self.changes),
                 Err(error) => {
                     self.table.aside.add(*stream, event.position);
                     refuse(event, error);
-                    if was_taken_for_good {
-                        // The answers to later events may rest on it.
+                    if is_accepted_by_projector {
+                        // The results of later events may depend on it.
                         break;
                     }
                 }
@@ -155,7 +157,7 @@ impl Batched<'_> {
         taken
     }
 
-    /// Does what an event does, or nothing.
+    /// Applies all changes of an event, or none.
     fn put(&mut self, changes: &[RowChange]) -> Result<(), ProjectError> {
         self.changes.clear();
         let (expected, key_width) = (self.table.columns.len(), self.table.key_width());

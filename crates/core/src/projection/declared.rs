@@ -1,4 +1,5 @@
-//! Table views that are data.
+//! Table views that are declared as data: their compiled form, and how events are folded into their
+//! rows.
 
 mod column;
 mod compile;
@@ -15,29 +16,29 @@ use alloc::vec::Vec;
 use super::{EventScope, ProjectError};
 use crate::ColumnType;
 use crate::cell::Cell;
-use crate::engine::Recorder;
 use crate::sql::Name;
-use crate::table::Table;
-use item::Item;
-use pending::Pending;
-use plan::{Change, Compute, Effect, RowScope};
+use crate::table::{Recorder, Table};
+use item::ArrayItem;
+use pending::PendingRows;
+use plan::{ClauseScope, CompiledClause, Compute, Effect};
 pub(crate) use trace::Traced;
 
-/// A declared table view at work.
+/// A compiled table view.
 #[derive(Debug, Clone)]
 pub(crate) struct Declared {
     key: Vec<KeyPart>,
     each: Option<Each>,
     pub(crate) columns: Vec<String>,
     pub(crate) key_columns: usize,
-    /// What the values of the columns are, where that is said or can be told.
+    /// The types of the columns, where they are declared or can be inferred.
     pub(crate) types: Vec<Option<ColumnType>>,
-    /// What is in the columns of a row before anything was put there.
+    /// The values of a new row.
     defaults: Vec<Cell>,
-    changes: Vec<Change>,
-    /// Of each type of event that is named, the numbers of the changes that it goes through.
+    /// The clauses.
+    changes: Vec<CompiledClause>,
+    /// The clauses that apply to each event type with its own entry, by their indexes.
     plans: Vec<(String, Vec<usize>)>,
-    /// Those that an event of any other type goes through.
+    /// The clauses that apply to events of all other types.
     any: Vec<usize>,
 }
 
@@ -45,41 +46,44 @@ pub(crate) struct Declared {
 struct KeyPart {
     value: Compute,
     column_type: Option<ColumnType>,
-    /// The column that shows it; a part whose column the view changes itself has none.
+    /// The column that shows this part. There is none if the view itself changes that column.
     column: Option<usize>,
 }
 
-/// The array that an event is unnested by.
+/// The array by which an event is unnested.
 #[derive(Debug, Clone)]
 struct Each {
-    /// Where it is in the data.
+    /// The slot of the array in the data.
     slot: usize,
-    /// The paths into an element that are read.
+    /// The paths into an element that are in use.
     paths: Vec<Name>,
 }
 
-/// Room that is used again from event to event.
+/// Buffers that are reused from event to event.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Scratch {
     key: Vec<Cell>,
-    pending: Pending,
+    pending: PendingRows,
     staged: Vec<Cell>,
 }
 
 impl Declared {
-    /// The number of the plan for events of this type, if they do anything.
+    /// Returns the number of the plan for events of this type, if they have any effect.
     pub(crate) fn clauses(&self, event_type: &str) -> Option<usize> {
         let own = self.plans.iter().position(|(name, _)| name == event_type);
         own.or((!self.any.is_empty()).then_some(self.plans.len()))
     }
 
-    /// How many parts its key has.
+    /// Returns the number of parts of the key.
     pub(crate) fn key_width(&self) -> usize {
         self.key.len()
     }
 
-    /// Folds an event into its rows. All of them are decided on before one goes through the door;
-    /// if it is refused, its keys are set aside.
+    /// Folds an event into its rows. All changes are computed before the first one is applied.
+    ///
+    /// If the event is refused, its keys are set aside, so that later events of these keys wait. A
+    /// number that is too large is an exception: no other definition could accept it, so nothing
+    /// waits for it.
     pub(crate) fn fold(
         &self,
         plan: usize,
@@ -88,8 +92,10 @@ impl Declared {
         recorder: &mut Recorder<'_>,
     ) -> Result<(), ProjectError> {
         let decided = self.decide(plan, event, scratch, recorder.table);
-        if decided.is_err() {
-            self.set_aside(event, &mut scratch.key, recorder.table);
+        if let Err(error) = &decided {
+            if !error.is_number() {
+                self.set_aside(event, &mut scratch.key, recorder.table);
+            }
             return decided;
         }
         for (slot, row) in scratch.pending.changed(self.columns.len()) {
@@ -108,13 +114,13 @@ impl Declared {
         scratch.pending.clear();
         let plan = self.plans.get(plan).map_or(&self.any, |(_, plan)| plan);
         match &self.each {
-            None => self.fold_row(plan, RowScope::new(event, None), scratch, table)?,
+            None => self.fold_row(plan, ClauseScope::new(event, None), scratch, table)?,
             Some(each) => {
                 let elements = item::elements(event.json(each.slot))
                     .map_err(|error| ProjectError::Evaluate { place: "each".into(), error })?;
                 for (index, element) in elements.into_iter().flatten().enumerate() {
-                    let item = Item { index, element, paths: &each.paths };
-                    let scope = RowScope::new(event, Some(item));
+                    let item = ArrayItem { index, element, paths: &each.paths };
+                    let scope = ClauseScope::new(event, Some(item));
                     self.fold_row(plan, scope, scratch, table)
                         .map_err(|error| ProjectError::Element { index, error: Box::new(error) })?;
                 }
@@ -123,29 +129,29 @@ impl Declared {
         Ok(())
     }
 
-    /// Sets aside every key of an event that can be computed.
+    /// Sets aside all keys of an event that can be computed.
     #[cold]
     fn set_aside(&self, event: &mut EventScope<'_>, key: &mut Vec<Cell>, table: &mut Table) {
         let position = event.event.position;
-        let mut set_aside = |mut scope: RowScope<'_, '_>| {
+        let mut set_aside = |mut scope: ClauseScope<'_, '_>| {
             if self.find_key(&mut scope, key).is_ok() {
                 let slot = table.slot(key);
                 table.aside.add(slot, position);
             }
         };
-        let Some(each) = &self.each else { return set_aside(RowScope::new(event, None)) };
+        let Some(each) = &self.each else { return set_aside(ClauseScope::new(event, None)) };
         let elements = item::elements(event.json(each.slot)).ok().flatten();
         for (index, element) in elements.into_iter().flatten().enumerate() {
-            let item = Item { index, element, paths: &each.paths };
-            set_aside(RowScope::new(event, Some(item)));
+            let item = ArrayItem { index, element, paths: &each.paths };
+            set_aside(ClauseScope::new(event, Some(item)));
         }
     }
 
-    /// Takes the row that the event, or an element of it, belongs to through the plan.
+    /// Applies the clauses to the row of an event or of an array element.
     fn fold_row(
         &self,
         plan: &[usize],
-        scope: RowScope<'_, '_>,
+        scope: ClauseScope<'_, '_>,
         scratch: &mut Scratch,
         table: &mut Table,
     ) -> Result<(), ProjectError> {
@@ -182,7 +188,7 @@ impl Declared {
 
     fn find_key(
         &self,
-        scope: &mut RowScope<'_, '_>,
+        scope: &mut ClauseScope<'_, '_>,
         key: &mut Vec<Cell>,
     ) -> Result<(), ProjectError> {
         key.clear();
@@ -200,7 +206,7 @@ impl Declared {
         Ok(())
     }
 
-    /// Makes `row` what a row of this key is before anything was put there.
+    /// Resets `row` to a new row with this key.
     fn begin_row(&self, key: &[Cell], row: &mut [Cell]) {
         row.copy_from_slice(&self.defaults);
         for (cell, part) in key.iter().zip(&self.key) {

@@ -1,35 +1,39 @@
-//! The parts of an event's data that some view reads.
+//! The parts of events that views use.
 
-use alloc::string::ToString as _;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use crate::Value;
 use crate::cell::{Cell, Dictionary};
 use crate::json::Json;
-use crate::sql::{EvaluateError, Name, Step};
+use crate::sql::{EvaluateError, Name, PathStep};
 
-/// Every path into `data` that is read, as a tree, each with the number of its slot.
+/// The paths into the data that views use, as a tree. Each path has a slot.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Paths {
     root: Node,
-    /// Of each slot, its path and whether it is read as JSON rather than as a value.
+    /// The path of each slot. The flag is true if the value is read as JSON.
     slots: Vec<(Name, bool)>,
+    /// The attributes in use that not all events have, such as the extensions of `CloudEvents`.
+    attributes: Vec<String>,
+    /// The attributes that the events have. If this is set, other names are refused.
+    pub(crate) known_attributes: Option<Vec<String>>,
 }
 
 #[derive(Debug, Clone, Default)]
 struct Node {
-    /// The slots of the value and of the JSON, if they are read.
+    /// The slot for the value and the one for the JSON, if they are in use.
     slots: [Option<usize>; 2],
-    children: Vec<(Step, Node)>,
+    children: Vec<(PathStep, Node)>,
 }
 
 impl Paths {
-    /// The slot of a path, whose first step is `data`.
+    /// Returns the slot of a path, whose first step is `data`.
     pub(crate) fn slot(&mut self, name: &Name) -> usize {
         self.slot_as(name, false)
     }
 
-    /// The slot of a path that is read as JSON.
+    /// Returns the slot of a path that is read as JSON.
     pub(crate) fn json_slot(&mut self, name: &Name) -> usize {
         self.slot_as(name, true)
     }
@@ -50,12 +54,26 @@ impl Paths {
         })
     }
 
-    /// How many slots there are.
+    /// Returns the number of an attribute.
+    pub(crate) fn attribute(&mut self, name: &str) -> usize {
+        let known = self.attributes.iter().position(|known| known == name);
+        known.unwrap_or_else(|| {
+            self.attributes.push(name.into());
+            self.attributes.len() - 1
+        })
+    }
+
+    /// Returns the name of an attribute.
+    pub(crate) fn attribute_name(&self, number: usize) -> &str {
+        &self.attributes[number]
+    }
+
+    /// Returns the number of slots.
     pub(crate) fn len(&self) -> usize {
         self.slots.len()
     }
 
-    /// The slots in order.
+    /// Returns the paths of all slots, in order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &(Name, bool)> {
         self.slots.iter()
     }
@@ -68,7 +86,7 @@ impl Paths {
         self.slots[slot].1
     }
 
-    /// Finds the paths in an event's data, and tells of each slot what is there.
+    /// Finds the paths in the data of an event, and calls `found` with each slot and its value.
     pub(crate) fn find(&self, data: Json<'_>, found: &mut impl FnMut(usize, Json<'_>)) {
         self.root.visit(data, found);
     }
@@ -86,14 +104,14 @@ impl Node {
         while let Some((name, value)) = members.next_as_written() {
             let Some(name) = name.as_str() else { continue };
             for (step, child) in &self.children {
-                if matches!(step, Step::Field(field) if *field == name) {
+                if step.is_field(&name) {
                     child.visit(value, found);
                 }
             }
         }
         for (index, value) in json.elements().enumerate() {
             for (step, child) in &self.children {
-                if *step == Step::Element(index) {
+                if *step == PathStep::Element(index) {
                     child.visit(value, found);
                 }
             }
@@ -101,7 +119,7 @@ impl Node {
     }
 }
 
-/// The cell of a JSON value, which was found under this name.
+/// Returns the cell of the JSON value with this name.
 pub(super) fn cell(
     json: Json<'_>,
     name: &Name,
@@ -111,7 +129,7 @@ pub(super) fn cell(
     Ok(dictionary.cell(&value))
 }
 
-/// Says that a number, which was found under this name, cannot be kept.
+/// Returns the error for a number that is too large.
 pub(super) fn number_error(json: Json<'_>, name: &Name) -> EvaluateError {
     EvaluateError::Number { path: name.to_string(), text: json.text().chars().take(60).collect() }
 }

@@ -7,14 +7,14 @@ use core::fmt;
 use super::ProjectError;
 use crate::cell::{Cell, Dictionary};
 use crate::command::Message;
-use crate::engine::Recorder;
 use crate::json::Json;
+use crate::table::Recorder;
 use crate::{Event, Row, Value};
 
-/// A pure fold from typed events to the rows of a view.
+/// A pure function from typed events to the rows of a view.
 ///
-/// The same events give the same rows: a projector reads nothing but its arguments. Rewind, replay
-/// and the digests rest on that.
+/// A projector reads nothing but its arguments, so the same events give the same rows. Rewinding,
+/// replaying and digests depend on that.
 ///
 /// ```
 /// use everview_core::command::{Fields, Message, MessageError, ObjectWriter};
@@ -84,7 +84,7 @@ use crate::{Event, Row, Value};
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub trait Projector: fmt::Debug {
-    /// The events it understands; others are ignored.
+    /// The events that it folds. Others are ignored.
     type Event: Message;
 
     /// The columns of the key, which come first.
@@ -97,8 +97,8 @@ pub trait Projector: fmt::Debug {
     ///
     /// # Errors
     ///
-    /// Why it cannot; whatever it did to the rows before is undone, and the later events of the
-    /// same stream wait behind this one.
+    /// Returns an error if it refuses the event. What it did to the rows is then undone, and later
+    /// events of the same stream wait behind this one.
     fn project(
         &self,
         event: Self::Event,
@@ -115,17 +115,17 @@ pub struct Rows<'a> {
 }
 
 impl Rows<'_> {
-    /// A row with all its columns, the key's first.
+    /// Returns a row with all its columns, those of the key first.
     pub fn get(&self, key: &[Value]) -> Option<Row> {
         let slot = self.recorder.table.find_values(key, self.dictionary)?;
         Some(self.dictionary.values(self.recorder.table.row(slot)?))
     }
 
-    /// Puts a row in the place of what the key names: `values` are those of the other columns.
+    /// Writes the row with this key. `values` are those of the other columns.
     ///
     /// # Errors
     ///
-    /// When the key or the values are not as many as their columns.
+    /// Returns an error if the key or the values do not have as many values as columns.
     pub fn put(&mut self, key: &[Value], values: &[Value]) -> Result<(), ProjectError> {
         let expected = self.recorder.table.columns.len();
         let found = key.len() + values.len();
@@ -148,12 +148,12 @@ impl Rows<'_> {
     }
 }
 
-/// A projector of any kind of event.
+/// A projector, whatever its type of events.
 pub(crate) trait AnyProjector: fmt::Debug {
     fn columns(&self) -> Vec<String>;
     fn key_columns(&self) -> usize;
     fn reads(&self, event_type: &str) -> bool;
-    /// Folds an event of the stream with this number; on an error the rows are as before.
+    /// Folds an event of the stream with this number. After an error the rows are as before.
     fn fold(
         &self,
         event: &Event<'_>,

@@ -1,40 +1,40 @@
-//! What table views can see of an event.
+//! Gives table views access to the parts of an event.
 
-use super::batch::{BatchEvent, Columns};
-use super::field::Paths;
+use super::batch::{BatchColumns, BatchEvent};
+use super::field::{Paths, cell as cell_of};
 use crate::cell::{Cell, Dictionary};
 use crate::event::{EventField, whole};
 use crate::json::Json;
 use crate::list::List;
 use crate::log::{EventText, Glance};
-use crate::sql::EvaluateError;
+use crate::sql::{EvaluateError, Name, PathStep};
 use crate::{Event, Log};
 
-/// An event, with what was found in its data.
+/// An event of a batch with its values.
 #[derive(Debug)]
 pub(crate) struct EventScope<'a> {
     pub(crate) event: &'a BatchEvent,
-    /// Its number in the columns.
+    /// Its index in the columns.
     pub(crate) number: usize,
-    pub(crate) columns: &'a Columns,
+    pub(crate) columns: &'a BatchColumns,
     pub(crate) paths: &'a Paths,
     pub(crate) log: &'a Log,
     pub(crate) dictionary: &'a mut Dictionary,
 }
 
 impl<'a> EventScope<'a> {
-    /// What the event has at the path of a slot.
+    /// Returns the value in a slot.
     #[inline]
     pub(super) fn data(&self, slot: usize) -> Result<Cell, EvaluateError> {
         self.columns.value(self.number, slot, self.paths)
     }
 
-    /// What it has there as JSON, for a slot that is read as such.
+    /// Returns the JSON in a slot that is read as JSON.
     pub(super) fn json(&self, slot: usize) -> Option<Json<'a>> {
         self.columns.json(self.number, slot, self.paths)
     }
 
-    /// What the event has beside its data.
+    /// Returns a field of the event that is not in its data.
     #[inline]
     pub(super) fn field(&mut self, field: EventField) -> Cell {
         let BatchEvent { names, position, time, .. } = self.event;
@@ -51,7 +51,19 @@ impl<'a> EventScope<'a> {
         self.dictionary.integer(whole(count))
     }
 
-    /// The event's id, which few views read: it is not in the columns.
+    /// Returns an attribute that not all events have, such as an extension of `CloudEvents`. Few
+    /// views use any, so they are not in the columns.
+    pub(super) fn attribute(&mut self, number: usize) -> Result<Cell, EvaluateError> {
+        let name = self.paths.attribute_name(number);
+        let mut text = EventText::default();
+        let event = self.log.read(self.event.position, &mut text);
+        let found = event.as_ref().and_then(|event| Json::from_checked(&event.raw).get(name));
+        let Some(json) = found else { return Ok(Cell::NULL) };
+        let steps = [PathStep::Field(name.into())].into();
+        cell_of(json, &Name { steps, offset: 0 }, self.dictionary)
+    }
+
+    /// Returns the id of the event. Few views use it, so it is not in the columns.
     fn id(&mut self) -> Cell {
         let mut text = EventText::default();
         let event = self.log.read(self.event.position, &mut text);
@@ -59,7 +71,7 @@ impl<'a> EventScope<'a> {
     }
 }
 
-/// The names of an event that recur.
+/// The cells of the names that many events share.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct EventNames {
     pub(super) event_type: Cell,
@@ -67,7 +79,7 @@ pub(crate) struct EventNames {
     pub(super) source: Cell,
 }
 
-/// The cells of a log's names, by the numbers that the log gave them.
+/// The cells of the names in a log, by their codes.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct NameCells {
     types: List<Cell>,
@@ -91,7 +103,7 @@ impl NameCells {
         }
     }
 
-    /// The cell of a stream's name.
+    /// Returns the cell of a stream's name.
     #[inline]
     pub(crate) fn subject(&mut self, code: u32, log: &Log, dictionary: &mut Dictionary) -> Cell {
         cell(&mut self.subjects, code, || dictionary.text(log.subject_name(code)))

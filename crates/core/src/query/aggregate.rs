@@ -1,4 +1,4 @@
-//! Aggregates over sets of values, of which any can be taken out again.
+//! Keeps the aggregates of groups up to date. Each value that was added can be removed again.
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;
@@ -14,25 +14,33 @@ use crate::sql::{Aggregate, EvaluateError, Expr};
 use crate::table::Slot;
 use crate::{Decimal, Value};
 
-/// What a query wants to know of each group, and what it takes to keep that up: aggregates that can
-/// share what they rest on do.
+/// The aggregates of a query and their state for each group. Aggregates over the same expression
+/// share their state.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Aggregates {
     measures: Vec<Measure>,
-    /// What sums run over, and whether it must be numbers.
+    /// The arguments of SUM, AVG and COUNT. The flag is true if the values must be numbers.
     summed: Vec<(Expr<Operand>, bool)>,
-    /// What least and greatest values are of.
+    /// The arguments of MIN and MAX.
     bagged: Vec<Expr<Operand>>,
-    /// What distinct values are of, and a number for each that a group ever had.
-    counted: Vec<(Expr<Operand>, Numbers)>,
+    /// The arguments of aggregates with DISTINCT.
+    counted: Vec<Counted>,
     held: AggregateState,
-    parts: Parts,
+    parts: AggregateInput,
 }
 
-/// The numbers of values in their groups.
-type Numbers = HashMap<(Slot, Cell), usize, FixedState>;
+#[derive(Debug, Clone)]
+struct Counted {
+    expr: Expr<Operand>,
+    numbers: ValueNumbers,
+    /// True if the values are summed too, and so must be numbers.
+    is_summed: bool,
+}
 
-/// What the groups hold.
+/// A number for each value that a group ever had.
+type ValueNumbers = HashMap<(Slot, Cell), usize, FixedState>;
+
+/// The state of all groups.
 #[derive(Debug, Clone)]
 pub(super) struct AggregateState {
     sums: Sums,
@@ -50,6 +58,8 @@ impl AggregateState {
         for (set, other) in self.sets.iter_mut().zip(&other.sets) {
             set.times.share(&other.times);
             set.sizes.share(&other.sizes);
+            set.sums.wholes.share(&other.sums.wholes);
+            set.sums.fractions.share(&other.sums.fractions);
         }
     }
 }
@@ -67,88 +77,103 @@ enum Measure {
     Least(usize),
     Greatest(usize),
     Distinct(usize),
+    /// SUM or AVG with DISTINCT.
+    SumOfDistinct(usize, Aggregate),
 }
 
-/// What a row gives to the aggregates, in room that is used again.
+/// The contribution of one row to the aggregates. The allocation is reused for each row.
 #[derive(Debug, Clone, Default)]
-struct Parts {
+struct AggregateInput {
     sums: Vec<Sum>,
-    /// Of the bags and then of the sets.
+    /// The values for the bags, followed by those for the sets.
     cells: Vec<Cell>,
 }
 
-/// A sum, or what one row gives to it.
+/// A sum, or the contribution of one row to it.
 ///
-/// Whole and fractional parts are summed apart, each with room for 2^64 rows, so that no sum can
-/// overflow on the way to a result that fits.
+/// Whole and fractional parts are summed separately, each with room for 2^32 rows. So no
+/// intermediate sum can overflow if the result fits.
 #[derive(Debug, Clone, Copy, Default)]
-struct Sum {
-    /// Values that are not NULL.
+pub(super) struct Sum {
+    /// The number of values that are not NULL.
     values: i64,
-    /// Those of them that are decimals: while there is one, the sum is a decimal.
+    /// The number of decimals among them. The result is a decimal if there is one.
     decimals: i64,
     whole: i128,
     /// In units of 10^-18.
     fraction: i128,
 }
 
-/// The sums of all groups. Those of whole numbers have no part in the second half, of which then no
-/// page is written to.
+/// The sums of all groups. Whole numbers have no fraction, and then no page of `fractions` is
+/// written.
 #[derive(Debug, Clone)]
 struct Sums {
-    wholes: Pages<Whole>,
+    wholes: Pages<WholePart>,
     fractions: Pages<Fraction>,
 }
 
-/// Half of a [`Sum`], without the gap that its alignment would make.
+/// Half of a [`Sum`]. It is packed because alignment would leave a gap.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[repr(C, packed(8))]
-struct Whole {
+struct WholePart {
     values: i64,
     whole: i128,
 }
 
-/// The other half.
+/// The other half of a [`Sum`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Fraction {
     decimals: i64,
     fraction: i128,
 }
 
-/// The values of each group in order, each with how often it is there.
-type Bag = Sorted<Held>;
+/// The values of each group in order, with their counts.
+type Bag = Sorted<CountedValue>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Held {
+struct CountedValue {
     group: Slot,
     times: u32,
     cell: Cell,
 }
 
-/// How often each value is in its group, by the value's number, and how many there are in a group.
+/// The number of times that each value is in its group, by the number of the value, and the number
+/// of distinct values in each group.
 #[derive(Debug, Clone)]
 struct Set {
     times: Pages<u32>,
     sizes: Pages<u32>,
+    /// The sums of the distinct values, if they are summed.
+    sums: Sums,
 }
 
 const FRACTION_DIGITS: u32 = 18;
 const FRACTION_UNIT: i128 = 10_i128.pow(FRACTION_DIGITS);
 
+/// The limit for the whole part of a summed value, about 10^28.
+const MOST_WHOLE: u128 = 1 << 94;
+
 impl Aggregates {
-    /// Notes that an aggregate is wanted; its number.
-    pub(super) fn want(&mut self, aggregate: Aggregate, argument: Option<Expr<Operand>>) -> usize {
+    /// Adds an aggregate, unless it is there already, and returns its number.
+    pub(super) fn add_measure(
+        &mut self,
+        aggregate: Aggregate,
+        argument: Option<Expr<Operand>>,
+    ) -> usize {
         let measure = match (aggregate, argument) {
             (_, None) => Measure::Rows,
             (Aggregate::Min, Some(expr)) => Measure::Least(self.bag(expr)),
             (Aggregate::Max, Some(expr)) => Measure::Greatest(self.bag(expr)),
-            (Aggregate::CountDistinct, Some(expr)) => Measure::Distinct(self.set(expr)),
+            (Aggregate::CountDistinct, Some(expr)) => Measure::Distinct(self.set(expr, false)),
+            (Aggregate::SumDistinct | Aggregate::AverageDistinct, Some(expr)) => {
+                Measure::SumOfDistinct(self.set(expr, true), aggregate)
+            }
             (aggregate, Some(expr)) => {
-                let wanted = (expr, aggregate != Aggregate::Count);
-                let known = self.summed.iter().position(|known| *known == wanted);
+                let summed = (expr, aggregate != Aggregate::Count);
+                let known = self.summed.iter().position(|known| *known == summed);
                 let index = known.unwrap_or(self.summed.len());
                 if known.is_none() {
-                    self.summed.push(wanted);
+                    self.summed.push(summed);
                     self.held.sums = Sums::new(self.summed.len());
                 }
                 Measure::Sum(index, aggregate)
@@ -170,16 +195,18 @@ impl Aggregates {
         })
     }
 
-    fn set(&mut self, expr: Expr<Operand>) -> usize {
-        let known = self.counted.iter().position(|(known, _)| *known == expr);
+    fn set(&mut self, expr: Expr<Operand>, is_summed: bool) -> usize {
+        let is_it = |known: &Counted| known.expr == expr && known.is_summed == is_summed;
+        let known = self.counted.iter().position(is_it);
         known.unwrap_or_else(|| {
-            self.counted.push((expr, HashMap::default()));
-            self.held.sets.push(Set { times: Pages::new(1), sizes: Pages::new(1) });
+            self.counted.push(Counted { expr, numbers: HashMap::default(), is_summed });
+            let (times, sizes) = (Pages::new(1), Pages::new(1));
+            self.held.sets.push(Set { times, sizes, sums: Sums::new(1) });
             self.counted.len() - 1
         })
     }
 
-    pub(super) fn keep(&self) -> AggregateState {
+    pub(super) fn checkpoint(&self) -> AggregateState {
         self.held.clone()
     }
 
@@ -187,19 +214,23 @@ impl Aggregates {
         self.held.clone_from(kept);
     }
 
-    /// The expressions over a row.
+    /// Returns the arguments of all aggregates, which are expressions over a row.
     pub(super) fn arguments(&mut self) -> impl Iterator<Item = &mut Expr<Operand>> {
         let summed = self.summed.iter_mut().map(|(expr, _)| expr);
-        summed.chain(&mut self.bagged).chain(self.counted.iter_mut().map(|(expr, _)| expr))
+        summed
+            .chain(&mut self.bagged)
+            .chain(self.counted.iter_mut().map(|counted| &mut counted.expr))
     }
 
-    /// What a measure runs over; nothing for `COUNT(*)`.
+    /// Returns the argument of a measure, or `None` for `COUNT(*)`.
     pub(super) fn argument(&self, measure: usize) -> Option<&Expr<Operand>> {
         Some(match self.measures[measure] {
             Measure::Rows => return None,
             Measure::Sum(index, _) => &self.summed[index].0,
             Measure::Least(index) | Measure::Greatest(index) => &self.bagged[index],
-            Measure::Distinct(index) => &self.counted[index].0,
+            Measure::Distinct(index) | Measure::SumOfDistinct(index, _) => {
+                &self.counted[index].expr
+            }
         })
     }
 
@@ -207,7 +238,8 @@ impl Aggregates {
         matches!(self.measures[measure], Measure::Least(_))
     }
 
-    /// What a row gives to a measure, unless that is nothing: 1 to a count, else its value.
+    /// Returns the contribution of a row to a measure: 1 to a count and the value to others. NULL
+    /// contributes nothing.
     pub(super) fn gives(
         &self,
         measure: usize,
@@ -221,9 +253,9 @@ impl Aggregates {
         Ok((!cell.is_null()).then_some(amount))
     }
 
-    /// Computes what a row gives.
+    /// Computes the contribution of a row, for [`Aggregates::add`].
     pub(super) fn compute(&mut self, scope: &mut RowScope<'_>) -> Result<(), EvaluateError> {
-        let Parts { sums, cells } = &mut self.parts;
+        let AggregateInput { sums, cells } = &mut self.parts;
         sums.clear();
         for (argument, is_number) in &self.summed {
             sums.push(part(argument.evaluate(scope)?, *is_number, scope.dictionary)?);
@@ -232,32 +264,42 @@ impl Aggregates {
         for argument in &self.bagged {
             cells.push(argument.evaluate(scope)?);
         }
-        for (argument, _) in &self.counted {
-            let cell = argument.evaluate(scope)?;
-            cells.push(scope.dictionary.canonical(cell));
+        for Counted { expr, is_summed, .. } in &self.counted {
+            let cell = expr.evaluate(scope)?;
+            let cell = scope.dictionary.canonical(cell);
+            if *is_summed {
+                part(cell, true, scope.dictionary)?;
+            }
+            cells.push(cell);
         }
         Ok(())
     }
 
-    /// Gives to a group what was computed, or takes it out again with a sign of -1.
+    /// Adds the computed contribution to a group. With a sign of -1, removes it.
     pub(super) fn add(&mut self, group: Slot, sign: i64, dictionary: &Dictionary) {
         let AggregateState { sums, bags, sets } = &mut self.held;
         sums.add(group, sign, &self.parts.sums);
         let mut cells = self.parts.cells.iter().copied();
         for (bag, cell) in bags.iter_mut().zip(&mut cells) {
             if !cell.is_null() {
-                hold(bag, group, cell, sign, dictionary);
+                update_bag(bag, group, cell, sign, dictionary);
             }
         }
-        for (((_, numbers), set), cell) in self.counted.iter_mut().zip(sets).zip(cells) {
-            if !cell.is_null() {
-                let next = numbers.len();
-                set.add(group, *numbers.entry((group, cell)).or_insert(next), sign);
+        for ((counted, set), cell) in self.counted.iter_mut().zip(sets).zip(cells) {
+            if cell.is_null() {
+                continue;
+            }
+            let next = counted.numbers.len();
+            let number = *counted.numbers.entry((group, cell)).or_insert(next);
+            if set.add(group, number, sign) && counted.is_summed {
+                // `compute` has already checked that it is a number.
+                let part = part(cell, true, dictionary).unwrap_or_default();
+                set.sums.add(group, sign, &[part]);
             }
         }
     }
 
-    /// Appends a group's results.
+    /// Appends the results of a group to `row`.
     pub(super) fn results(
         &self,
         group: Slot,
@@ -274,13 +316,15 @@ impl Aggregates {
                 }
                 Measure::Least(index) => {
                     let bag = &bags[index];
-                    let first = bag.find(|held: Held| at_or_after(held, group, Ordering::Greater));
+                    let first =
+                        bag.find(|held: CountedValue| at_or_after(held, group, Ordering::Greater));
                     let held = bag.get(first.unwrap_or_else(|place| place));
                     held.filter(|held| held.group == group).map_or(Cell::NULL, |held| held.cell)
                 }
                 Measure::Greatest(index) => {
                     let bag = &bags[index];
-                    let end = bag.find(|held: Held| at_or_after(held, group, Ordering::Less));
+                    let end =
+                        bag.find(|held: CountedValue| at_or_after(held, group, Ordering::Less));
                     let held = bag.before(end.unwrap_or_else(|place| place));
                     held.filter(|held| held.group == group).map_or(Cell::NULL, |held| held.cell)
                 }
@@ -288,26 +332,30 @@ impl Aggregates {
                     let size = sets[index].sizes.get(group as usize).map(|size| size[0]);
                     dictionary.integer(size.unwrap_or_default().into())
                 }
+                Measure::SumOfDistinct(index, aggregate) => {
+                    sets[index].sums.get(group, 0).result(aggregate, dictionary)?
+                }
             });
         }
         Ok(())
     }
 }
 
-/// How a held value stands to an edge of a group, that all values of the group are `within` of.
-fn at_or_after(held: Held, group: Slot, within: Ordering) -> Ordering {
+/// Compares a value with the edge of a group. Values of the group itself compare as `within`.
+fn at_or_after(held: CountedValue, group: Slot, within: Ordering) -> Ordering {
     held.group.cmp(&group).then(within)
 }
 
-fn hold(bag: &mut Bag, group: Slot, cell: Cell, sign: i64, dictionary: &Dictionary) {
+fn update_bag(bag: &mut Bag, group: Slot, cell: Cell, sign: i64, dictionary: &Dictionary) {
     let place = bag.find(|held| {
-        // Equal numbers of two kinds are told apart, so that which came first does not show.
+        // An integer and a decimal that are equal are kept apart. Otherwise the result would depend
+        // on which came first.
         let by_value = || dictionary.compare(held.cell, cell);
         let by_kind = || dictionary.is_decimal(held.cell).cmp(&dictionary.is_decimal(cell));
         held.group.cmp(&group).then_with(by_value).then_with(by_kind)
     });
     match place {
-        Err(place) => bag.insert(place, Held { group, times: 1, cell }),
+        Err(place) => bag.insert(place, CountedValue { group, times: 1, cell }),
         Ok(place) => {
             let Some(held) = bag.get_mut(place) else { return };
             held.times = held.times.wrapping_add_signed(if sign < 0 { -1 } else { 1 });
@@ -319,7 +367,9 @@ fn hold(bag: &mut Bag, group: Slot, cell: Cell, sign: i64, dictionary: &Dictiona
 }
 
 impl Set {
-    fn add(&mut self, group: Slot, number: usize, sign: i64) {
+    /// Adds or removes one occurrence of a value. Returns true if the set of distinct values
+    /// changed.
+    fn add(&mut self, group: Slot, number: usize, sign: i64) -> bool {
         let times = &mut self.times.get_mut(number)[0];
         let was = *times > 0;
         *times = times.wrapping_add_signed(if sign < 0 { -1 } else { 1 });
@@ -328,10 +378,16 @@ impl Set {
             let size = &mut self.sizes.get_mut(group as usize)[0];
             *size = size.wrapping_add_signed(if is { 1 } else { -1 });
         }
+        was != is
     }
 }
 
-fn part(cell: Cell, is_number: bool, dictionary: &Dictionary) -> Result<Sum, EvaluateError> {
+/// Returns the contribution of a value to a sum.
+pub(super) fn part(
+    cell: Cell,
+    is_number: bool,
+    dictionary: &Dictionary,
+) -> Result<Sum, EvaluateError> {
     if cell.is_null() {
         return Ok(Sum::default());
     }
@@ -349,7 +405,7 @@ fn part(cell: Cell, is_number: bool, dictionary: &Dictionary) -> Result<Sum, Eva
     };
     let unit = 10_i128.pow(number.scale());
     let whole = number.mantissa() / unit;
-    if i64::try_from(whole).is_err() {
+    if number.exponent() > 0 || whole.unsigned_abs() >= MOST_WHOLE {
         return Err(EvaluateError::Overflow { operation: "SUM" });
     }
     Ok(Sum {
@@ -367,8 +423,8 @@ impl Sums {
 
     fn get(&self, group: Slot, index: usize) -> Sum {
         let group = group as usize;
-        let Whole { values, whole } =
-            self.wholes.get(group).map_or_else(Whole::default, |sums| sums[index]);
+        let WholePart { values, whole } =
+            self.wholes.get(group).map_or_else(WholePart::default, |sums| sums[index]);
         let Fraction { decimals, fraction } =
             self.fractions.get(group).map_or_else(Fraction::default, |sums| sums[index]);
         Sum { values, decimals, whole, fraction }
@@ -391,7 +447,15 @@ impl Sums {
 }
 
 impl Sum {
-    fn result(
+    /// Adds the contribution of a row. With a sign of -1, removes it.
+    pub(super) fn add(&mut self, sign: i64, part: Self) {
+        self.values += sign * part.values;
+        self.decimals += sign * part.decimals;
+        self.whole += i128::from(sign) * part.whole;
+        self.fraction += i128::from(sign) * part.fraction;
+    }
+
+    pub(super) fn result(
         self,
         aggregate: Aggregate,
         dictionary: &mut Dictionary,
@@ -403,7 +467,8 @@ impl Sum {
         if self.values == 0 {
             return Ok(Cell::NULL);
         }
-        if self.decimals == 0 && aggregate == Aggregate::Sum {
+        let is_sum = matches!(aggregate, Aggregate::Sum | Aggregate::SumDistinct);
+        if self.decimals == 0 && is_sum {
             return i64::try_from(self.whole)
                 .map(|whole| dictionary.integer(whole))
                 .map_err(|_| overflow);
@@ -411,8 +476,8 @@ impl Sum {
         let sum = Decimal::new(self.whole, 0)
             .and_then(|whole| whole.checked_add(Decimal::new(self.fraction, FRACTION_DIGITS)?));
         let result = match aggregate {
-            Aggregate::Average => sum.and_then(|sum| sum.checked_div(self.values.into())),
-            _ => sum,
+            _ if is_sum => sum,
+            _ => sum.and_then(|sum| sum.checked_div(self.values.into())),
         };
         result.map(|result| dictionary.cell(&Value::Decimal(result))).ok_or(overflow)
     }

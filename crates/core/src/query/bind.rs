@@ -1,53 +1,63 @@
-//! From a parsed `SELECT` and the columns of its sources to a query at work.
+//! Turns a parsed `SELECT` into a [`Query`] over the columns of its sources.
 
 mod join;
 mod names;
+mod overs;
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
-use alloc::string::String;
+use alloc::string::{String, ToString as _};
 use alloc::vec;
 use alloc::vec::Vec;
 
 use super::group::Group;
+use super::over::Overs;
 use super::result::{Items, ResultRows};
 use super::top::{Term, Top};
-use super::{Branch, Operand, Plan, Query};
+use super::{Branch, Operand, Query, ResultPlan};
+use crate::Value;
 use crate::cell::Dictionary;
 use crate::sql::{
-    Expr, Leaf, Select, SortTerm, Source, SqlError, SqlProblem, Statement, Step, parse_select,
+    Expr, FromItem, Leaf, PathStep, Reads, Select, SortTerm, SqlError, SqlProblem, Statement,
+    first_over,
 };
 use join::Joins;
-use names::{Input, Names};
+use names::{Input, SelectNames};
+
+/// The most sources of a statement. Each of them takes up to three stages, and their numbers have
+/// 16 bits.
+const MAX_SOURCES: usize = 21_845;
 
 /// The shape of a source.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Shape<'a> {
+pub(crate) struct SourceShape<'a> {
     pub(crate) columns: &'a [String],
     pub(crate) key_width: usize,
 }
 
-/// The views that a derived view reads, each with where its name stands in the text. A view that
-/// is read twice is here twice.
-pub(crate) fn sources(sql: &str) -> Result<Vec<(String, usize)>, SqlError> {
-    let statement = parse_select(sql)?;
+/// Returns the sources of a statement with their positions in the text. A view that is read twice
+/// is listed twice.
+pub(crate) fn sources(statement: &Statement) -> impl Iterator<Item = (&Reads, usize)> {
     let sources = statement.selects.iter().flat_map(all_sources);
-    Ok(sources.map(|source| (source.view.clone(), source.offset)).collect())
+    sources.map(|source| (&source.reads, source.offset))
 }
 
-fn all_sources(select: &Select) -> impl Iterator<Item = &Source> {
+fn all_sources(select: &Select) -> impl Iterator<Item = &FromItem> {
     core::iter::once(&select.from).chain(select.joins.iter().map(|join| &join.source))
 }
 
-/// The query of an SQL text over sources of these shapes, in the order of [`sources`], and the
-/// columns of its result.
+/// Returns the query of a statement and the names of its columns. The shapes are those of the
+/// [`sources`], in the same order.
 pub(crate) fn bind(
-    sql: &str,
-    shapes: &[Shape<'_>],
+    statement: &Statement,
+    shapes: &[SourceShape<'_>],
     dictionary: &mut Dictionary,
 ) -> Result<(Query, Vec<String>), SqlError> {
-    let statement = parse_select(sql)?;
-    let mut bound: Vec<Bound> = Vec::new();
+    if let Some((_, offset)) = sources(statement).nth(MAX_SOURCES) {
+        let problem = SqlProblem::TooMany { limit: MAX_SOURCES, parts: "views in FROM and JOIN" };
+        return Err(SqlError { offset, problem });
+    }
+    let mut bound: Vec<BoundSelect> = Vec::new();
     let mut inputs = Vec::new();
     let mut rest = shapes;
     for (number, select) in statement.selects.iter().enumerate() {
@@ -66,22 +76,29 @@ pub(crate) fn bind(
     let terms = if bound.len() == 1 {
         core::mem::take(&mut bound[0].terms)
     } else {
-        column_terms(&statement, &columns)?
+        column_terms(statement, &columns)?
     };
-    let is_ordered = !terms.is_empty() || statement.limit.is_some();
-    let order = is_ordered.then(|| Top::new(Vec::new(), terms, statement.limit));
+    let skipped = statement.skipped;
+    let limit = statement.limit.map(|limit| limit.saturating_add(skipped));
+    let top = |limit| Top::new(Vec::new(), terms.clone(), limit);
+    let is_ordered = !terms.is_empty() || limit.is_some() || skipped > 0;
+    let order = is_ordered.then(|| top(limit));
+    let skipped = (skipped > 0).then(|| top(Some(skipped)));
     let width = bound.iter().map(|bound| bound.branch.items.exprs.len()).max().unwrap_or(0);
-    let (mut branches, mut qualify) = (Vec::new(), Vec::new());
+    let (mut branches, mut qualify, mut overs) = (Vec::new(), Vec::new(), None);
     for one in bound {
         branches.push(one.branch);
         qualify.push(one.qualify);
+        // The parser puts window functions into a SELECT of their own.
+        overs = overs.or(one.overs);
     }
     number(&mut branches, dictionary);
-    let result = ResultRows::new(columns.len(), width, qualify, order);
+    let result = ResultRows::new(columns.len(), width, qualify, [order, skipped], overs);
     Ok((Query { branches, inputs, result, errors: Rc::default(), is_new: true }, columns))
 }
 
-/// Gives the branches what they tell their rows apart by, and keys of one width.
+/// Sets what distinguishes the branches of a UNION ALL: the prefixes of their keys and the numbers
+/// of their stages. Pads all keys to one width.
 fn number(branches: &mut [Branch], dictionary: &mut Dictionary) {
     let is_union = branches.len() > 1;
     let width = branches.iter().map(|branch| branch.key_width).max().unwrap_or(0);
@@ -98,22 +115,26 @@ fn number(branches: &mut [Branch], dictionary: &mut Dictionary) {
         if is_union {
             branch.prefix = vec![dictionary.integer(i64::try_from(number).unwrap_or(0))];
         }
-        if let Plan::Group(group) = &mut branch.plan {
+        if let ResultPlan::Group(group) = &mut branch.plan {
             group.prefix.clone_from(&branch.prefix);
             group.key_width = branch.key_width;
         }
     }
 }
 
-/// What a UNION ALL is sorted by: names of its columns.
+/// Returns the columns by which a UNION ALL is sorted.
 fn column_terms(statement: &Statement, columns: &[String]) -> Result<Vec<Term>, SqlError> {
     let term = |term: &SortTerm| {
+        if let Expr::Literal(number) = &term.expr {
+            let column = numbered(number, columns.len(), term.offset)?;
+            return Ok(Term { column, is_downwards: term.is_downwards });
+        }
         let Expr::Leaf(Leaf::Name(name)) = &term.expr else {
             let construct = "anything but a column in ORDER BY after UNION ALL";
             return Err(SqlError::unsupported(construct, term.offset));
         };
         let column = match name.steps.as_slice() {
-            [Step::Field(field)] => names::find(columns, field),
+            [PathStep::Field(field)] => names::find(columns, field),
             _ => None,
         };
         let column = column.ok_or_else(|| SqlError::unknown_column(name, columns))?;
@@ -122,108 +143,156 @@ fn column_terms(statement: &Statement, columns: &[String]) -> Result<Vec<Term>, 
     statement.order.iter().map(term).collect()
 }
 
-/// A branch with what the whole makes of it.
-struct Bound {
+/// Returns the index of the column with this number in GROUP BY or ORDER BY.
+fn numbered(number: &Value, columns: usize, offset: usize) -> Result<usize, SqlError> {
+    let place = match number {
+        Value::Int(number) => {
+            usize::try_from(*number).ok().and_then(|number| number.checked_sub(1))
+        }
+        _ => None,
+    };
+    place.filter(|place| *place < columns).ok_or_else(|| {
+        let found = number.to_string();
+        let expected = "the number of a column, from 1";
+        SqlError { offset, problem: SqlProblem::Unexpected { expected, found } }
+    })
+}
+
+/// A branch, with the parts of its SELECT that apply to the whole result.
+struct BoundSelect {
     branch: Branch,
     columns: Vec<String>,
     qualify: Option<Top>,
+    overs: Option<Overs>,
     terms: Vec<Term>,
 }
 
 fn bind_select(
     select: &Select,
-    shapes: &[Shape<'_>],
+    shapes: &[SourceShape<'_>],
     order: &[SortTerm],
     dictionary: &mut Dictionary,
-) -> Result<Bound, SqlError> {
-    let mut names = Names::new(inputs(select, shapes)?, dictionary, select.offset);
+) -> Result<BoundSelect, SqlError> {
+    let mut names = SelectNames::new(inputs(select, shapes)?, dictionary, select.offset);
     let joins = Joins::bind(select, &mut names)?;
     let (columns, items) = names.items(select)?;
     let filter = select.filter.as_ref().map(|filter| names.scalar(filter)).transpose()?;
     names.aliases = Some((columns.clone(), items.clone()));
-    let is_grouped = is_grouped(select, &items)?;
-    if is_grouped {
+    if select.is_distinct || select.is_grouped() {
         let terms = if select.is_distinct { &items } else { &select.group };
-        let keys = terms.iter().map(|term| names.group_key(term)).collect::<Result<_, _>>()?;
+        let mut key = |term: &Expr<Leaf>| match term {
+            Expr::Literal(number) if !select.is_distinct => {
+                let place = numbered(number, items.len(), select.offset)?;
+                names.group_key(&items[place])
+            }
+            term => names.group_key(term),
+        };
+        let keys = terms.iter().map(&mut key).collect::<Result<_, _>>()?;
         names.group = Some(names::one_hop(keys, select.offset)?);
     }
     let mut wide = Wide { exprs: Vec::new(), names };
     for item in &items {
-        let item = wide.names.over_row(item)?;
+        // The value of a window function comes later. Until then, the column has what it reads.
+        let over = first_over(item).and_then(|number| select.over(number));
+        let read = over.map(|over| over.read().cloned().unwrap_or(Expr::Literal(Value::Null)));
+        let item = wide.names.over_row(read.as_ref().unwrap_or(item))?;
         wide.exprs.push(item);
     }
     let having = select.having.as_ref().map(|having| wide.names.over_row(having)).transpose()?;
     let terms = wide.terms(order)?;
-    let (qualify, canonical_from) = wide.qualify(select)?;
+    let (qualify, qualified_from) = wide.qualify(select)?;
+    let (overs, canonical_from) = match overs::bind(&mut wide, select, &items)? {
+        Some((overs, partitions)) => (Some(overs), partitions),
+        None => (None, qualified_from),
+    };
     let Wide { exprs, names } = wide;
-    let source_key = shapes.iter().map(|shape| shape.key_width).sum();
+    // Views joined for subqueries come last and match each row at most once. So the keys of the
+    // other sources identify a row.
+    let own = all_sources(select).zip(shapes).filter(|(source, _)| !source.is_helper);
+    let source_key = own.map(|(_, shape)| shape.key_width).sum();
     let (plan, key_width) = match names.group {
         Some(keys) => {
             let width = keys.len();
             let group = Group::new(filter, keys, names.aggregates, having);
-            (Plan::Group(Box::new(group)), width)
+            (ResultPlan::Group(Box::new(group)), width)
         }
-        None => (Plan::Each(filter), source_key),
+        None => (ResultPlan::Each(filter), source_key),
     };
     let items = Items::new(exprs, canonical_from, 0);
     let prefix = Vec::new();
     let mut branch =
         Branch { reads: Vec::new(), joins: Vec::new(), plan, items, prefix, key_width, stage: 0 };
     joins.finish(&mut branch, shapes);
-    Ok(Bound { branch, columns, qualify, terms })
+    Ok(BoundSelect { branch, columns, qualify, overs, terms })
 }
 
-fn inputs<'a>(select: &Select, shapes: &[Shape<'a>]) -> Result<Vec<Input<'a>>, SqlError> {
+fn inputs<'a>(select: &Select, shapes: &[SourceShape<'a>]) -> Result<Vec<Input<'a>>, SqlError> {
     let mut inputs: Vec<Input<'a>> = Vec::new();
     let mut start = 0;
-    for (Source { qualifier, offset, .. }, shape) in all_sources(select).zip(shapes) {
+    for (source, shape) in all_sources(select).zip(shapes) {
+        let FromItem { qualifier, offset, is_helper, .. } = source;
         let (name, offset) = (qualifier.clone(), *offset);
         if inputs.iter().any(|input| input.qualifier.eq_ignore_ascii_case(&name)) {
             return Err(SqlError { offset, problem: SqlProblem::SameQualifier { name } });
         }
-        inputs.push(Input { qualifier: name, columns: shape.columns, start });
+        let (columns, is_helper, merged) = (shape.columns, *is_helper, Vec::new());
+        inputs.push(Input { qualifier: name, columns, start, is_helper, merged });
         start += shape.columns.len();
     }
     Ok(inputs)
 }
 
-fn is_grouped(select: &Select, items: &[Expr<Leaf>]) -> Result<bool, SqlError> {
-    let has_aggregate = |expr: &Expr<Leaf>| {
-        let mut found = false;
-        expr.for_each_leaf(&mut |leaf| found |= matches!(leaf, Leaf::Aggregate(..)));
-        found
-    };
-    let is_grouped =
-        !select.group.is_empty() || select.having.is_some() || items.iter().any(has_aggregate);
-    if select.is_distinct && (is_grouped || select.qualify.is_some()) {
-        let construct = "DISTINCT with GROUP BY, aggregates or QUALIFY";
-        return Err(SqlError::unsupported(construct, select.offset));
-    }
-    Ok(is_grouped || select.is_distinct)
-}
-
-/// The columns of the result and what else its rows are sorted and parted by.
+/// The expressions to compute for each row: the columns of the result, followed by those for
+/// sorting and partitioning.
 struct Wide<'a> {
     exprs: Vec<Expr<Operand>>,
-    names: Names<'a>,
+    names: SelectNames<'a>,
 }
 
 impl Wide<'_> {
     fn terms(&mut self, order: &[SortTerm]) -> Result<Vec<Term>, SqlError> {
         let mut terms = Vec::new();
-        for SortTerm { expr, is_downwards, .. } in order {
-            let expr = self.names.over_row(&self.names.behind_alias(expr))?;
-            let known = self.exprs.iter().position(|known| *known == expr);
-            let column = known.unwrap_or(self.exprs.len());
-            if known.is_none() {
-                self.exprs.push(expr);
-            }
-            terms.push(Term { column, is_downwards: *is_downwards });
+        for SortTerm { expr, is_downwards, offset, nulls } in order {
+            let expr = match expr {
+                // The first expressions are the columns of the result.
+                Expr::Literal(number) => {
+                    let columns = self.names.aliases.as_ref().map_or(0, |(names, _)| names.len());
+                    self.exprs[numbered(number, columns, *offset)?].clone()
+                }
+                _ => self.names.over_row(&self.names.resolve_alias(expr))?,
+            };
+            self.sort_by(expr, *is_downwards, nulls.is_some(), &mut terms);
         }
         Ok(terms)
     }
 
-    /// How QUALIFY cuts, and from which expression on the partitions are.
+    /// Adds the terms for an expression to sort by. `has_other_nulls` is true if NULL is not the
+    /// least value.
+    fn sort_by(
+        &mut self,
+        expr: Expr<Operand>,
+        is_downwards: bool,
+        has_other_nulls: bool,
+        terms: &mut Vec<Term>,
+    ) {
+        if has_other_nulls {
+            // `… IS NULL` is sorted by first: false comes before true.
+            let column = self.column(Expr::IsNull(Box::new(expr.clone())));
+            terms.push(Term { column, is_downwards });
+        }
+        terms.push(Term { column: self.column(expr), is_downwards });
+    }
+
+    /// Returns the index of an expression. Adds the expression if it is new.
+    fn column(&mut self, expr: Expr<Operand>) -> usize {
+        let known = self.exprs.iter().position(|known| *known == expr);
+        known.unwrap_or_else(|| {
+            self.exprs.push(expr);
+            self.exprs.len() - 1
+        })
+    }
+
+    /// Returns the limit of QUALIFY, and the index of the first expression that defines partitions.
     fn qualify(&mut self, select: &Select) -> Result<(Option<Top>, usize), SqlError> {
         let Some(qualify) = &select.qualify else { return Ok((None, self.exprs.len())) };
         let terms = self.terms(&qualify.order)?;

@@ -1,20 +1,20 @@
-//! From a row of a result back to the rows that it was made of.
+//! Finds the source rows from which a row of a result was computed.
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-use super::stream::Change;
-use super::{Branch, Context, Operand, Plan, Query, RowScope};
+use super::stream::StreamChange;
+use super::{Branch, Context, Operand, Query, ResultPlan, RowScope};
 use crate::cell::{Cell, Dictionary};
 use crate::order;
 use crate::sql::Expr;
 use crate::table::Table;
 
-/// What a cell of the result rests on: a row, or several where sources are joined.
+/// A source row, or several joined ones, from which a cell of the result was computed.
 #[derive(Debug, Clone)]
 pub(crate) struct Origin {
-    /// What it gives to the cell.
+    /// The contribution to the cell.
     pub(crate) amount: Cell,
     pub(crate) rows: Vec<OriginRow>,
 }
@@ -22,23 +22,23 @@ pub(crate) struct Origin {
 /// A row of a source.
 #[derive(Debug, Clone)]
 pub(crate) struct OriginRow {
-    /// Which of the query's sources.
+    /// The number of the source in the query.
     pub(crate) input: usize,
     /// The row's key there.
     pub(crate) key: Vec<Cell>,
-    /// The columns there that matter; none if it matters only that the row is there.
+    /// The columns used. It is empty if only the existence of the row matters.
     pub(crate) columns: Vec<usize>,
 }
 
-/// A row on its way through a branch, with what it gives to a cell.
-struct Part {
+/// A row of a branch with its contribution to a cell.
+struct RowAmount {
     key: Vec<Cell>,
     amount: Cell,
 }
 
 impl Query {
-    /// What a cell of the row with this key rests on: the first so many, with the one that gives the
-    /// most first or, for a least value, the least; and how many there are beside them.
+    /// Returns the origins of a cell, at most `most` of them, and the number of further ones. The
+    /// largest contribution comes first or, for a minimum, the smallest.
     pub(crate) fn origins(
         &mut self,
         (key, column): (&[Cell], Option<usize>),
@@ -58,7 +58,7 @@ impl Query {
         let (mut parts, is_upwards) = branch.parts(key, column, &tables, &mut context);
         let rest = parts.len().saturating_sub(most);
         let dictionary = &*context.dictionary;
-        let by_place = |a: &Part, b: &Part| {
+        let by_place = |a: &RowAmount, b: &RowAmount| {
             let by_amount = dictionary.compare(b.amount, a.amount);
             let by_amount = if is_upwards { by_amount.reverse() } else { by_amount };
             by_amount.then_with(|| compare_keys(&a.key, &b.key, dictionary))
@@ -69,12 +69,12 @@ impl Query {
         parts.truncate(most);
         order::sort(&mut parts, by_place);
         let read = branch.columns_read(column, &tables);
-        let origin = |Part { key, amount }| {
+        let origin = |RowAmount { key, amount }| {
             let mut at = 0;
             let row = |((input, table), columns): ((&usize, &&Table), &Vec<usize>)| {
-                let key = &key[at..at + table.key_width()];
+                let key = key.get(at..at + table.key_width())?;
                 at += key.len();
-                // A left join has rows that nobody is the partner of.
+                // In a left join, a row may have no partner here.
                 table.find(key).and_then(|slot| table.row(slot))?;
                 Some(OriginRow { input: *input, key: key.to_vec(), columns: columns.clone() })
             };
@@ -91,27 +91,29 @@ fn compare_keys(a: &[Cell], b: &[Cell], dictionary: &Dictionary) -> Ordering {
 }
 
 impl Branch {
-    /// The rows of all sources together that a cell rests on, and whether the least counts most.
+    /// Returns the joined rows from which a cell was computed. The flag is true if the smallest
+    /// contribution comes first.
     fn parts(
         &mut self,
         key: &[Cell],
         column: Option<usize>,
         tables: &[&Table],
         context: &mut Context<'_>,
-    ) -> (Vec<Part>, bool) {
-        let Plan::Group(group) = &mut self.plan else {
+    ) -> (Vec<RowAmount>, bool) {
+        let ResultPlan::Group(group) = &mut self.plan else {
             let width: usize = tables.iter().map(|table| table.key_width()).sum();
-            let key = key[self.prefix.len()..][..width].to_vec();
-            return (Vec::from([Part { key, amount: Cell::NULL }]), false);
+            // The key does not include the rows joined for subqueries.
+            let key = key[self.prefix.len()..].iter().take(width).copied().collect();
+            return (Vec::from([RowAmount { key, amount: Cell::NULL }]), false);
         };
         let exprs = &self.items.exprs;
         let measure = column.and_then(|column| group.measure_of(&exprs[column]));
         let mut parts = Vec::new();
-        let mut see = |change: Change<'_>, dictionary: &mut Dictionary| {
+        let mut see = |change: StreamChange<'_>, dictionary: &mut Dictionary| {
             let Some(row) = change.after else { return };
             let mut scope = RowScope { row, dictionary };
             if let Ok(Some(amount)) = group.gives(key, measure, &mut scope) {
-                parts.push(Part { key: change.key.to_vec(), amount });
+                parts.push(RowAmount { key: change.key.to_vec(), amount });
             }
         };
         if let Some(join) = self.joins.last_mut() {
@@ -121,14 +123,14 @@ impl Branch {
         } else {
             let table = tables[0];
             for (slot, before, after) in table.rows() {
-                see(Change { slot, key: table.key(slot), before, after }, context.dictionary);
+                see(StreamChange { slot, key: table.key(slot), before, after }, context.dictionary);
             }
         }
         let is_upwards = measure.is_some_and(|measure| group.aggregates.is_least(measure));
         (parts, is_upwards)
     }
 
-    /// Of each source the columns that a column of the result is computed from.
+    /// Returns, for each source, the columns from which a column of the result is computed.
     fn columns_read(&self, column: Option<usize>, tables: &[&Table]) -> Vec<Vec<usize>> {
         let mut used = Vec::new();
         let mut see = |expr: &Expr<Operand>| {
@@ -140,8 +142,8 @@ impl Branch {
         };
         let expr = column.map(|column| &self.items.exprs[column]);
         match &self.plan {
-            Plan::Each(_) => expr.into_iter().for_each(see),
-            Plan::Group(group) => {
+            ResultPlan::Each(_) => expr.into_iter().for_each(see),
+            ResultPlan::Group(group) => {
                 group.filter.iter().chain(&group.keys).for_each(&mut see);
                 let measure = expr.and_then(|expr| group.measure_of(expr));
                 let argument = measure.and_then(|measure| group.aggregates.argument(measure));

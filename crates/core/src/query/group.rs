@@ -1,45 +1,44 @@
-//! `GROUP BY`, and what a row gives to its group.
+//! `GROUP BY`: groups, and what rows contribute to them.
 
 use alloc::vec::Vec;
 
 use super::aggregate::{AggregateState, Aggregates};
-use super::stream::Change;
+use super::stream::StreamChange;
 use super::{Context, Operand, RowScope, passes};
 use crate::cell::{Cell, Dictionary};
 use crate::pages::Pages;
 use crate::sql::{EvaluateError, Expr, Function};
 use crate::table::{Slot, Table};
 
-/// Groups and what is known of each.
+/// The groups of a query.
 #[derive(Debug, Clone)]
 pub(super) struct Group {
     pub(super) filter: Option<Expr<Operand>>,
-    /// Over the columns of the source.
+    /// Expressions over the columns of the source.
     pub(super) keys: Vec<Expr<Operand>>,
     pub(super) aggregates: Aggregates,
-    /// Over the group's keys followed by its aggregates.
+    /// An expression over the group's keys, followed by its aggregates.
     pub(super) having: Option<Expr<Operand>>,
-    /// What stands before the keys in the key of the group's row.
+    /// The cells before the keys in the key of a group's row.
     pub(super) prefix: Vec<Cell>,
-    /// How many cells the key of a row has.
+    /// The number of cells in the key of a row.
     pub(super) key_width: usize,
-    /// Of each group, by the slot of its row in the result.
+    /// The number of rows of each group, by the slot of the group's row in the result.
     tallies: Pages<Tally>,
-    /// The groups that changed since their results were last asked for.
+    /// The groups that changed and that [`Group::next_changed`] has not returned yet.
     changed: Vec<Slot>,
     key: Vec<Cell>,
-    /// The starts of the windows that the row lies in, and the place of theirs in the key.
+    /// The place of the window in the key, and the starts of the windows that the row lies in.
     windows: (usize, Vec<Cell>),
 }
 
-/// What rows that come and go change of groups.
+/// The state of groups that depends on the rows of the source.
 #[derive(Debug, Clone)]
 pub(super) struct GroupState {
     tallies: Pages<Tally>,
     held: AggregateState,
 }
 
-/// How many rows a group has.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Tally {
     rows: u32,
@@ -74,9 +73,9 @@ impl Group {
         }
     }
 
-    /// What rows that come and go change of it, when no result is waiting to be asked for.
-    pub(super) fn keep(&self) -> GroupState {
-        GroupState { tallies: self.tallies.clone(), held: self.aggregates.keep() }
+    /// Returns the current state. No changed group may be waiting.
+    pub(super) fn checkpoint(&self) -> GroupState {
+        GroupState { tallies: self.tallies.clone(), held: self.aggregates.checkpoint() }
     }
 
     pub(super) fn restore(&mut self, kept: &GroupState) {
@@ -85,7 +84,7 @@ impl Group {
         self.changed.clear();
     }
 
-    /// Without GROUP BY one group is always there.
+    /// Adds the one group that an aggregate without GROUP BY always has.
     pub(super) fn begin(&mut self, table: &mut Table) {
         if self.keys.is_empty() {
             self.key.clone_from(&self.prefix);
@@ -95,11 +94,11 @@ impl Group {
         }
     }
 
-    /// Takes out what the old row gave and puts in what the new one gives. Why the new row gives
-    /// nothing is returned, if it could not be computed.
+    /// Takes back what the old row contributed, and adds what the new one does. Returns the error
+    /// if the new row could not be computed.
     pub(super) fn change(
         &mut self,
-        change: Change<'_>,
+        change: StreamChange<'_>,
         context: &mut Context<'_>,
     ) -> Option<EvaluateError> {
         let mut error = None;
@@ -108,14 +107,15 @@ impl Group {
             match self.compute(&mut RowScope { row, dictionary: context.dictionary }) {
                 Ok(false) => {}
                 Ok(true) => self.add(sign, context.table, context.dictionary),
-                // What the old row failed at was said then.
+                // The error of the old row was returned when it was new.
                 Err(found) => error = (sign > 0).then_some(found),
             }
         }
         error
     }
 
-    /// Computes what a row gives, and to which groups; whether it gives anything at all.
+    /// Computes what a row contributes, and to which groups. Returns false if it contributes
+    /// nothing.
     fn compute(&mut self, scope: &mut RowScope<'_>) -> Result<bool, EvaluateError> {
         if !passes(self.filter.as_ref(), "WHERE", scope)? {
             return Ok(false);
@@ -131,7 +131,7 @@ impl Group {
                 continue;
             }
             let cell = expr.evaluate(scope)?;
-            // Equal values name one group, and which of them came first must not show.
+            // Equal values mean the same group. It must not show which of them came first.
             self.key.push(scope.dictionary.canonical(cell));
         }
         self.key.resize(self.key_width, Cell::NULL);
@@ -139,8 +139,7 @@ impl Group {
         Ok(true)
     }
 
-    /// The measure that an expression over the group's keys and aggregates rests on, the first if
-    /// there are several.
+    /// Returns the first measure that an expression over the group's keys and aggregates uses.
     pub(super) fn measure_of(&self, expr: &Expr<Operand>) -> Option<usize> {
         let mut measure = None;
         expr.for_each_leaf(&mut |operand| {
@@ -151,15 +150,15 @@ impl Group {
         measure
     }
 
-    /// What a row gives to a measure of the group with this key, if it gives anything: NULL where
-    /// no measure is asked for.
+    /// Returns what a row contributes to a measure of the group with this key, or none if the row
+    /// is not in the group. Without a measure, that is NULL.
     pub(super) fn gives(
         &mut self,
         key: &[Cell],
         measure: Option<usize>,
         scope: &mut RowScope<'_>,
     ) -> Result<Option<Cell>, EvaluateError> {
-        // Most rows are of other groups, and nearly all of those tell so by a text.
+        // Most rows belong to other groups, and nearly all of those differ in a text.
         let is_elsewhere = |(expr, key): (&Expr<Operand>, &Cell)| match expr {
             Expr::Leaf(Operand::Column(column)) => {
                 scope.row[*column].is_text() && scope.row[*column] != *key
@@ -206,14 +205,14 @@ impl Group {
         }
     }
 
-    /// A group that changed, and each only once.
+    /// Returns the next changed group. Each is returned once.
     pub(super) fn next_changed(&mut self) -> Option<Slot> {
         let slot = self.changed.pop()?;
         self.tallies.get_mut(slot as usize)[0].is_changed = false;
         Some(slot)
     }
 
-    /// The group's keys and aggregates, in `row`; whether the group is to be seen.
+    /// Writes the group's keys and aggregates to `row`. Returns true if the group is in the result.
     pub(super) fn result(
         &self,
         slot: Slot,
@@ -232,7 +231,7 @@ impl Group {
     }
 }
 
-/// The starts of all windows that a moment lies in; of no moment, NULL.
+/// Adds the starts of all windows that a time lies in. For NULL that is NULL.
 fn windows(
     hop: Function,
     moment: Cell,

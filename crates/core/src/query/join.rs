@@ -1,4 +1,4 @@
-//! Rows of two sides that belong together, found by what must be equal.
+//! Joins: pairs of rows from two sides, found by the cells that must be equal.
 
 mod pairing;
 mod side;
@@ -7,22 +7,22 @@ use super::Context;
 use super::stream::Stream;
 use crate::pages::Pages;
 use crate::table::Slot;
-pub(super) use pairing::Parts;
+pub(super) use pairing::JoinParts;
 use pairing::{Half, Pairing};
 use side::{Side, SideState};
 
-/// An inner or left join. Both sides are kept, each with an index of what must be equal, so that a
-/// change on one finds its partners on the other without a look at the rest.
+/// An inner or left join. It keeps both sides, each with an index of the cells that must be equal.
+/// So a change on one side finds its partners without looking at other rows.
 #[derive(Debug, Clone)]
 pub(super) struct Join {
     left: Side,
     right: Side,
     pairing: Pairing,
-    /// Of each row of the left side how many partners it has, if rows without one stay.
+    /// For a left join, the number of partners of each left row.
     partners: Option<Pages<u32>>,
 }
 
-/// What rows that come and go change of a join.
+/// The state of a join that depends on the rows of its sides.
 #[derive(Debug, Clone)]
 pub(super) struct JoinState {
     left: SideState,
@@ -41,7 +41,7 @@ impl JoinState {
 }
 
 impl Join {
-    pub(super) fn new(parts: Parts) -> Self {
+    pub(super) fn new(parts: JoinParts) -> Self {
         let [left, right] = parts.sides.map(|(key, row, equal)| Side::new(key, row, equal));
         Self {
             left,
@@ -51,8 +51,8 @@ impl Join {
         }
     }
 
-    pub(super) fn keep(&self) -> JoinState {
-        let (left, right) = (self.left.keep(), self.right.keep());
+    pub(super) fn checkpoint(&self) -> JoinState {
+        let (left, right) = (self.left.checkpoint(), self.right.checkpoint());
         JoinState { left, right, partners: self.partners.clone() }
     }
 
@@ -62,18 +62,18 @@ impl Join {
         self.partners.clone_from(&kept.partners);
     }
 
-    /// Moves on where errors are noted.
+    /// Increases the numbers of the stages under which errors are noted.
     pub(super) fn shift_stages(&mut self, by: u16) {
         self.pairing.stage += by;
     }
 
-    /// Room for what it tells of.
+    /// Returns an empty stream for the changes of pairs.
     pub(super) fn stream(&self) -> Stream {
         let (left, right) = (&self.left, &self.right);
         Stream::new(left.key_width + right.key_width, left.width + right.width)
     }
 
-    /// Takes in changes of the left side and tells of those of the pairs.
+    /// Takes in changes of the left side, and adds the changes of pairs to `out`.
     pub(super) fn change_left(
         &mut self,
         changes: &Stream,
@@ -114,7 +114,7 @@ impl Join {
         }
     }
 
-    /// Tells of all pairs, and of the left rows that stay without a partner, as new.
+    /// Adds all pairs to `out`, and the left rows without a partner, as new.
     pub(super) fn all(&mut self, out: &mut Stream, context: &mut Context<'_>) {
         let Self { left, right, pairing, partners } = self;
         for (half, equal) in left.all() {
@@ -131,7 +131,7 @@ impl Join {
         }
     }
 
-    /// Takes in changes of the right side and tells of those of the pairs.
+    /// Takes in changes of the right side, and adds the changes of pairs to `out`.
     pub(super) fn change_right(
         &mut self,
         changes: &Stream,
@@ -147,7 +147,8 @@ impl Join {
                     let (was, is) = (verdicts.0.counts(), verdicts.1.counts());
                     let mut count =
                         partners.as_mut().map(|all| &mut all.get_mut(partner.slot as usize)[0]);
-                    // A pair may have the same key as the row alone: that one must be gone before.
+                    // A pair may have the same key as the left row alone, which has to be removed
+                    // first.
                     if let Some(count) = &mut count
                         && !was
                         && is
@@ -176,5 +177,5 @@ impl Join {
     }
 }
 
-/// No row: what stands for the right side where a left row has no partner.
-const NOBODY: Slot = Slot::MAX;
+/// The missing right row of a left row without a partner.
+const NO_PARTNER: Slot = Slot::MAX;

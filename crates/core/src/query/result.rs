@@ -1,19 +1,21 @@
-//! From what a query computes to what its table shows.
+//! Turns the computed rows of a query into the rows of its table, after QUALIFY, ORDER BY, LIMIT
+//! and OFFSET.
 
 use alloc::vec::Vec;
 
-use super::top::{Ground, Rows, Shown, Term, Top, TopState};
+use super::over::{OverState, Overs};
+use super::top::{Ground, ResultCells, Shown, Term, Top, TopState};
 use super::{Context, Operand, RowScope};
 use crate::cell::{Cell, Dictionary};
 use crate::sql::{EvaluateError, Expr};
 use crate::table::{Slot, Table};
 
-/// What is computed of a row that is to be seen: its columns, and then what else it is sorted and
-/// parted by.
+/// The expressions of a result row: its columns, followed by those for sorting and partitioning.
 #[derive(Debug, Clone)]
 pub(super) struct Items {
     pub(super) exprs: Vec<Expr<Operand>>,
-    /// From here on, equal values must be one: partitions.
+    /// The index of the first expression that defines partitions. Equal values there are made
+    /// identical.
     pub(super) canonical_from: usize,
     /// The number of the branch.
     pub(super) branch: usize,
@@ -37,30 +39,35 @@ impl Items {
         Ok(())
     }
 
-    /// What was computed last.
+    /// Returns the row that was computed last.
     pub(super) fn row(&self) -> &[Cell] {
         &self.row
     }
 }
 
-/// The rows of the result, shown or not.
+/// The rows of the result, including those that are not shown.
 #[derive(Debug, Clone)]
 pub(super) struct ResultRows {
-    /// How many cells of a row are its columns.
+    /// The number of columns. A row may have further cells for sorting.
     columns: usize,
-    rows: Rows,
-    /// Of each branch how it cuts its rows by QUALIFY, if it does.
+    rows: ResultCells,
+    /// The limit of QUALIFY for each branch, if it has one.
     qualify: Vec<Option<Top>>,
-    /// How the result is sorted and cut, if it is.
+    /// The order and limit of the result, if it has one.
     order: Option<Top>,
+    /// The rows skipped by OFFSET, if there is one.
+    skipped: Option<Top>,
+    /// The window functions, if there are any. The result then has no order and no limit.
+    overs: Option<Overs>,
     key: Vec<Cell>,
 }
 
-/// What rows that come and go change of a result.
+/// The part of [`ResultRows`] that depends on the rows.
 #[derive(Debug, Clone)]
 pub(super) struct ResultState {
-    rows: Rows,
+    rows: ResultCells,
     tops: Vec<TopState>,
+    overs: Option<OverState>,
 }
 
 impl ResultState {
@@ -69,20 +76,29 @@ impl ResultState {
         for (top, other) in self.tops.iter_mut().zip(&other.tops) {
             top.share(other);
         }
+        if let (Some(overs), Some(other)) = (&mut self.overs, &other.overs) {
+            overs.share(other);
+        }
     }
 }
 
 impl ResultRows {
-    pub(super) fn keep(&self) -> ResultState {
-        let tops = self.qualify.iter().flatten().chain(&self.order).map(Top::keep).collect();
-        ResultState { rows: self.rows.clone(), tops }
+    pub(super) fn checkpoint(&self) -> ResultState {
+        let tops = self.qualify.iter().flatten().chain(&self.order).chain(&self.skipped);
+        let tops = tops.map(Top::checkpoint).collect();
+        let overs = self.overs.as_ref().map(Overs::checkpoint);
+        ResultState { rows: self.rows.clone(), tops, overs }
     }
 
     pub(super) fn restore(&mut self, kept: &ResultState) {
         self.rows.clone_from(&kept.rows);
-        let tops = self.qualify.iter_mut().flatten().chain(&mut self.order);
+        let ordered = self.order.iter_mut().chain(&mut self.skipped);
+        let tops = self.qualify.iter_mut().flatten().chain(ordered);
         for (top, kept) in tops.zip(&kept.tops) {
             top.restore(kept);
+        }
+        if let (Some(overs), Some(kept)) = (&mut self.overs, &kept.overs) {
+            overs.restore(kept);
         }
     }
 
@@ -90,13 +106,16 @@ impl ResultRows {
         columns: usize,
         width: usize,
         qualify: Vec<Option<Top>>,
-        order: Option<Top>,
+        [order, skipped]: [Option<Top>; 2],
+        overs: Option<Overs>,
     ) -> Self {
-        Self { columns, rows: Rows::new(width), qualify, order, key: Vec::new() }
+        let (rows, key) = (ResultCells::new(width), Vec::new());
+        Self { columns, rows, qualify, order, skipped, overs, key }
     }
 
     pub(super) fn ordered(&self) -> Option<impl Iterator<Item = Slot>> {
-        self.order.as_ref().map(Top::shown)
+        let skipped = self.skipped.as_ref().map_or(0, |skipped| skipped.shown().count());
+        self.order.as_ref().map(|order| order.shown().skip(skipped))
     }
 
     pub(super) fn terms(&self) -> Option<&[Term]> {
@@ -104,7 +123,7 @@ impl ResultRows {
         terms.iter().all(|term| term.column < self.columns).then_some(terms)
     }
 
-    /// The key of a row, with what tells the branches apart and as wide as the widest.
+    /// Returns the key of a row: the prefix of its branch and the source key, padded to `width`.
     pub(super) fn key(&mut self, prefix: &[Cell], key: &[Cell], width: usize) -> &[Cell] {
         self.key.clear();
         self.key.extend_from_slice(prefix);
@@ -113,7 +132,7 @@ impl ResultRows {
         &self.key
     }
 
-    /// Puts a row, or none, in the place of what was there.
+    /// Replaces a row, or removes it if `after` is `None`.
     pub(super) fn put(
         &mut self,
         branch: usize,
@@ -121,6 +140,9 @@ impl ResultRows {
         after: Option<&[Cell]>,
         context: &mut Context<'_>,
     ) {
+        if let Some(overs) = &mut self.overs {
+            return overs.put(slot, after, &mut self.rows, context);
+        }
         let table = &mut *context.table;
         if self.qualify[branch].is_none() && self.order.is_none() {
             show(table, slot, after.map(|row| &row[..self.columns]));
@@ -132,7 +154,9 @@ impl ResultRows {
             if tops.all(|top| top.is_same_place(before, after)) {
                 self.rows.put(slot, Some(after));
                 let last = self.order.as_ref().or(self.qualify[branch].as_ref());
-                if last.is_some_and(|top| top.is_shown(slot)) {
+                if last.is_some_and(|top| top.is_shown(slot))
+                    && !is_shown_by(self.skipped.as_ref(), slot)
+                {
                     show(table, slot, Some(&after[..self.columns]));
                 }
                 return;
@@ -147,15 +171,30 @@ impl ResultRows {
         }
     }
 
-    /// Takes a row into the orders, or out of them, and shows what comes of it.
+    /// Computes the window functions of the rows that changed.
+    pub(super) fn finish(&mut self, context: &mut Context<'_>) {
+        if let Some(overs) = &mut self.overs {
+            overs.finish(&self.rows, self.columns, context);
+        }
+    }
+
+    /// Adds a row to the orders or removes it, and updates the rows that are shown.
     fn enter_or_leave(&mut self, branch: usize, change: Shown, context: &mut Context<'_>) {
         let Context { table, dictionary, .. } = context;
-        let Self { rows, qualify, order, columns, .. } = self;
+        let Self { rows, qualify, order, skipped, columns, .. } = self;
         let qualified = step(qualify[branch].as_mut(), change, rows, table, dictionary);
         for change in qualified.into_iter().flatten() {
-            for (slot, is_shown) in
-                step(order.as_mut(), change, rows, table, dictionary).into_iter().flatten()
-            {
+            let shown = step(order.as_mut(), change, rows, table, dictionary);
+            let mut others = [None, None];
+            if let Some(skipped) = skipped {
+                others = step(Some(skipped), change, rows, table, dictionary);
+                // Rows that are no longer skipped are shown if the order includes them.
+                for (slot, is_shown) in others.iter_mut().flatten() {
+                    *is_shown = order.as_ref().is_some_and(|order| order.is_shown(*slot));
+                }
+            }
+            for (slot, is_shown) in shown.into_iter().chain(others).flatten() {
+                let is_shown = is_shown && !is_shown_by(skipped.as_ref(), slot);
                 let row = rows.get(slot).filter(|_| is_shown);
                 show(table, slot, row.map(|row| &row[..*columns]));
             }
@@ -163,18 +202,23 @@ impl ResultRows {
     }
 }
 
-/// What a row's coming or going means after one of the orders.
+fn is_shown_by(top: Option<&Top>, slot: Slot) -> bool {
+    top.is_some_and(|top| top.is_shown(slot))
+}
+
+/// Passes the arrival or departure of a row through one of the orders. Returns the rows that change
+/// there.
 fn step(
     top: Option<&mut Top>,
-    (slot, comes): Shown,
-    rows: &Rows,
+    (slot, arrives): Shown,
+    rows: &ResultCells,
     table: &Table,
     dictionary: &Dictionary,
 ) -> [Option<Shown>; 2] {
     let ground = Ground { rows, table, dictionary };
     match top {
-        None => [Some((slot, comes)), None],
-        Some(top) if comes => top.insert(slot, ground),
+        None => [Some((slot, arrives)), None],
+        Some(top) if arrives => top.insert(slot, ground),
         Some(top) => top.remove(slot, ground),
     }
 }

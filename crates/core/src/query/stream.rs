@@ -1,30 +1,30 @@
-//! Changes of rows on their way from one operator to the next.
+//! A stream of row changes from one operator to the next.
 
 use alloc::vec::Vec;
 
 use crate::cell::Cell;
 use crate::table::Slot;
 
-/// One row's change, as an operator hears of it.
+/// The change of one row.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Change<'a> {
-    /// The number of the row, by which the operator knows it again.
+pub(super) struct StreamChange<'a> {
+    /// The number of the row, by which the operator recognises it.
     pub(super) slot: Slot,
-    /// What names the row.
+    /// The key of the row.
     pub(super) key: &'a [Cell],
     pub(super) before: Option<&'a [Cell]>,
     pub(super) after: Option<&'a [Cell]>,
 }
 
-/// Changes of rows of one width, one after the other. A row may change several times.
+/// Changes of rows with the same width, in order. A row may change several times.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Stream {
     key_width: usize,
     width: usize,
     slots: Vec<Slot>,
-    /// Of each change its key, the row before and the row after.
+    /// For each change, the key, the row before and the row after.
     cells: Vec<Cell>,
-    /// Whether there is a row before, and one after.
+    /// For each change, true if there is a row before, and true if there is one after.
     sides: Vec<(bool, bool)>,
 }
 
@@ -43,7 +43,7 @@ impl Stream {
         self.sides.clear();
     }
 
-    /// Adds a change, told as pieces that follow each other.
+    /// Adds a change. Key and rows are given in two pieces, one after the other.
     pub(super) fn push(
         &mut self,
         slot: Slot,
@@ -64,7 +64,6 @@ impl Stream {
         }
     }
 
-    /// Takes back the last change.
     pub(super) fn pop(&mut self) {
         self.slots.pop();
         self.sides.pop();
@@ -75,12 +74,12 @@ impl Stream {
         self.key_width + 2 * self.width
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = Change<'_>> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = StreamChange<'_>> {
         self.slots.iter().zip(&self.sides).enumerate().map(|(index, (slot, sides))| {
             let cells = &self.cells[index * self.stride()..][..self.stride()];
             let (key, rows) = cells.split_at(self.key_width);
             let (before, after) = rows.split_at(self.width);
-            Change {
+            StreamChange {
                 slot: *slot,
                 key,
                 before: sides.0.then_some(before),

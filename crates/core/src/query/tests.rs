@@ -6,7 +6,8 @@ use crate::{
     Clause, Definitions, Engine, Epoch, NewEvent, Position, TableDefinition, ViewDefinition,
 };
 
-/// An engine with tables `l` and `r`, each with the columns `id`, `g`, `n` and `t`, and one query.
+/// Returns an engine with one query and the tables `l` and `r`, each with the columns `id`, `g`,
+/// `n` and `t`.
 fn engine(sql: &str) -> Engine {
     define(&[("q", sql)]).unwrap()
 }
@@ -34,7 +35,7 @@ fn define(queries: &[(&str, &str)]) -> Result<Engine, crate::DefineError> {
     Ok(engine)
 }
 
-/// Feeds lines such as `l+ a {"g":1}` or `l- a`.
+/// Appends an event for each line, such as `l+ a {"g":1}` or `l- a`.
 fn feed(engine: &mut Engine, lines: &[&str]) {
     for line in lines {
         let mut words = line.splitn(3, ' ');
@@ -53,7 +54,8 @@ fn rows(engine: &Engine, view: &str) -> Vec<String> {
     engine.view(view).unwrap().rows().map(line).collect()
 }
 
-/// What the query shows after each step, steps being lines separated by `;`.
+/// Checks the rows of the query after each step. The lines of a step are separated by `;`. Then
+/// rewinds through all steps and checks the digests.
 fn steps(sql: &str, steps: &[(&str, &[&str])]) {
     let mut engine = engine(sql);
     let mut seen = Vec::new();
@@ -69,7 +71,7 @@ fn steps(sql: &str, steps: &[(&str, &[&str])]) {
 }
 
 #[test]
-fn a_left_join_shows_rows_alone_until_they_have_a_partner() {
+fn a_left_join_keeps_rows_without_a_partner() {
     steps(
         "SELECT l.id, r.id AS other, l.n + r.n AS n FROM l LEFT JOIN r ON l.g = r.g AND r.n < l.n",
         &[
@@ -85,7 +87,7 @@ fn a_left_join_shows_rows_alone_until_they_have_a_partner() {
 }
 
 #[test]
-fn joins_follow_each_other_and_a_view_may_join_itself() {
+fn joins_can_be_chained_and_a_view_can_join_itself() {
     steps(
         "SELECT a.id, b.id AS next, r.n FROM l AS a JOIN l AS b ON a.n + 1 = b.n \
          JOIN r ON r.g = b.g AND r.n > a.n",
@@ -101,7 +103,7 @@ fn joins_follow_each_other_and_a_view_may_join_itself() {
 }
 
 #[test]
-fn aggregates_forget_what_leaves() {
+fn aggregates_subtract_removed_rows() {
     steps(
         "SELECT g, MIN(n) AS low, MAX(n) AS high, COUNT(DISTINCT t) AS kinds, AVG(n) AS mean, \
          COUNT(*) AS rows_ FROM l GROUP BY g HAVING rows_ > 1",
@@ -118,7 +120,7 @@ fn aggregates_forget_what_leaves() {
 }
 
 #[test]
-fn the_first_of_each_group_move_up() {
+fn qualify_replaces_removed_rows_with_the_next_ones() {
     steps(
         "SELECT g, id, n FROM l QUALIFY ROW_NUMBER() OVER (PARTITION BY g ORDER BY n DESC) <= 2 \
          ORDER BY g, n DESC LIMIT 3",
@@ -132,7 +134,34 @@ fn the_first_of_each_group_move_up() {
 }
 
 #[test]
-fn parts_of_a_union_keep_their_rows_apart() {
+fn window_functions_follow_the_rows_of_their_partition() {
+    steps(
+        "SELECT id, RANK() OVER (PARTITION BY g ORDER BY n DESC) AS place, SUM(n) OVER (PARTITION BY g \
+         ORDER BY n) AS running, n * 100 / SUM(n) OVER () AS share, \
+         n - LAG(n) OVER (PARTITION BY g ORDER BY n) AS more FROM l",
+        &[
+            (r#"l+ a {"g":1,"n":1}; l+ b {"g":1,"n":3}"#, &["a 2 1 25 NULL", "b 1 4 75 2"]),
+            (r#"l+ c {"g":1.0,"n":1}"#, &["a 2 2 20 NULL", "b 1 5 60 2", "c 2 2 20 0"]),
+            (r#"l+ b {"g":2,"n":2}"#, &["a 1 2 25 NULL", "b 1 2 50 NULL", "c 1 2 25 0"]),
+            ("l- a", &["b 1 2 66 NULL", "c 1 1 33 NULL"]),
+        ],
+    );
+    steps(
+        "SELECT g, SUM(n) AS n, ROW_NUMBER() OVER (ORDER BY SUM(n) DESC) AS place, \
+         AVG(SUM(n)) OVER (ORDER BY g ROWS BETWEEN 1 PRECEDING AND CURRENT ROW) AS mean \
+         FROM l GROUP BY g ORDER BY place LIMIT 2",
+        &[
+            (
+                r#"l+ a {"g":1,"n":1}; l+ b {"g":2,"n":3}; l+ c {"g":3,"n":2}"#,
+                &["2 3 1 2", "3 2 2 2.5"],
+            ),
+            (r#"l+ d {"g":1,"n":5}"#, &["1 6 1 6", "2 3 2 4.5"]),
+        ],
+    );
+}
+
+#[test]
+fn equal_rows_of_different_union_parts_stay_separate() {
     steps(
         "SELECT id, n FROM l WHERE n > 1 UNION ALL SELECT id, g FROM r UNION ALL \
          SELECT 'all', COUNT(*) FROM l ORDER BY n DESC, id LIMIT 3",
@@ -145,7 +174,7 @@ fn parts_of_a_union_keep_their_rows_apart() {
 }
 
 #[test]
-fn windows_are_groups_that_a_late_event_corrects() {
+fn a_late_event_updates_its_window() {
     steps(
         "SELECT tumble(t, '1 minute') AS start, SUM(n) AS n FROM l GROUP BY start",
         &[
@@ -178,7 +207,57 @@ fn windows_are_groups_that_a_late_event_corrects() {
 }
 
 #[test]
-fn distinct_rows_are_there_once() {
+fn a_select_can_read_nested_selects() {
+    steps(
+        "WITH big AS (SELECT id, n FROM l WHERE n > 1), all_ (k, v) AS (SELECT id, g FROM r) \
+         SELECT b.id, v FROM big b, all_ WHERE b.id = k AND v IN (SELECT g FROM l) ORDER BY 1 DESC",
+        &[
+            (r#"l+ a {"g":7,"n":5}; r+ a {"g":7}; r+ b {"g":1}"#, &["a 7"]),
+            (r#"l+ b {"g":1,"n":2}"#, &["b 1", "a 7"]),
+            (r#"l+ a {"g":1,"n":5}"#, &["b 1"]),
+            ("r- b", &[]),
+        ],
+    );
+    steps(
+        "SELECT id, n * 100 / (SELECT SUM(n) FROM l) AS share, \
+         (SELECT COUNT(*) FROM r WHERE r.g = l.g) AS others FROM l WHERE n NOT IN (SELECT n FROM r)",
+        &[
+            (r#"l+ a {"g":1,"n":1}; l+ b {"g":2,"n":3}"#, &["a 25 0", "b 75 0"]),
+            (r#"r+ x {"g":1,"n":3}; r+ y {"g":1,"n":4}"#, &["a 25 2"]),
+            (r#"r+ z {"g":9}"#, &[]),
+            ("r- z; r- x", &["a 25 1", "b 75 0"]),
+        ],
+    );
+}
+
+#[test]
+fn using_merges_columns() {
+    steps(
+        "SELECT * FROM l LEFT JOIN (SELECT id, n AS other FROM r) x USING (id) ORDER BY id",
+        &[
+            (r#"l+ a {"g":1,"n":5,"t":"x"}; l+ b {}"#, &["a 1 5 x NULL", "b NULL NULL NULL NULL"]),
+            (r#"r+ b {"n":2}"#, &["a 1 5 x NULL", "b NULL NULL NULL 2"]),
+        ],
+    );
+    steps(
+        "SELECT id FROM l NATURAL JOIN r",
+        &[(r#"l+ a {"g":1,"n":5,"t":"x"}; r+ a {"g":1,"n":5,"t":"x"}; r+ b {}"#, &["a"])],
+    );
+}
+
+#[test]
+fn errors_of_a_nested_select_are_reported() {
+    let mut engine = engine("SELECT id FROM (SELECT id, 1 / n AS part FROM l) WHERE part > 0");
+    feed(&mut engine, &[r#"l+ a {"n":0}"#, r#"l+ b {"n":1}"#]);
+    let errors = |engine: &Engine| engine.view("q").unwrap().errors().count();
+    assert_eq!((rows(&engine, "q"), errors(&engine)), (["b".to_string()].into(), 1));
+    assert_eq!(engine.views().map(crate::View::name).collect::<Vec<_>>(), ["l", "r", "q"]);
+    let why = engine.why("q", &["b".into()], "id", 9).unwrap();
+    assert_eq!(why.causes.iter().map(|cause| &*cause.view).collect::<Vec<_>>(), ["l"]);
+}
+
+#[test]
+fn distinct_merges_equal_rows() {
     steps(
         "SELECT DISTINCT g, n % 2 AS odd FROM l ORDER BY odd, g",
         &[
@@ -208,7 +287,7 @@ fn a_row_that_cannot_be_computed_is_left_out_with_its_reason() {
 }
 
 #[test]
-fn what_means_nothing_is_refused_by_name_and_place() {
+fn an_invalid_name_is_refused_with_its_position() {
     for (sql, message) in [
         (
             "SELECT id FROM l JOIN r ON l.g = r.g",
@@ -217,10 +296,6 @@ fn what_means_nothing_is_refused_by_name_and_place() {
         (
             "SELECT l.id FROM l JOIN l ON l.g = l.g",
             "a second view called `l`; give it another name with AS at byte 24",
-        ),
-        (
-            "SELECT l.id FROM l JOIN r ON l.g < r.g",
-            "JOIN without an equality between its sides is not supported at byte 24",
         ),
         (
             "SELECT l.id FROM l JOIN r ON l.g = x.g JOIN r AS x ON x.g = r.g",
@@ -236,12 +311,22 @@ fn what_means_nothing_is_refused_by_name_and_place() {
             "expected 1 columns as in the first SELECT, found 2 at byte 27",
         ),
         (
-            "SELECT id FROM l UNION ALL SELECT id FROM r ORDER BY id || 'x'",
-            "anything but a column in ORDER BY after UNION ALL is not supported at byte 53",
+            "SELECT id FROM l ORDER BY 2",
+            "expected the number of a column, from 1, found 2 at byte 26",
         ),
         (
-            "SELECT DISTINCT g, COUNT(*) FROM l",
-            "DISTINCT with GROUP BY, aggregates or QUALIFY is not supported at byte 0",
+            "SELECT id FROM l WHERE id IN (SELECT * FROM r)",
+            "a SELECT of several columns is not supported at byte 30; name the one that is meant",
+        ),
+        (
+            "SELECT COUNT(*), (SELECT COUNT(*) FROM r) FROM l",
+            "a SELECT beside an aggregate without GROUP BY is not supported at byte 0; \
+             write the aggregate in a SELECT in FROM",
+        ),
+        (
+            "SELECT id FROM l WHERE t < CURRENT_DATE",
+            "CURRENT_DATE is not supported at byte 27; \
+             views follow from events alone, so write the `time` of an event",
         ),
         (
             "SELECT id FROM l WHERE hop(t, '1 day', '2 days') > 1",
@@ -260,6 +345,20 @@ fn what_means_nothing_is_refused_by_name_and_place() {
         let error = define(&[("q", sql)]).unwrap_err().to_string();
         assert_eq!(error, format!("view `q`, sql: {message}"), "{sql}");
     }
+}
+
+#[test]
+fn a_query_with_too_many_sources_is_refused() {
+    let select = "SELECT id FROM l";
+    let sql = [select].repeat(21_846).join(" UNION ALL ");
+    let error = define(&[("q", &sql)]).map(drop).unwrap_err().to_string();
+    let offset = sql.len() - "l".len();
+    let message = format!("more than 21845 views in FROM and JOIN at byte {offset}");
+    assert_eq!(error, format!("view `q`, sql: {message}"));
+}
+
+#[test]
+fn unknown_views_and_cycles_are_refused() {
     let error = define(&[
         ("a", "SELECT l.id FROM l JOIN b ON l.id = b.id"),
         ("b", "SELECT c.id FROM r JOIN c ON r.id = c.id"),

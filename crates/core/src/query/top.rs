@@ -1,4 +1,4 @@
-//! Result rows in a sorted order, with the first so many of each partition shown.
+//! Sorted result rows, of which the first ones of each partition are shown.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -12,21 +12,21 @@ use crate::pages::Pages;
 use crate::sorted::Sorted;
 use crate::table::{Slot, Table};
 
-/// A column of a result row to sort by, and whether downwards.
+/// A column of a result row to sort by, and the direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Term {
     pub(crate) column: usize,
     pub(crate) is_downwards: bool,
 }
 
-/// The result rows, shown or not, by the slots that they have in the result's table.
+/// The result rows, shown or not, by their slots in the result's table.
 #[derive(Debug, Clone)]
-pub(super) struct Rows {
-    /// Each row with a cell before it that is TRUE while the row is there.
+pub(super) struct ResultCells {
+    /// Each row comes after a cell that is TRUE while the row exists.
     cells: Pages<Cell>,
 }
 
-impl Rows {
+impl ResultCells {
     pub(super) fn share(&mut self, other: &Self) {
         self.cells.share(&other.cells);
     }
@@ -51,38 +51,38 @@ impl Rows {
     }
 }
 
-/// What the order of rows rests on.
+/// The data that the order of rows depends on.
 #[derive(Clone, Copy)]
 pub(super) struct Ground<'a> {
-    pub(super) rows: &'a Rows,
+    pub(super) rows: &'a ResultCells,
     pub(super) table: &'a Table,
     pub(super) dictionary: &'a Dictionary,
 }
 
-/// A row that came into sight, or went out of it.
+/// A row that is now shown (true) or hidden (false).
 pub(super) type Shown = (Slot, bool);
 
-/// An order of rows, cut after the first so many.
+/// An order of rows that shows only the first ones of each partition.
 #[derive(Debug, Clone)]
 pub(super) struct Top {
-    /// The columns by which rows are apart from each other.
+    /// The columns that divide the rows into partitions.
     partition: Vec<usize>,
     terms: Vec<Term>,
     limit: usize,
-    /// Of each partition. It stays the partition's own, whether the partition has rows or not.
+    /// The number of each partition. A partition without rows keeps its number.
     numbers: HashMap<Box<[Cell]>, u32, FixedState>,
     state: TopState,
     key: Vec<Cell>,
 }
 
-/// What rows that come and go change of an order.
+/// The state of an order that depends on the rows.
 #[derive(Debug, Clone)]
 pub(super) struct TopState {
-    /// By partition, then by the terms, then by key.
+    /// The rows by partition, then by the terms, then by key.
     sorted: Sorted<Slot>,
-    /// By number.
+    /// The partitions by number.
     partitions: Pages<Partition>,
-    /// Of each row, by its slot.
+    /// The partition of each row, by the row's slot.
     places: Pages<Placed>,
 }
 
@@ -121,7 +121,7 @@ impl TopState {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Partition {
     shown: usize,
-    /// The last one that is shown, if any is.
+    /// The last row that is shown, if there is one.
     last: Slot,
 }
 
@@ -148,7 +148,7 @@ impl Top {
         }
     }
 
-    pub(super) fn keep(&self) -> TopState {
+    pub(super) fn checkpoint(&self) -> TopState {
         self.state.clone()
     }
 
@@ -156,7 +156,7 @@ impl Top {
         self.state.clone_from(kept);
     }
 
-    /// The rows that are shown, in order, where there are no partitions.
+    /// Returns the rows that are shown, in order. There must be no partitions.
     pub(super) fn shown(&self) -> impl Iterator<Item = Slot> {
         self.state.sorted.iter().take(self.state.partition(0).shown)
     }
@@ -165,7 +165,27 @@ impl Top {
         self.state.placed(slot).is_shown
     }
 
-    /// Whether two rows have the same place.
+    /// Returns the number of a row's partition.
+    pub(super) fn partition_of(&self, slot: Slot) -> u32 {
+        self.state.placed(slot).partition
+    }
+
+    /// Returns the rows of a partition in order.
+    pub(super) fn rows_of(&self, partition: u32) -> impl Iterator<Item = Slot> {
+        let start = self
+            .state
+            .sorted
+            .find(|other| self.partition_of(other).cmp(&partition).then(Ordering::Greater));
+        let rows = self.state.sorted.iter_from(start.unwrap_or_else(|place| place));
+        rows.take_while(move |slot| self.partition_of(*slot) == partition)
+    }
+
+    /// Returns true if the terms say nothing about which of two rows comes first.
+    pub(super) fn is_equal(&self, a: Slot, b: Slot, ground: Ground<'_>) -> bool {
+        self.by_terms(a, b, ground).is_eq()
+    }
+
+    /// Returns true if two rows have the same partition and are equal in the order.
     pub(super) fn is_same_place(&self, a: &[Cell], b: &[Cell]) -> bool {
         let columns =
             self.terms.iter().map(|term| term.column).chain(self.partition.iter().copied());
@@ -174,24 +194,32 @@ impl Top {
 
     fn order(&self, a: Slot, b: Slot, ground: Ground<'_>) -> Ordering {
         let partition = |slot: Slot| self.state.placed(slot).partition;
-        let row = |slot| ground.rows.get(slot).unwrap_or_default();
         let by_partition = partition(a).cmp(&partition(b));
         if by_partition.is_ne() || a == b {
             return by_partition;
         }
-        let (row_a, row_b) = (row(a), row(b));
-        for term in &self.terms {
-            let order = ground.dictionary.compare(row_a[term.column], row_b[term.column]);
-            if order.is_ne() {
-                return if term.is_downwards { order.reverse() } else { order };
-            }
+        let by_terms = self.by_terms(a, b, ground);
+        if by_terms.is_ne() {
+            return by_terms;
         }
         let (a, b) = (ground.table.key(a), ground.table.key(b));
         let orders = a.iter().zip(b).map(|(a, b)| ground.dictionary.compare(*a, *b));
         orders.into_iter().find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
     }
 
-    /// Takes in a row. Says what came into sight and what went out of it.
+    fn by_terms(&self, a: Slot, b: Slot, ground: Ground<'_>) -> Ordering {
+        let row = |slot| ground.rows.get(slot).unwrap_or_default();
+        let (a, b) = (row(a), row(b));
+        for term in &self.terms {
+            let order = ground.dictionary.compare(a[term.column], b[term.column]);
+            if order.is_ne() {
+                return if term.is_downwards { order.reverse() } else { order };
+            }
+        }
+        Ordering::Equal
+    }
+
+    /// Adds a row. Returns the row that is now shown, and the one that is hidden in exchange.
     pub(super) fn insert(&mut self, slot: Slot, ground: Ground<'_>) -> [Option<Shown>; 2] {
         let number = self.number(slot, ground);
         *self.state.placed_mut(slot) = Placed { partition: number, is_shown: false };
@@ -217,7 +245,8 @@ impl Top {
         [Some(shown), Some(hidden)]
     }
 
-    /// Takes out a row, which must still be in the ground. Says what the same as for one taken in.
+    /// Removes a row, which `ground` must still have. Returns it if it was shown, and the row that
+    /// is now shown in its place.
     pub(super) fn remove(&mut self, slot: Slot, ground: Ground<'_>) -> [Option<Shown>; 2] {
         if let Ok(place) = self.state.sorted.find(|other| self.order(other, slot, ground)) {
             self.state.sorted.remove(place);
@@ -230,7 +259,7 @@ impl Top {
         let last = self.state.partition(number).last;
         let next = match self.state.sorted.find(|other| self.order(other, last, ground)) {
             Ok(place) => self.state.sorted.after(place),
-            // The last one itself was taken out.
+            // The last row itself was removed.
             Err(place) => {
                 let before = self.state.sorted.before(place);
                 self.state.partition_mut(number).last = before.unwrap_or(slot);
@@ -254,7 +283,7 @@ impl Top {
         (slot, is_shown)
     }
 
-    /// The number of a row's partition.
+    /// Returns the number of a row's partition.
     fn number(&mut self, slot: Slot, ground: Ground<'_>) -> u32 {
         let row = ground.rows.get(slot).unwrap_or_default();
         self.key.clear();

@@ -1,4 +1,4 @@
-//! Aggregates over the rows of a query.
+//! Computes aggregates over the rows of a query.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -7,23 +7,23 @@ use alloc::vec::Vec;
 use super::ReadError;
 use crate::cell::Dictionary;
 use crate::query;
-use crate::sql::SqlError;
+use crate::sql::{Inner, SqlError, parse_select};
 use crate::table::{Slot, Table};
 use crate::{EvaluateError, Key, Row};
 
-/// What aggregates made of some rows.
+/// The results of aggregates over some rows.
 #[derive(Debug)]
 pub(crate) struct Aggregated {
     pub(crate) columns: Arc<[String]>,
     pub(crate) row: Row,
-    /// Rows that were left out, because an aggregate could not be computed with them.
+    /// The rows that were left out because an aggregate could not be computed with them.
     pub(crate) errors: Vec<(Key, EvaluateError)>,
 }
 
 const SELECT: &str = "SELECT ";
 
 /// Computes a list of aggregates, such as `COUNT(*) AS orders, SUM(total)`, over rows of a table.
-/// They are what a derived view over these rows would have.
+/// The results are those of a derived view over these rows.
 pub(crate) fn aggregate(
     items: &str,
     (table, slots): (&Table, &[Slot]),
@@ -33,13 +33,17 @@ pub(crate) fn aggregate(
         let offset = offset.saturating_sub(SELECT.len()).min(items.len());
         ReadError::Sql { place: "aggregates", problem: SqlError { offset, problem } }
     };
-    // On a line of its own the rest cannot be part of a comment.
+    // FROM is on a line of its own, so that a comment in `items` cannot hide it.
     let sql = alloc::format!("{SELECT}{items}\nFROM view_rows");
-    if query::sources(&sql).map_err(wrong)?.len() != 1 {
+    let selects = parse_select(&sql).map_err(wrong)?;
+    let [Inner { statement, .. }] = selects.as_slice() else {
+        return Err(wrong(SqlError::unsupported("a SELECT among aggregates", SELECT.len())));
+    };
+    if query::sources(statement).count() != 1 {
         return Err(wrong(SqlError::unsupported("UNION ALL", SELECT.len())));
     }
-    let shape = query::Shape { columns: &table.columns, key_width: table.key_width().max(1) };
-    let (mut query, columns) = query::bind(&sql, &[shape], dictionary).map_err(wrong)?;
+    let shape = query::SourceShape { columns: &table.columns, key_width: table.key_width().max(1) };
+    let (mut query, columns) = query::bind(statement, &[shape], dictionary).map_err(wrong)?;
     if query.key_width() != 0 {
         let problem = SqlError::unsupported("what is no aggregate", SELECT.len());
         return Err(wrong(problem));

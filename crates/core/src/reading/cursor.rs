@@ -1,8 +1,8 @@
-//! Cursors: the last row of a page as a text, to go on after it.
+//! Cursors for reading a view in pages.
 //!
-//! A cursor holds what the row was sorted by and its key, and no count of rows. So the page after
-//! it begins where the last one ended, whatever came and went before that, and also if the row
-//! itself is gone.
+//! A cursor is a text that names the last row of a page by its sort values and its key. It does not
+//! count rows. So the next page starts in the right place even if rows were added or removed in
+//! between, or if that row itself is gone.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -10,46 +10,47 @@ use alloc::vec::Vec;
 
 use crate::{Decimal, Digest, Position, Value};
 
-/// A cursor that the query cannot go on after. Read the first page instead.
+/// An error for a cursor that does not fit the query. Read the first page instead.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum CursorError {
-    /// The text is no cursor, or is not whole.
+    /// The text is not a cursor, or is incomplete.
     #[error("the cursor is damaged: {detail}")]
     Damaged {
-        /// What does not hold.
+        /// The reason.
         detail: &'static str,
     },
-    /// It is of a version that this one does not read.
+    /// The cursor has a version that this release does not read.
     #[error("expected a cursor of version {VERSION}, found version {found}")]
     Version {
-        /// Its version.
+        /// The version of the cursor.
         found: u8,
     },
-    /// It is of another query: another view, condition or order.
+    /// The cursor belongs to another view, condition or order.
     #[error("the cursor belongs to another query: the view, the condition or the order differs")]
     OtherQuery,
-    /// The view is in an order that cannot be told from its rows.
+    /// The view sorts by values that are not among its columns, so a cursor cannot hold them.
     #[error("view `{view}` sorts by what is no column of it: give an order to read it in pages")]
     NoOrder {
-        /// The view.
+        /// The name of the view.
         view: String,
     },
 }
 
 const VERSION: u8 = 1;
 
-/// What a cursor says.
+/// The content of a cursor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Cursor {
-    /// Of the query, without its limit.
+    /// The fingerprint of the query without its limit.
     pub(super) query: u64,
-    /// Where the page was read that it ends.
+    /// The position at which the page was read.
     pub(crate) position: Position,
-    /// Of the view there.
+    /// The digest of the view at that position.
     pub(crate) digest: Digest,
-    /// What the row is sorted by.
+    /// The values by which the last row is sorted.
     pub(super) terms: Vec<Value>,
+    /// The key of the last row.
     pub(super) key: Vec<Value>,
 }
 
@@ -72,7 +73,7 @@ impl Cursor {
         if u64::from_le_bytes(*check) != checksum(bytes) {
             return Err(damaged("its checksum does not fit"));
         }
-        let mut rest = Rest(bytes);
+        let mut rest = CursorRest(bytes);
         let [version] = rest.array()?;
         if version != VERSION {
             return Err(CursorError::Version { found: version });
@@ -92,7 +93,7 @@ const fn damaged(detail: &'static str) -> CursorError {
     CursorError::Damaged { detail }
 }
 
-/// Half of a digest.
+/// Returns a checksum, which is half of a digest.
 #[expect(clippy::cast_possible_truncation, reason = "half of a digest is one")]
 pub(super) fn checksum(bytes: &[u8]) -> u64 {
     Digest::of(bytes).to_u128() as u64
@@ -126,7 +127,7 @@ fn write_values(values: &[Value], out: &mut Vec<u8>) {
             }
             Value::Decimal(number) => {
                 out.push(3);
-                out.extend_from_slice(&number.scale().to_le_bytes());
+                out.extend_from_slice(&number.places().to_le_bytes());
                 out.extend_from_slice(&number.mantissa().to_le_bytes());
             }
             Value::Text(text) => {
@@ -138,15 +139,15 @@ fn write_values(values: &[Value], out: &mut Vec<u8>) {
     }
 }
 
-/// What lies in memory is shorter than 2^32 bytes, record by record.
+/// Returns a length as four bytes. A value is always shorter than 2^32 bytes.
 fn length(len: usize) -> [u8; 4] {
     u32::try_from(len).unwrap_or(u32::MAX).to_le_bytes()
 }
 
-/// The bytes that are still to be read.
-struct Rest<'a>(&'a [u8]);
+/// The bytes left to decode.
+struct CursorRest<'a>(&'a [u8]);
 
-impl<'a> Rest<'a> {
+impl<'a> CursorRest<'a> {
     fn array<const N: usize>(&mut self) -> Result<[u8; N], CursorError> {
         let (array, rest) = self.0.split_first_chunk().ok_or(damaged("its end is missing"))?;
         self.0 = rest;
@@ -175,9 +176,9 @@ impl<'a> Rest<'a> {
             [1] => Value::Bool(self.array()? != [0]),
             [2] => Value::Int(i64::from_le_bytes(self.array()?)),
             [3] => {
-                let scale = u32::from_le_bytes(self.array()?);
+                let places = i32::from_le_bytes(self.array()?);
                 let mantissa = i128::from_le_bytes(self.array()?);
-                let number = Decimal::new(mantissa, scale);
+                let number = Decimal::with_places(mantissa, places);
                 Value::Decimal(number.ok_or(damaged("a number is none"))?)
             }
             [4] => {
@@ -212,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cursor_comes_back_as_it_was() {
+    fn a_cursor_survives_encoding() {
         assert_eq!(Cursor::decode(&cursor().encode()), Ok(cursor()));
     }
 

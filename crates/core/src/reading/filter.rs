@@ -1,4 +1,4 @@
-//! The condition of a query, in parts that an index may serve.
+//! Splits the condition of a query into parts that an index can answer.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -7,29 +7,30 @@ use super::interval::Intervals;
 use crate::cell::{Cell, Dictionary};
 pub(super) use crate::query::Operand;
 use crate::query::RowScope;
-use crate::sql::{EvaluateError, Expr, Function, Leaf, Name, Operator, SqlError, Step};
+use crate::sql::{EvaluateError, Expr, Function, Leaf, Name, Operator, PathStep, SqlError};
 use crate::{Value, sql};
 
-/// Conditions that must all hold.
+/// The parts of a condition, which must all hold.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Filter {
-    pub(super) parts: Vec<Part>,
+    pub(super) parts: Vec<FilterPart>,
 }
 
 #[derive(Debug, Clone)]
-pub(super) struct Part {
+pub(super) struct FilterPart {
     expr: Expr<Operand>,
-    /// If it is about one column alone, what it says of that.
-    on: Option<On>,
+    /// The values that it allows, if it is about a single column.
+    on: Option<ColumnFilter>,
 }
 
-/// What a condition says of a column.
+/// The values of one column that a condition allows.
 #[derive(Debug, Clone)]
-struct On {
+struct ColumnFilter {
     column: usize,
-    /// The values for which it holds.
+    /// The intervals that contain the allowed values.
     intervals: Intervals,
-    /// Whether it holds for all of them. If not, the rows must be looked at.
+    /// True if the condition holds for all values in the intervals. Otherwise each row must be
+    /// checked.
     is_exact: bool,
 }
 
@@ -60,21 +61,22 @@ impl Filter {
         Ok(Self { parts })
     }
 
-    /// For which values of a column all parts hold that are about it alone, if some are.
+    /// Returns the values of a column that all parts about it allow. Returns `None` if there is no
+    /// such part.
     pub(super) fn of_column(&self, column: usize, dictionary: &Dictionary) -> Option<Intervals> {
         let on = self.parts.iter().filter_map(|part| part.on.as_ref());
         let all = on.filter(|on| on.column == column).map(|on| on.intervals.clone());
         all.reduce(|a, b| a.and(&b, dictionary))
     }
 
-    /// The numbers of the parts that hold for a row if one of these columns has the right value.
+    /// Returns the numbers of the parts that an index on these columns answers completely.
     pub(super) fn numbers(&self, columns: &[usize]) -> impl Iterator<Item = usize> {
-        let is_on = |on: &On| on.is_exact && columns.contains(&on.column);
+        let is_on = |on: &ColumnFilter| on.is_exact && columns.contains(&on.column);
         let parts = self.parts.iter().enumerate();
         parts.filter(move |(_, part)| part.on.as_ref().is_some_and(is_on)).map(|(number, _)| number)
     }
 
-    /// Whether a row passes all parts but those with these numbers.
+    /// Returns true if a row meets all parts except those in `served`.
     pub(super) fn passes(
         &self,
         row: &[Cell],
@@ -91,12 +93,14 @@ impl Filter {
     }
 }
 
-/// The column that a name means: as it is written or, failing that, whatever the case of its
-/// letters.
+/// Returns the index of the column with this name. An exact match comes before one that ignores
+/// case.
 pub(super) fn column(name: &Name, view: &str, columns: &[String]) -> Result<usize, SqlError> {
     let field = match name.steps.as_slice() {
-        [Step::Field(field)] => Some(field),
-        [Step::Field(of), Step::Field(field)] if of.eq_ignore_ascii_case(view) => Some(field),
+        [PathStep::Field(field)] => Some(field),
+        [PathStep::Field(of), PathStep::Field(field)] if of.eq_ignore_ascii_case(view) => {
+            Some(field)
+        }
         _ => None,
     };
     let exact = |field: &&String| columns.iter().position(|column| column == *field);
@@ -107,7 +111,7 @@ pub(super) fn column(name: &Name, view: &str, columns: &[String]) -> Result<usiz
         .ok_or_else(|| SqlError::unknown_column(name, columns))
 }
 
-fn split(expr: Expr<Operand>, dictionary: &mut Dictionary, parts: &mut Vec<Part>) {
+fn split(expr: Expr<Operand>, dictionary: &mut Dictionary, parts: &mut Vec<FilterPart>) {
     match expr {
         Expr::Binary(Operator::And, a, b) => {
             split(*a, dictionary, parts);
@@ -115,13 +119,13 @@ fn split(expr: Expr<Operand>, dictionary: &mut Dictionary, parts: &mut Vec<Part>
         }
         expr => {
             let on = served(&expr, dictionary);
-            parts.push(Part { expr, on });
+            parts.push(FilterPart { expr, on });
         }
     }
 }
 
-/// What a condition says of a column, if it is about one.
-fn served(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<On> {
+/// Returns the values that a condition allows, if it is about a single column.
+fn served(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<ColumnFilter> {
     match expr {
         Expr::Binary(operator @ (Operator::And | Operator::Or), a, b) => {
             let (a, b) = (served(a, dictionary)?, served(b, dictionary)?);
@@ -130,21 +134,21 @@ fn served(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<On> {
                 _ => a.intervals.or(b.intervals, dictionary),
             };
             let is_exact = a.is_exact && b.is_exact;
-            (a.column == b.column).then_some(On { column: a.column, intervals, is_exact })
+            (a.column == b.column).then_some(ColumnFilter { column: a.column, intervals, is_exact })
         }
         Expr::Call(Function::Like, arguments) => like(arguments, dictionary),
+        Expr::Binary(Operator::Equal, a, b) if matches!(**a, Expr::Call(..)) => {
+            prefix(a, b, dictionary)
+        }
         _ => {
             let (column, intervals) = compared(expr, dictionary)?;
-            Some(On { column, intervals, is_exact: true })
+            Some(ColumnFilter { column, intervals, is_exact: true })
         }
     }
 }
 
 fn compared(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<(usize, Intervals)> {
     match expr {
-        Expr::Binary(Operator::Equal, a, b) if matches!(**a, Expr::Call(..)) => {
-            prefix(a, b, dictionary)
-        }
         Expr::Binary(operator, a, b) => {
             let (column, operator, other) = match (column_of(a), column_of(b)) {
                 (Some(column), None) => (column, *operator, b),
@@ -180,12 +184,13 @@ fn column_of(expr: &Expr<Operand>) -> Option<usize> {
     }
 }
 
-/// `substr(column, 1, n) = text` or `left(column, n) = text`, where the text has n characters.
+/// Handles `substr(column, 1, n) = text` and `left(column, n) = text`, where the text has n
+/// characters.
 fn prefix(
     call: &Expr<Operand>,
     text: &Expr<Operand>,
     dictionary: &mut Dictionary,
-) -> Option<(usize, Intervals)> {
+) -> Option<ColumnFilter> {
     let Expr::Call(function, arguments) = call else { return None };
     let (column, count) = match (function, arguments.as_slice()) {
         (Function::Left, [column, count]) => (column, count),
@@ -200,12 +205,32 @@ fn prefix(
     let text = constant(text, dictionary)?;
     let Value::Text(text) = dictionary.value(text) else { return None };
     let is_prefix = count.small_integer() == i64::try_from(text.chars().count()).ok();
-    is_prefix.then(|| (column, Intervals::prefixed(&text, dictionary)))
+    // The interval of a date prefix can contain other texts.
+    let is_exact = !begins_number(&text) && !text.starts_with(|c: char| c.is_ascii_digit());
+    let intervals = Intervals::prefixed(&text, dictionary);
+    let intervals = with_numbers(intervals, begins_number(&text), dictionary);
+    is_prefix.then_some(ColumnFilter { column, intervals, is_exact })
 }
 
-/// `column LIKE pattern`: what stands before the pattern's first wildcard is a prefix, in whatever
-/// case its letters are.
-fn like(arguments: &[Expr<Operand>], dictionary: &mut Dictionary) -> Option<On> {
+/// Returns true if the text of a number or boolean may begin with this prefix.
+fn begins_number(text: &str) -> bool {
+    let digits = text.strip_prefix('-').unwrap_or(text);
+    let is_word = |word: &str| word.starts_with(&text.to_ascii_lowercase());
+    digits.chars().all(|c| c.is_ascii_digit() || c == '.') || is_word("true") || is_word("false")
+}
+
+/// Adds all values that are not texts, if `include` is true.
+fn with_numbers(intervals: Intervals, include: bool, dictionary: &mut Dictionary) -> Intervals {
+    let first = dictionary.text("");
+    match Intervals::compared(Operator::Less, first, dictionary).filter(|_| include) {
+        Some(numbers) => intervals.or(numbers, dictionary),
+        None => intervals,
+    }
+}
+
+/// Handles `column LIKE pattern`. The text before the first wildcard is a prefix in any combination
+/// of upper and lower case.
+fn like(arguments: &[Expr<Operand>], dictionary: &mut Dictionary) -> Option<ColumnFilter> {
     const MOST: usize = 64;
     let [column, pattern] = arguments else { return None };
     let column = column_of(column)?;
@@ -230,10 +255,11 @@ fn like(arguments: &[Expr<Operand>], dictionary: &mut Dictionary) -> Option<On> 
         let with = Intervals::prefixed(prefix, dictionary);
         any = any.or(with, dictionary);
     }
-    Some(On { column, intervals: any, is_exact: false })
+    let any = with_numbers(any, prefixes.iter().any(|prefix| begins_number(prefix)), dictionary);
+    Some(ColumnFilter { column, intervals: any, is_exact: false })
 }
 
-/// The operator that says the same with its sides exchanged.
+/// Returns the operator for exchanged operands.
 const fn mirrored(operator: Operator) -> Option<Operator> {
     Some(match operator {
         Operator::Equal | Operator::NotEqual => operator,
@@ -245,7 +271,7 @@ const fn mirrored(operator: Operator) -> Option<Operator> {
     })
 }
 
-/// The value of an expression that reads no column.
+/// Returns the value of an expression that reads no column.
 fn constant(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<Cell> {
     let mut reads_row = false;
     expr.for_each_leaf(&mut |leaf| reads_row |= matches!(leaf, Operand::Column(_)));

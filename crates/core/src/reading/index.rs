@@ -1,21 +1,20 @@
-//! Secondary indexes: the rows of a table in the order of some columns, kept up from its changes.
+//! Secondary indexes: the rows of a table in the order of some columns, updated from its changes.
 //!
-//! Rows that are equal in the columns are in the order of their keys, so an index has one order
-//! whatever the path to it, and a reader who was at a row can go on after it, also when the row is
-//! gone.
+//! Rows that are equal in the columns are in the order of their keys. So the order of an index does
+//! not depend on how it came about. A reader can go on after any row, even if that row is gone.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::ops::{ControlFlow, Range};
 
-use super::interval::{Cut, Interval, Intervals};
-use super::sorted::{Place, Sorted};
+use super::interval::{Interval, IntervalCut, Intervals};
+use super::sorted::{EntryPlace, SortedEntries};
 use crate::cell::{Cell, Dictionary};
 use crate::table::{Slot, Table};
 use crate::{Key, Value};
 
-/// An index, made when it is first read.
+/// An index. It is built when it is first read.
 #[derive(Debug, Clone)]
 pub(crate) struct Index {
     pub(crate) name: String,
@@ -26,24 +25,24 @@ pub(crate) struct Index {
 
 #[derive(Debug, Clone)]
 struct Made {
-    sorted: Sorted,
-    /// Of an index that should be unique, how many entries equal the one before them.
+    sorted: SortedEntries,
+    /// In a unique index, the number of entries that are equal to the one before them.
     repeated: usize,
 }
 
-/// Rows that a unique index found to be equal in its columns. None of them is lost: the index lists
-/// them all, and here it says which they are.
+/// Rows that are equal in the columns of a unique index. The index does not reject such rows but
+/// reports them here.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
-    /// The index.
+    /// The name of the index.
     pub index: String,
-    /// What the rows have in its columns. NULL is never equal to NULL.
+    /// The values in the index's columns. NULL is never equal to NULL.
     pub values: Vec<Value>,
     /// The keys of the rows, in order.
     pub keys: Vec<Key>,
 }
 
-/// What is read of one column of an index, and which way.
+/// The part of an index column that is read, and the direction.
 #[derive(Debug, Clone)]
 pub(super) struct Level {
     pub(super) intervals: Intervals,
@@ -56,8 +55,8 @@ impl Level {
     }
 }
 
-/// The row after which reading goes on: what it has in each column that the rows are read in the
-/// order of, and its key.
+/// The row after which reading continues: its cells in the columns that the rows are sorted by, and
+/// its key.
 #[derive(Debug, Clone)]
 pub(super) struct After {
     pub(super) cells: Vec<Option<Cell>>,
@@ -65,7 +64,7 @@ pub(super) struct After {
 }
 
 impl After {
-    /// That row, as an index over these columns has it.
+    /// Returns the row in a slot, for an index over these columns.
     pub(super) fn row(slot: Slot, columns: &[usize], table: &Table) -> Self {
         let row = table.row(slot).unwrap_or_default();
         let cells = columns.iter().map(|column| Some(row[*column])).collect();
@@ -73,7 +72,7 @@ impl After {
     }
 }
 
-/// Whether so many changes are too many to keep up with one by one what can be made anew.
+/// Returns true if building the index anew takes less time than applying so many changes.
 const fn is_bulk(changes: usize, rows: usize) -> bool {
     changes > 64 && changes > rows / 8
 }
@@ -83,17 +82,17 @@ impl Index {
         Self { name, columns, is_unique, made: None }
     }
 
-    /// Whether they are in the same order and ask the same of it.
+    /// Returns true if both have the same columns, and both are unique or neither.
     pub(crate) fn is_same(&self, other: &Self) -> bool {
         (&self.columns, self.is_unique) == (&other.columns, other.is_unique)
     }
 
-    /// Whether it was read, and is kept up since.
+    /// Returns true if it was read. It is kept up to date since then.
     pub(crate) const fn is_made(&self) -> bool {
         self.made.is_some()
     }
 
-    /// Takes in the net changes of the table's last settling.
+    /// Applies the changes that the table's last settling found.
     pub(crate) fn follow(&mut self, table: &Table, dictionary: &Dictionary) {
         let Some(mut made) = self.made.take() else { return };
         if is_bulk(table.changes().count(), table.len()) {
@@ -106,7 +105,7 @@ impl Index {
             if before.is_some() && after.is_some() && old == new {
                 continue;
             }
-            let order = Order { table, dictionary };
+            let order = EntryOrder { table, dictionary };
             if before.is_some() {
                 let is_before = |cells: &[Cell], other| order.is_less((cells, other), (&old, slot));
                 made.sorted.remove(is_before);
@@ -129,8 +128,15 @@ impl Index {
             .extend(row.into_iter().flat_map(|row| self.columns.iter().map(|column| row[*column])));
     }
 
-    /// Whether an entry of a unique index would have an equal beside it at this place.
-    fn is_repeated(&self, sorted: &Sorted, place: Place, cells: &[Cell], order: Order<'_>) -> bool {
+    /// Returns true if the index is unique and an entry at this place would be equal to a
+    /// neighbour.
+    fn is_repeated(
+        &self,
+        sorted: &SortedEntries,
+        place: EntryPlace,
+        cells: &[Cell],
+        order: EntryOrder<'_>,
+    ) -> bool {
         self.is_unique
             && [sorted.before(place), sorted.entry(place)]
                 .into_iter()
@@ -141,7 +147,7 @@ impl Index {
     fn made(&mut self, table: &Table, dictionary: &Dictionary) -> &Made {
         let (columns, is_unique) = (&self.columns, self.is_unique);
         self.made.get_or_insert_with(|| {
-            let order = Order { table, dictionary };
+            let order = EntryOrder { table, dictionary };
             let width = columns.len();
             let slots: Vec<Slot> = table.ordered(dictionary).collect();
             let mut cells = Vec::with_capacity(slots.len() * width);
@@ -150,23 +156,27 @@ impl Index {
                 cells.extend(columns.iter().map(|column| row[*column]));
             }
             let of = |at: usize| &cells[at * width..(at + 1) * width];
-            // They are in the order of their keys, and what is equal stays so.
+            // The slots are in the order of their keys, and equal entries keep that order.
             let entries = crate::order::order(slots.len(), &mut |a, b| order.compare(of(a), of(b)));
             let is_repeated = |pair: &&[usize]| order.is_same(of(pair[0]), of(pair[1]));
             let repeated =
                 if is_unique { entries.windows(2).filter(is_repeated).count() } else { 0 };
-            let sorted = Sorted::new(width, entries.iter().map(|at| (of(*at), slots[*at])));
+            let sorted = SortedEntries::new(width, entries.iter().map(|at| (of(*at), slots[*at])));
             Made { sorted, repeated }
         })
     }
 
-    /// An open index, for reading.
-    pub(super) fn open<'a>(&'a mut self, table: &'a Table, dictionary: &'a Dictionary) -> Open<'a> {
-        let order = Order { table, dictionary };
-        Open { sorted: &self.made(table, dictionary).sorted, order }
+    /// Returns the index, ready to be read.
+    pub(super) fn open<'a>(
+        &'a mut self,
+        table: &'a Table,
+        dictionary: &'a Dictionary,
+    ) -> OpenIndex<'a> {
+        let order = EntryOrder { table, dictionary };
+        OpenIndex { sorted: &self.made(table, dictionary).sorted, order }
     }
 
-    /// The rows that are equal though the index should be unique.
+    /// Returns the rows that are equal although the index should be unique.
     pub(crate) fn violations(&mut self, table: &Table, dictionary: &Dictionary) -> Vec<Violation> {
         let name = self.name.clone();
         let made = self.made(table, dictionary);
@@ -174,7 +184,7 @@ impl Index {
         if made.repeated == 0 {
             return violations;
         }
-        let order = Order { table, dictionary };
+        let order = EntryOrder { table, dictionary };
         let mut last: Option<(&[Cell], Slot)> = None;
         let mut is_open = false;
         for (cells, slot) in made.sorted.entries() {
@@ -195,14 +205,14 @@ impl Index {
     }
 }
 
-/// The order of entries.
+/// Compares the entries of an index.
 #[derive(Debug, Clone, Copy)]
-struct Order<'a> {
+struct EntryOrder<'a> {
     table: &'a Table,
     dictionary: &'a Dictionary,
 }
 
-impl Order<'_> {
+impl EntryOrder<'_> {
     fn compare(self, a: &[Cell], b: &[Cell]) -> Ordering {
         let pairs = a.iter().zip(b);
         let different = pairs.map(|(a, b)| self.dictionary.compare(*a, *b)).find(|is| is.is_ne());
@@ -219,68 +229,75 @@ impl Order<'_> {
     }
 }
 
-/// An index at the last settling.
+/// Entries that follow each other.
+type Entries = Range<EntryPlace>;
+
+/// An index as of the last settling, ready to be read.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Open<'a> {
-    sorted: &'a Sorted,
-    order: Order<'a>,
+pub(super) struct OpenIndex<'a> {
+    sorted: &'a SortedEntries,
+    order: EntryOrder<'a>,
 }
 
-/// What is done with each row that is read.
+/// A function that gets each row that is read.
 pub(super) type Visit<'v> = &'v mut dyn FnMut(Slot) -> ControlFlow<()>;
 
-impl Open<'_> {
-    /// Reads the rows that the levels let through, the first column's order first; rows that are
-    /// equal in the columns come by their keys, upwards.
+impl OpenIndex<'_> {
+    /// Reads the rows that the levels select, sorted by the first column first. Rows that are equal
+    /// in the columns are in the ascending order of their keys.
     ///
-    /// A level that goes downwards is read value by value from its end, so one index has every
-    /// mixture of orders in it.
+    /// A level that goes downwards is read value by value from its end. So one index can provide
+    /// any mixture of directions.
     pub(super) fn read(self, levels: &[Level], after: Option<&After>, visit: Visit<'_>) {
-        let range = Place::START..self.sorted.end();
-        let _ = Way { open: self, levels }.level(&mut Vec::new(), range, after, visit);
+        let range = EntryPlace::START..self.sorted.end();
+        let _ = LevelScan { open: self, levels }.level(&mut Vec::new(), range, after, visit);
     }
 
-    /// What of an interval comes with or after a value.
+    /// Returns the part of an interval that begins with a value.
     fn rest(self, interval: Interval, last: Option<Cell>, downwards: bool) -> Interval {
         match last {
-            Some(last) if downwards => interval.up_to(Cut::Above(last), self.order.dictionary),
-            Some(last) => interval.from(Cut::Below(last), self.order.dictionary),
+            Some(last) if downwards => {
+                interval.up_to(IntervalCut::Above(last), self.order.dictionary)
+            }
+            Some(last) => interval.from(IntervalCut::Below(last), self.order.dictionary),
             None => interval,
         }
     }
 
-    /// Where the entries are that have these cells first and then one in the interval.
-    pub(super) fn range(self, prefix: &[Cell], interval: Interval) -> Range<Place> {
+    /// Returns the range of the entries that begin with these cells and have the next one in the
+    /// interval.
+    pub(super) fn range(self, prefix: &[Cell], interval: Interval) -> Entries {
         self.seek(prefix, interval.low)..self.seek(prefix, interval.high)
     }
 
-    /// The first group of entries that are equal in the next column too, or the last one.
-    fn group(self, prefix: &[Cell], range: &Range<Place>, from_end: bool) -> (Range<Place>, Cell) {
+    /// Returns the first group of entries that are also equal in the next column, or the last one.
+    fn group(self, prefix: &[Cell], range: &Entries, from_end: bool) -> (Entries, Cell) {
         let entry =
             if from_end { self.sorted.before(range.end) } else { self.sorted.entry(range.start) };
         let cell = entry.map_or(Cell::NULL, |(cells, _)| cells[prefix.len()]);
         if !from_end {
-            return (range.start..self.seek(prefix, Cut::Above(cell)).min(range.end), cell);
+            return (range.start..self.seek(prefix, IntervalCut::Above(cell)).min(range.end), cell);
         }
-        // Most groups are one entry, and then the one before it tells so.
+        // Most groups have one entry. The one before it tells so.
         let last = self.sorted.previous(range.end).unwrap_or(range.start);
         let is_same = |(cells, _): (&[Cell], Slot)| {
             self.order.dictionary.compare(cells[prefix.len()], cell).is_eq()
         };
         let is_alone = last <= range.start || !self.sorted.before(last).is_some_and(is_same);
-        let start = if is_alone { last } else { self.seek(prefix, Cut::Below(cell)) };
+        let start = if is_alone { last } else { self.seek(prefix, IntervalCut::Below(cell)) };
         (start.max(range.start)..range.end, cell)
     }
 
-    fn seek(self, prefix: &[Cell], cut: Cut) -> Place {
+    fn seek(self, prefix: &[Cell], cut: IntervalCut) -> EntryPlace {
         self.sorted.seek(|cells, _| match self.order.compare(cells, prefix) {
             Ordering::Equal => cut.is_after(cells[prefix.len()], self.order.dictionary),
             unequal => unequal.is_lt(),
         })
     }
 
-    /// The first entry with these cells that comes after a row, upwards in all that follows them.
-    fn behind(self, prefix: &[Cell], after: &After) -> Place {
+    /// Returns the first entry with these cells that comes after a row. All further columns must be
+    /// read upwards.
+    fn behind(self, prefix: &[Cell], after: &After) -> EntryPlace {
         let rest: Vec<Cell> = after.cells[prefix.len()..].iter().copied().flatten().collect();
         self.sorted.seek(|cells, slot| {
             let by_rest = || self.order.compare(&cells[prefix.len()..], &rest);
@@ -290,19 +307,19 @@ impl Open<'_> {
     }
 }
 
-/// An index and what is read of its columns.
+/// An index, and the levels by which it is read.
 #[derive(Clone, Copy)]
-struct Way<'a> {
-    open: Open<'a>,
+struct LevelScan<'a> {
+    open: OpenIndex<'a>,
     levels: &'a [Level],
 }
 
-impl Way<'_> {
-    /// Reads the rows in a range of entries that have these cells first.
+impl LevelScan<'_> {
+    /// Reads the rows in a range of entries that begin with these cells.
     fn level(
         self,
         prefix: &mut Vec<Cell>,
-        range: Range<Place>,
+        range: Entries,
         after: Option<&After>,
         visit: Visit<'_>,
     ) -> ControlFlow<()> {

@@ -1,23 +1,26 @@
-//! Sets of values, as a condition on one column leaves them over.
+//! Sets of values as intervals, for conditions on one column.
 
+use alloc::string::{String, ToString as _};
 use alloc::vec;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-use crate::Value;
 use crate::cell::{Cell, Dictionary};
 use crate::order;
 use crate::sql::Operator;
+use crate::time::moment;
+use crate::value::number_of;
+use crate::{Civil, Timestamp, Value};
 
-/// A place between two values in the order of all values.
+/// A boundary between values in the order of all values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Cut {
+pub(super) enum IntervalCut {
     Below(Cell),
     Above(Cell),
     End,
 }
 
-impl Cut {
+impl IntervalCut {
     const START: Self = Self::Below(Cell::NULL);
     const ABOVE_NULL: Self = Self::Above(Cell::NULL);
 
@@ -32,7 +35,7 @@ impl Cut {
         dictionary.compare(a, b).then(side(self).cmp(&side(other)))
     }
 
-    /// Whether a value lies before it.
+    /// Returns true if a value lies before the boundary.
     pub(super) fn is_after(self, cell: Cell, dictionary: &Dictionary) -> bool {
         match self {
             Self::Below(bound) => dictionary.compare(cell, bound).is_lt(),
@@ -42,25 +45,25 @@ impl Cut {
     }
 }
 
-/// The values between two cuts.
+/// The values between two boundaries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Interval {
-    pub(super) low: Cut,
-    pub(super) high: Cut,
+    pub(super) low: IntervalCut,
+    pub(super) high: IntervalCut,
 }
 
 impl Interval {
-    /// Every value, NULL too.
-    pub(super) const WHOLE: Self = Self { low: Cut::START, high: Cut::End };
+    /// All values, including NULL.
+    pub(super) const WHOLE: Self = Self { low: IntervalCut::START, high: IntervalCut::End };
 
     const fn point(cell: Cell) -> Self {
-        Self { low: Cut::Below(cell), high: Cut::Above(cell) }
+        Self { low: IntervalCut::Below(cell), high: IntervalCut::Above(cell) }
     }
 
-    /// The value, if it is one and its equals only.
+    /// Returns the value if the interval contains only that value and its equals.
     pub(super) fn value(self) -> Option<Cell> {
         match (self.low, self.high) {
-            (Cut::Below(low), Cut::Above(high)) if low == high => Some(low),
+            (IntervalCut::Below(low), IntervalCut::Above(high)) if low == high => Some(low),
             _ => None,
         }
     }
@@ -69,20 +72,20 @@ impl Interval {
         self.low.compare(self.high, dictionary).is_ge()
     }
 
-    /// What is left of it from `low` on.
-    pub(super) fn from(self, low: Cut, dictionary: &Dictionary) -> Self {
+    /// Returns the part of the interval from `low` on.
+    pub(super) fn from(self, low: IntervalCut, dictionary: &Dictionary) -> Self {
         let keep = self.low.compare(low, dictionary).is_ge();
         Self { low: if keep { self.low } else { low }, ..self }
     }
 
-    /// What is left of it up to `high`.
-    pub(super) fn up_to(self, high: Cut, dictionary: &Dictionary) -> Self {
+    /// Returns the part of the interval up to `high`.
+    pub(super) fn up_to(self, high: IntervalCut, dictionary: &Dictionary) -> Self {
         let keep = self.high.compare(high, dictionary).is_le();
         Self { high: if keep { self.high } else { high }, ..self }
     }
 }
 
-/// Intervals in order, none of which touches another.
+/// Sorted intervals that do not touch each other.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Intervals(pub(super) Vec<Interval>);
 
@@ -95,15 +98,15 @@ impl Intervals {
         *self.0 == [Interval::WHOLE]
     }
 
-    /// NULL alone, or all but NULL.
+    /// Returns NULL alone, or all values except NULL.
     pub(super) fn null(is_null: bool) -> Self {
-        let some = Interval { low: Cut::ABOVE_NULL, high: Cut::End };
+        let some = Interval { low: IntervalCut::ABOVE_NULL, high: IntervalCut::End };
         Self(vec![if is_null { Interval::point(Cell::NULL) } else { some }])
     }
 
-    /// The values for which a comparison with a constant holds, as expressions compare: a boolean
-    /// beside a number counts as 0 or 1. In the order of values booleans come before the numbers,
-    /// so they have intervals of their own.
+    /// Returns the values for which a comparison with a constant holds. It compares as expressions
+    /// do, so a boolean beside a number counts as 0 or 1. Booleans come before numbers in the order
+    /// of values and have intervals of their own.
     pub(super) fn compared(
         operator: Operator,
         constant: Cell,
@@ -113,7 +116,7 @@ impl Intervals {
         let mut intervals = Vec::new();
         let first = match dictionary.value(constant) {
             Value::Null => return Some(Self(intervals)),
-            Value::Text(_) => Cut::ABOVE_NULL,
+            Value::Text(_) => IntervalCut::ABOVE_NULL,
             value => {
                 let number = value.as_decimal();
                 for truth in [false, true] {
@@ -122,43 +125,61 @@ impl Intervals {
                         intervals.push(Interval::point(truth.into()));
                     }
                 }
-                Cut::Above(Cell::TRUE)
+                IntervalCut::Above(Cell::TRUE)
             }
         };
+        let twin = twin(constant, dictionary);
         let constant = match constant {
             Cell::FALSE => dictionary.integer(0),
             Cell::TRUE => dictionary.integer(1),
             other => other,
         };
-        let (below, above) = (Cut::Below(constant), Cut::Above(constant));
+        let (below, above) = around(constant, dictionary);
         let between = |low, high| Interval { low, high };
         match (holds(Ordering::Less), holds(Ordering::Equal), holds(Ordering::Greater)) {
             (true, false, true) => {
-                intervals.extend([between(first, below), between(above, Cut::End)]);
+                intervals.extend([between(first, below), between(above, IntervalCut::End)]);
             }
             (true, false, false) => intervals.push(between(first, below)),
             (true, true, _) => intervals.push(between(first, above)),
-            (false, false, _) => intervals.push(between(above, Cut::End)),
-            (false, true, true) => intervals.push(between(below, Cut::End)),
-            (false, true, false) => intervals.push(Interval::point(constant)),
+            (false, false, _) => intervals.push(between(above, IntervalCut::End)),
+            (false, true, true) => intervals.push(between(below, IntervalCut::End)),
+            (false, true, false) => intervals.push(between(below, above)),
         }
-        Some(Self(intervals).tidy(dictionary))
+        let intervals = Self(intervals).tidy(dictionary);
+        let Some(twin) = twin else { return Some(intervals) };
+        let point = Self(vec![Interval::point(twin)]);
+        if holds(Ordering::Equal) {
+            return Some(intervals.or(point, dictionary));
+        }
+        let others = [
+            between(IntervalCut::START, IntervalCut::Below(twin)),
+            between(IntervalCut::Above(twin), IntervalCut::End),
+        ];
+        Some(intervals.and(&Self(others.into()), dictionary))
     }
 
-    /// The texts that begin with `prefix`.
+    /// Returns an interval that contains all texts with a prefix, and possibly others. Texts with a
+    /// date and a time are in the order of their moments, so one with the prefix may sort into the
+    /// day before or after.
     pub(super) fn prefixed(prefix: &str, dictionary: &mut Dictionary) -> Self {
-        let low = Cut::Below(dictionary.text(prefix));
-        let high = after_prefix(prefix).map_or(Cut::End, |text| Cut::Below(dictionary.text(&text)));
+        let (mut low, mut high) = (prefix.to_string(), after_prefix(prefix));
+        if let Some((first, last)) = days_around(prefix) {
+            low = low.min(first);
+            high = high.map(|high| high.max(last));
+        }
+        let low = IntervalCut::Below(dictionary.text(&low));
+        let high = high.map_or(IntervalCut::End, |text| IntervalCut::Below(dictionary.text(&text)));
         Self(vec![Interval { low, high }])
     }
 
-    /// The values in either.
+    /// Returns the values in either set.
     pub(super) fn or(mut self, other: Self, dictionary: &Dictionary) -> Self {
         self.0.extend(other.0);
         self.tidy(dictionary)
     }
 
-    /// The values in both.
+    /// Returns the values in both sets.
     pub(super) fn and(&self, other: &Self, dictionary: &Dictionary) -> Self {
         let both = |a: &Interval, b: &Interval| a.from(b.low, dictionary).up_to(b.high, dictionary);
         let all = self.0.iter().flat_map(|a| other.0.iter().map(move |b| both(a, b))).collect();
@@ -183,34 +204,86 @@ impl Intervals {
         Self(tidy)
     }
 
-    /// Whether it is one value at most.
+    /// Returns true if there is at most one value.
     pub(super) fn is_single(&self) -> bool {
         self.is_points() && self.0.len() <= 1
     }
 
-    /// Whether it is one value at most in a column that has not both booleans and numbers, of which
-    /// `1` is equal to `true`.
+    /// Returns true if a column with only one kind of values (booleans, numbers or texts) has at
+    /// most one of these. `1`, `true` and `'1'` are equal but of different kinds.
     pub(super) fn may_be_single(&self) -> bool {
-        let is_boolean =
-            |interval: &Interval| matches!(interval.value(), Some(Cell::TRUE | Cell::FALSE));
-        self.is_single()
-            || self.is_points()
-                && self.0.len() == 2
-                && is_boolean(&self.0[0])
-                && !is_boolean(&self.0[1])
+        let kind = |interval: &Interval| match interval.value() {
+            Some(Cell::TRUE | Cell::FALSE) => 0,
+            Some(cell) if !cell.is_text() => 1,
+            _ => 2,
+        };
+        self.is_points() && self.0.windows(2).all(|pair| kind(&pair[0]) < kind(&pair[1]))
     }
 
-    /// Whether it is single values only.
+    /// Returns true if all intervals are single values.
     pub(super) fn is_points(&self) -> bool {
         self.0.iter().all(|interval| interval.value().is_some())
     }
 }
 
-/// The first text after all that begin with `prefix`; none where there is none.
-fn after_prefix(prefix: &str) -> Option<alloc::string::String> {
+/// Returns the boundaries around a constant and the values of its kind that equal it. Different
+/// texts can name the same moment.
+fn around(constant: Cell, dictionary: &mut Dictionary) -> (IntervalCut, IntervalCut) {
+    let text = dictionary.value(constant);
+    let edges = if let Value::Text(text) = &text { moment::edges(text) } else { None };
+    match edges {
+        Some((first, after)) => (
+            IntervalCut::Below(dictionary.text(&first)),
+            IntervalCut::Below(dictionary.text(&after)),
+        ),
+        None => (IntervalCut::Below(constant), IntervalCut::Above(constant)),
+    }
+}
+
+/// Returns the text that equals a number, or the number that equals a text.
+fn twin(constant: Cell, dictionary: &mut Dictionary) -> Option<Cell> {
+    match dictionary.value(constant) {
+        Value::Text(text) => number_of(&text).map(|number| dictionary.cell(&number)),
+        Value::Null | Value::Bool(_) => None,
+        number => Some(dictionary.text(&number.canonical().to_string())),
+    }
+}
+
+/// Returns two days that enclose all moments whose texts begin with `prefix`, if there can be any.
+fn days_around(prefix: &str) -> Option<(String, String)> {
+    const FIRST: &[u8; 10] = b"0000-00-00";
+    let start = &prefix.as_bytes()[..prefix.len().min(10)];
+    let is_digit = |(byte, like): (&u8, &u8)| {
+        if *like == b'-' { *byte == b'-' } else { byte.is_ascii_digit() }
+    };
+    if start.is_empty() || !start.iter().zip(FIRST).all(is_digit) {
+        return None;
+    }
+    let number = |from: usize, to: usize, fill: u8| {
+        let digits = (from..to).map(|at| start.get(at).copied().unwrap_or(fill) - b'0');
+        digits.fold(0, |number, digit| number * 10 + i64::from(digit))
+    };
+    // If the month or day is incomplete, the range covers all of them.
+    let (first_month, last_month) =
+        if start.len() < 7 { (1, 12) } else { (number(5, 7, b'0'), number(5, 7, b'0')) };
+    let (first_day, last_day) =
+        if start.len() < 10 { (1, 31) } else { (number(8, 10, b'0'), number(8, 10, b'0')) };
+    let day = |year, month, day, later: i64| {
+        let civil = Civil { year, month, day, micros: 0 };
+        let micros = civil.micros_since_1970().saturating_add(later * DAY);
+        Timestamp::from_micros(micros).to_string()[..10].to_string()
+    };
+    let first = day(number(0, 4, b'0'), first_month, first_day, -1);
+    Some((first, day(number(0, 4, b'9'), last_month, last_day, 2)))
+}
+
+const DAY: i64 = 86_400_000_000;
+
+/// Returns the first text after all those with a prefix, if there is one.
+fn after_prefix(prefix: &str) -> Option<String> {
     let mut rest = prefix.chars();
     while let Some(last) = rest.next_back() {
-        // The numbers of characters have a gap.
+        // Code points have a gap for surrogates.
         let next =
             if last == '\u{d7ff}' { Some('\u{e000}') } else { char::from_u32(last as u32 + 1) };
         if let Some(next) = next {
@@ -235,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn an_interval_holds_what_the_comparison_holds_for() {
+    fn intervals_agree_with_comparisons() {
         let mut dictionary = Dictionary::default();
         let decimal = |text: &str| Value::Decimal(text.parse().unwrap());
         let values = [
@@ -250,7 +323,12 @@ mod tests {
             i64::MAX.into(),
             "".into(),
             "a".into(),
+            "0.5".into(),
+            "1".into(),
             "2026-01-02T03:04:05.678Z".into(),
+            "2026-01-02T03:04:05.678001Z".into(),
+            "2026-01-02T05:04:05.678+02:00".into(),
+            "2026-01-02 03:04:05".into(),
             "b".into(),
         ];
         let cells: Vec<Cell> = values.iter().map(|value| dictionary.cell(value)).collect();

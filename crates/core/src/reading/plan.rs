@@ -1,4 +1,4 @@
-//! Which way to the rows of a query: the key, an index, the view's own order, or all rows.
+//! Chooses the way to the rows of a query: the key, an index, the view's own order, or all rows.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -10,50 +10,51 @@ use crate::cell::{Cell, Dictionary};
 use crate::query::Term;
 use crate::table::{Slot, Table};
 
-/// The order that rows are wanted in; rows that are equal in it are in the order of their keys.
+/// The requested order of rows. Equal rows are in the order of their keys.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Order {
+pub(super) enum ReadOrder {
     Terms(Vec<Term>),
-    /// That of the view, which sorts by something that is no column of it.
+    /// The order of a view that sorts by something else than its columns.
     View,
 }
 
-/// An index and what it is good for.
+/// An index, and how well it serves a query.
 #[derive(Debug, Clone)]
 pub(super) struct Match {
     pub(super) index: usize,
     pub(super) levels: Vec<Level>,
-    /// The parts of the filter that need no look at a row any more.
+    /// The parts of the filter that need not be checked on the rows.
     pub(super) served: Vec<usize>,
-    /// How many levels, the first ones, have single values only.
+    /// The number of leading levels that have single values only.
     pub(super) points: usize,
     pub(super) has_range: bool,
     pub(super) is_sorted: bool,
 }
 
 impl Match {
-    /// Whether fewer rows than all come of it.
+    /// Returns true if it selects fewer than all rows.
     pub(super) const fn narrows(&self) -> bool {
         self.points > 0 || self.has_range
     }
 
-    /// A level of single values narrows more than a range does, and sorting is saved last.
+    /// Returns how useful the index is. Single values narrow more than a range, and sorted rows
+    /// count least.
     const fn worth(&self) -> (usize, bool, bool) {
         (self.points, self.has_range, self.is_sorted)
     }
 }
 
-/// What is asked of the indexes of a view.
+/// The query that an index is chosen for.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Wanted<'a> {
     pub(super) filter: &'a Filter,
-    pub(super) order: &'a Order,
-    /// The columns that show the key, if they show all of it.
+    pub(super) order: &'a ReadOrder,
+    /// The columns that show the key; empty if they do not show all of it.
     pub(super) key: &'a [usize],
 }
 
 impl Wanted<'_> {
-    /// The index that serves best; of equals the first.
+    /// Returns the index that serves best, the first of equally good ones.
     pub(super) fn best(self, indexes: &[Index], dictionary: &Dictionary) -> Option<Match> {
         let mut best: Option<Match> = None;
         for (number, index) in indexes.iter().enumerate() {
@@ -94,14 +95,14 @@ impl Wanted<'_> {
         found
     }
 
-    /// Gives the levels their directions, if the order wanted is one that the index has.
+    /// Sets the directions of the levels, if the index can provide the requested order.
     pub(super) fn direct(
         self,
         columns: &[usize],
         levels: &mut [Level],
         is_single: fn(&Intervals) -> bool,
     ) -> bool {
-        let Order::Terms(terms) = self.order else { return false };
+        let ReadOrder::Terms(terms) = self.order else { return false };
         let mut terms = terms.as_slice();
         let mut key = self.key;
         let mut fixed: Vec<usize> = Vec::new();
@@ -123,7 +124,7 @@ impl Wanted<'_> {
                 fixed.push(*column);
                 directions.push(term.is_downwards);
             } else {
-                // Rows that are equal so far are wanted by their keys.
+                // Rows that are equal so far are requested in the order of their keys.
                 match key.split_first() {
                     Some((first, rest)) if first == column => key = rest,
                     _ => return false,
@@ -143,7 +144,8 @@ impl Wanted<'_> {
         true
     }
 
-    /// The rows that the filter names by their whole keys, and the parts that do so.
+    /// Returns the rows whose whole keys the filter contains, and the parts of the filter with
+    /// these keys.
     pub(super) fn by_key(
         self,
         table: &Table,
@@ -186,20 +188,20 @@ pub struct Explain {
     pub equal: Vec<String>,
     /// The column after those that was matched with a range or a prefix.
     pub range: Option<String>,
-    /// Whether part of the condition was left to be checked on each row.
+    /// True if a part of the condition had to be checked on each row.
     pub is_filtered: bool,
-    /// Whether the rows came in the order wanted and needed no sorting.
+    /// True if the rows came in the requested order and needed no sorting.
     pub is_sorted: bool,
-    /// How many rows were looked at.
+    /// The number of rows that were looked at.
     pub examined: usize,
 }
 
 /// A way to the rows of a view.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Access {
-    /// The condition names the whole key.
+    /// By key: the condition contains the whole key.
     Key,
-    /// An index, by its name. That of the key is `key`.
+    /// An index, by its name. The index of the key is called `key`.
     Index(String),
     /// The order in which a derived view keeps its rows.
     View,

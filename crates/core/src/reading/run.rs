@@ -1,4 +1,4 @@
-//! A query at work.
+//! Runs a query on a view.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -9,7 +9,7 @@ use super::cursor::{Cursor, CursorError, checksum};
 use super::filter::{self, Filter};
 use super::index::{After, Index};
 use super::interval::Intervals;
-use super::plan::{Access, Explain, Match, Order, Wanted};
+use super::plan::{Access, Explain, Match, ReadOrder, Wanted};
 use super::{Read, ReadError};
 use crate::cell::{Cell, Dictionary};
 use crate::order;
@@ -18,52 +18,52 @@ use crate::sql::{Expr, Leaf, SortTerm, SqlError, parse_order};
 use crate::table::{Slot, Table};
 use crate::{Digest, EvaluateError, Key, Position};
 
-/// A view as a query sees it.
+/// The parts of a view that a query uses.
 #[derive(Debug)]
-pub(crate) struct Source<'a> {
+pub(crate) struct ReadSource<'a> {
     pub(crate) name: &'a str,
     pub(crate) table: &'a Table,
-    /// How many columns, the first ones, show the key.
+    /// The number of columns that show the key. They are the first ones.
     pub(crate) key_columns: usize,
     pub(crate) query: Option<&'a Query>,
     pub(crate) indexes: &'a mut [Index],
 }
 
-impl Source<'_> {
-    /// The columns that show the key, if they show all of it.
+impl ReadSource<'_> {
+    /// Returns the columns that show the key, or none if they show only a part of it.
     fn key(&self) -> Vec<usize> {
         let is_shown = self.key_columns == self.table.key_width();
         (0..if is_shown { self.key_columns } else { 0 }).collect()
     }
 }
 
-/// A query that knows the columns of its view.
+/// A query that is bound to the columns of its view.
 #[derive(Debug, Clone)]
 pub(crate) struct Compiled {
     filter: Filter,
-    order: Order,
-    /// Whether the order is the view's own.
+    order: ReadOrder,
+    /// True if the query keeps the view's own order.
     is_natural: bool,
     limit: usize,
-    /// What a cursor must have come from.
+    /// The fingerprint that a cursor of this query has.
     fingerprint: u64,
 }
 
-/// What was found.
+/// The rows found by a query.
 #[derive(Debug)]
-pub(crate) struct Found {
+pub(crate) struct FoundRows {
     pub(crate) slots: Vec<Slot>,
     pub(crate) has_more: bool,
     pub(crate) errors: Vec<(Key, EvaluateError)>,
     pub(crate) explain: Explain,
 }
 
-/// Runs a query from its cursor on.
+/// Runs a query, starting after its cursor if it has one.
 pub(crate) fn find(
     read: &Read,
-    source: &mut Source<'_>,
+    source: &mut ReadSource<'_>,
     dictionary: &mut Dictionary,
-) -> Result<(Compiled, Option<Cursor>, Found), ReadError> {
+) -> Result<(Compiled, Option<Cursor>, FoundRows), ReadError> {
     let compiled = Compiled::new(read, source, dictionary)?;
     let after = read.after.as_deref();
     let after = after.map(|text| compiled.open(text, source)).transpose()?;
@@ -74,7 +74,7 @@ pub(crate) fn find(
 impl Compiled {
     pub(crate) fn new(
         read: &Read,
-        source: &Source<'_>,
+        source: &ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> Result<Self, ReadError> {
         let columns = &source.table.columns;
@@ -87,12 +87,12 @@ impl Compiled {
         };
         let order = match (&read.order, source.query.filter(|query| query.ordered().is_some())) {
             (Some(text), _) => {
-                Order::Terms(terms(text, source.name, columns).map_err(place("order by"))?)
+                ReadOrder::Terms(terms(text, source.name, columns).map_err(place("order by"))?)
             }
             (None, Some(query)) => {
-                query.terms().map_or(Order::View, |terms| Order::Terms(terms.to_vec()))
+                query.terms().map_or(ReadOrder::View, |terms| ReadOrder::Terms(terms.to_vec()))
             }
-            (None, None) => Order::Terms(Vec::new()),
+            (None, None) => ReadOrder::Terms(Vec::new()),
         };
         let mut identity: Vec<u8> = Vec::new();
         for part in [Some(&read.view), read.filter.as_ref(), read.order.as_ref()]
@@ -111,25 +111,25 @@ impl Compiled {
         })
     }
 
-    /// What a cursor says, if it is one of this query's.
-    pub(crate) fn open(&self, text: &str, source: &Source<'_>) -> Result<Cursor, CursorError> {
+    /// Decodes a cursor and checks that it belongs to this query.
+    pub(crate) fn open(&self, text: &str, source: &ReadSource<'_>) -> Result<Cursor, CursorError> {
         let cursor = Cursor::decode(text)?;
         if cursor.query != self.fingerprint {
             return Err(CursorError::OtherQuery);
         }
         match &self.order {
-            Order::View => Err(CursorError::NoOrder { view: source.name.into() }),
-            Order::Terms(terms)
+            ReadOrder::View => Err(CursorError::NoOrder { view: source.name.into() }),
+            ReadOrder::Terms(terms)
                 if terms.len() == cursor.terms.len()
                     && source.table.key_width() == cursor.key.len() =>
             {
                 Ok(cursor)
             }
-            Order::Terms(_) => Err(CursorError::OtherQuery),
+            ReadOrder::Terms(_) => Err(CursorError::OtherQuery),
         }
     }
 
-    /// The cursor after a row, unless the view's order has none.
+    /// Returns the cursor for the page after a row. The view's own order may not allow one.
     pub(crate) fn cursor(
         &self,
         slot: Slot,
@@ -137,7 +137,7 @@ impl Compiled {
         table: &Table,
         dictionary: &Dictionary,
     ) -> Option<String> {
-        let Order::Terms(terms) = &self.order else { return None };
+        let ReadOrder::Terms(terms) = &self.order else { return None };
         let row = table.row(slot)?;
         let cursor = Cursor {
             query: self.fingerprint,
@@ -149,7 +149,7 @@ impl Compiled {
         Some(cursor.encode())
     }
 
-    /// Whether the query has a row in its answer, whatever its limit.
+    /// Returns true if a row meets the condition.
     pub(crate) fn passes(&self, row: &[Cell], dictionary: &mut Dictionary) -> bool {
         self.filter.passes(row, &[], dictionary).unwrap_or(false)
     }
@@ -158,19 +158,19 @@ impl Compiled {
         self.limit < usize::MAX
     }
 
-    /// Finds the rows, from the first one on or from the one after a cursor.
+    /// Finds the rows, starting at the first one or after a cursor.
     pub(crate) fn run(
         &self,
-        source: &mut Source<'_>,
+        source: &mut ReadSource<'_>,
         after: Option<&Cursor>,
         dictionary: &mut Dictionary,
-    ) -> Found {
+    ) -> FoundRows {
         let after = after.map(|cursor| Last {
             terms: cursor.terms.iter().map(|value| dictionary.cell(value)).collect(),
             key: cursor.key.iter().map(|value| dictionary.cell(value)).collect(),
         });
         let (key, table) = (source.key(), source.table);
-        let mut run = Run {
+        let mut run = QueryRun {
             query: self,
             table,
             key: &key,
@@ -185,14 +185,14 @@ impl Compiled {
             run.sort();
             explain.is_sorted = run.slots.len() < 2;
         }
-        let Run { mut slots, errors, examined, .. } = run;
+        let QueryRun { mut slots, errors, examined, .. } = run;
         explain.examined = examined;
         let has_more = slots.len() > self.limit;
         slots.truncate(self.limit);
-        Found { slots, has_more, errors, explain }
+        FoundRows { slots, has_more, errors, explain }
     }
 
-    /// How many rows to look at before asking whether they are enough.
+    /// Returns the number of rows to read before checking whether they are enough.
     fn batch(&self, is_checked: bool) -> usize {
         const SMALLEST: usize = 64;
         let enough = self.limit.saturating_add(1);
@@ -200,17 +200,17 @@ impl Compiled {
     }
 }
 
-/// The row that a cursor stands at.
+/// The row at which a cursor stands.
 struct Last {
     terms: Vec<Cell>,
     key: Vec<Cell>,
 }
 
-/// A query on its way to the rows.
-struct Run<'r> {
+/// The state of a running query.
+struct QueryRun<'r> {
     query: &'r Compiled,
     table: &'r Table,
-    /// The columns that show the key, if they show all of it.
+    /// The columns that show the key, or none if they show only a part of it.
     key: &'r [usize],
     after: Option<Last>,
     dictionary: &'r mut Dictionary,
@@ -219,9 +219,9 @@ struct Run<'r> {
     examined: usize,
 }
 
-impl Run<'_> {
-    /// Finds the rows by the best way that there is.
-    fn find(&mut self, source: &mut Source<'_>) -> Explain {
+impl QueryRun<'_> {
+    /// Finds the rows in the fastest way available.
+    fn find(&mut self, source: &mut ReadSource<'_>) -> Explain {
         let Compiled { filter, order, is_natural, .. } = self.query;
         let wanted = Wanted { filter, order, key: self.key };
         if let Some((slots, served)) = wanted.by_key(self.table, self.dictionary) {
@@ -229,7 +229,7 @@ impl Run<'_> {
             let equal = self.names(self.key);
             return Explain { equal, ..self.explain(Access::Key, &served) };
         }
-        // A derived view that sorts keeps its rows in that order.
+        // A derived view with an order keeps its rows sorted.
         let ordered = source.query.filter(|_| *is_natural).and_then(Query::ordered);
         let is_kept = ordered.is_some() && self.after.is_none();
         match wanted.best(source.indexes, self.dictionary) {
@@ -283,8 +283,9 @@ impl Run<'_> {
         }
     }
 
-    /// Drops the values that the index has not, and looks again whether its order is the one
-    /// wanted: `1` may be in it as a number or as a boolean, but hardly as both.
+    /// Removes the values that the index does not contain, and checks again whether its order is
+    /// the requested one. For example, `1` may occur as a number or as a boolean, but rarely as
+    /// both.
     fn refine(&self, wanted: Wanted<'_>, index: &mut Index, found: &mut Match) {
         let open = index.open(self.table, self.dictionary);
         let mut prefix = Vec::new();
@@ -299,10 +300,10 @@ impl Run<'_> {
         found.is_sorted = wanted.direct(&index.columns, &mut found.levels, Intervals::is_single);
     }
 
-    /// Where reading of an index goes on that has the order wanted. A column that is neither sorted
-    /// by nor part of the key has one value only.
+    /// Returns the place in an index after the last row. A column that is neither a sort term nor
+    /// part of the key has only one value.
     fn after(&self, last: &Last, columns: &[usize]) -> After {
-        let Order::Terms(terms) = &self.query.order else {
+        let ReadOrder::Terms(terms) = &self.query.order else {
             return After { cells: Vec::new(), key: Vec::new() };
         };
         let cell = |column: &usize| {
@@ -313,7 +314,7 @@ impl Run<'_> {
         After { cells: columns.iter().map(cell).collect(), key: last.key.clone() }
     }
 
-    /// Keeps those of the rows that meet the condition.
+    /// Keeps the rows that meet the condition.
     fn check(&mut self, slots: &[Slot], served: &[usize]) {
         self.examined += slots.len();
         for &slot in slots {
@@ -329,9 +330,9 @@ impl Run<'_> {
         }
     }
 
-    /// Sorts what was found, as far as it is wanted, after the row that a cursor stands at.
+    /// Sorts the rows found, without those up to the cursor and those beyond the limit.
     fn sort(&mut self) {
-        let Order::Terms(terms) = &self.query.order else { return };
+        let ReadOrder::Terms(terms) = &self.query.order else { return };
         let (table, dictionary) = (self.table, &*self.dictionary);
         let compare = |a: (&[Cell], &[Cell]), b: (&[Cell], &[Cell])| {
             let by_term = terms.iter().enumerate().map(|(at, term)| {
@@ -379,9 +380,10 @@ impl Run<'_> {
     }
 }
 
-/// The columns of an `ORDER BY`.
+/// Parses the terms of an ORDER BY.
 fn terms(text: &str, view: &str, columns: &[String]) -> Result<Vec<Term>, SqlError> {
-    let term = |SortTerm { expr, is_downwards, offset }| match expr {
+    let term = |SortTerm { expr, is_downwards, offset, nulls }| match expr {
+        _ if nulls.is_some() => Err(SqlError::unsupported("NULLS", nulls.unwrap_or(offset))),
         Expr::Leaf(Leaf::Name(name)) => {
             Ok(Term { column: filter::column(&name, view, columns)?, is_downwards })
         }

@@ -1,4 +1,4 @@
-//! Rows in the order of some of their cells: a list in chunks, of which one is moved by a change.
+//! The entries of an index in chunks, of which a change moves only one.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -7,23 +7,23 @@ use core::ops::Range;
 use crate::cell::Cell;
 use crate::table::Slot;
 
-/// Where an entry is. The place after the last one is that of a chunk that is not there.
+/// The place of an entry. The place after the last one is in a chunk that does not exist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place {
+pub(super) struct EntryPlace {
     chunk: usize,
     at: usize,
 }
 
-impl Place {
+impl EntryPlace {
     pub(super) const START: Self = Self { chunk: 0, at: 0 };
 }
 
-/// Entries in order, each the cells it is ordered by and the row's slot. The order itself is told
-/// by whoever asks.
+/// Entries in order: the cells by which they are sorted, and the slot of the row. The caller
+/// compares them.
 #[derive(Debug, Clone)]
-pub(super) struct Sorted {
+pub(super) struct SortedEntries {
     width: usize,
-    /// None of them is empty.
+    /// No chunk is empty.
     chunks: Vec<Chunk>,
 }
 
@@ -33,7 +33,7 @@ struct Chunk {
     slots: Vec<Slot>,
 }
 
-/// A full chunk is split. Half full, it moves a few kilobytes for a change.
+/// The size at which a chunk is split. A change of a half-full chunk moves a few kilobytes.
 const CHUNK: usize = 256;
 
 impl Chunk {
@@ -41,7 +41,7 @@ impl Chunk {
         &self.cells[at * width..(at + 1) * width]
     }
 
-    /// How many entries from the start are before the place that is looked for.
+    /// Returns the number of entries that come before the searched place.
     fn partition(&self, width: usize, is_before: impl Fn(&[Cell], Slot) -> bool) -> usize {
         let (mut low, mut high) = (0, self.slots.len());
         while low < high {
@@ -60,12 +60,12 @@ impl Chunk {
     }
 }
 
-impl Sorted {
-    /// Entries that are in order already.
+impl SortedEntries {
+    /// Creates a list from entries that are already in order.
     pub(super) fn new<'c>(width: usize, entries: impl Iterator<Item = (&'c [Cell], Slot)>) -> Self {
         let mut chunks: Vec<Chunk> = Vec::new();
         for (cells, slot) in entries {
-            // Room is left for some that come later.
+            // Leave room for entries that come later.
             if chunks.last().is_none_or(|last| last.slots.len() == CHUNK / 4 * 3) {
                 chunks.push(Chunk::default());
             }
@@ -77,44 +77,44 @@ impl Sorted {
         Self { width, chunks }
     }
 
-    pub(super) fn entry(&self, place: Place) -> Option<(&[Cell], Slot)> {
+    pub(super) fn entry(&self, place: EntryPlace) -> Option<(&[Cell], Slot)> {
         let chunk = self.chunks.get(place.chunk)?;
         Some((chunk.cells(place.at, self.width), *chunk.slots.get(place.at)?))
     }
 
-    pub(super) fn before(&self, place: Place) -> Option<(&[Cell], Slot)> {
+    pub(super) fn before(&self, place: EntryPlace) -> Option<(&[Cell], Slot)> {
         self.entry(self.previous(place)?)
     }
 
-    pub(super) fn previous(&self, place: Place) -> Option<Place> {
-        let Place { chunk, at } = place;
+    pub(super) fn previous(&self, place: EntryPlace) -> Option<EntryPlace> {
+        let EntryPlace { chunk, at } = place;
         if let Some(at) = at.checked_sub(1) {
-            return Some(Place { chunk, at });
+            return Some(EntryPlace { chunk, at });
         }
         let chunk = chunk.checked_sub(1)?;
-        Some(Place { chunk, at: self.chunks[chunk].slots.len() - 1 })
+        Some(EntryPlace { chunk, at: self.chunks[chunk].slots.len() - 1 })
     }
 
-    pub(super) const fn end(&self) -> Place {
-        Place { chunk: self.chunks.len(), at: 0 }
+    pub(super) const fn end(&self) -> EntryPlace {
+        EntryPlace { chunk: self.chunks.len(), at: 0 }
     }
 
-    /// The first entry that is not before the place that is looked for.
-    pub(super) fn seek(&self, is_before: impl Fn(&[Cell], Slot) -> bool) -> Place {
-        let Place { chunk, at } = self.room(is_before);
+    /// Returns the place of the first entry that `is_before` does not accept.
+    pub(super) fn seek(&self, is_before: impl Fn(&[Cell], Slot) -> bool) -> EntryPlace {
+        let EntryPlace { chunk, at } = self.room(is_before);
         match self.chunks.get(chunk) {
-            Some(found) if at == found.slots.len() => Place { chunk: chunk + 1, at: 0 },
-            _ => Place { chunk, at },
+            Some(found) if at == found.slots.len() => EntryPlace { chunk: chunk + 1, at: 0 },
+            _ => EntryPlace { chunk, at },
         }
     }
 
-    /// The same, where at the end of a chunk the place is in that one still.
-    fn room(&self, is_before: impl Fn(&[Cell], Slot) -> bool) -> Place {
+    /// Returns the same place, but does not move from the end of a chunk to the next one.
+    fn room(&self, is_before: impl Fn(&[Cell], Slot) -> bool) -> EntryPlace {
         let begins = |chunk: &Chunk| is_before(chunk.cells(0, self.width), chunk.slots[0]);
         let Some(chunk) = self.chunks.partition_point(begins).checked_sub(1) else {
-            return Place::START;
+            return EntryPlace::START;
         };
-        Place { chunk, at: self.chunks[chunk].partition(self.width, is_before) }
+        EntryPlace { chunk, at: self.chunks[chunk].partition(self.width, is_before) }
     }
 
     pub(super) fn insert(
@@ -123,7 +123,7 @@ impl Sorted {
         slot: Slot,
         is_before: impl Fn(&[Cell], Slot) -> bool,
     ) {
-        let Place { chunk, at } = self.room(is_before);
+        let EntryPlace { chunk, at } = self.room(is_before);
         if self.chunks.is_empty() {
             self.chunks.push(Chunk { cells: cells.to_vec(), slots: vec![slot] });
             return;
@@ -138,9 +138,9 @@ impl Sorted {
         }
     }
 
-    /// Removes the first entry that is not before, which is there.
+    /// Removes the first entry that `is_before` does not accept. There must be one.
     pub(super) fn remove(&mut self, is_before: impl Fn(&[Cell], Slot) -> bool) {
-        let Place { chunk, at } = self.seek(is_before);
+        let EntryPlace { chunk, at } = self.seek(is_before);
         let Some(found) = self.chunks.get_mut(chunk) else { return };
         let start = at * self.width;
         found.cells.drain(start..start + self.width);
@@ -157,7 +157,7 @@ impl Sorted {
         }
     }
 
-    pub(super) fn slots(&self, range: Range<Place>) -> impl Iterator<Item = Slot> {
+    pub(super) fn slots(&self, range: Range<EntryPlace>) -> impl Iterator<Item = Slot> {
         let Range { start, end } = range;
         let last = self.chunks.len().min(end.chunk + 1);
         (start.chunk..last.max(start.chunk)).flat_map(move |chunk| {
@@ -168,7 +168,6 @@ impl Sorted {
         })
     }
 
-    /// Every entry in order.
     pub(super) fn entries(&self) -> impl Iterator<Item = (&[Cell], Slot)> {
         self.chunks.iter().flat_map(move |chunk| {
             (0..chunk.slots.len()).map(move |at| (chunk.cells(at, self.width), chunk.slots[at]))
@@ -178,7 +177,7 @@ impl Sorted {
 
 #[cfg(test)]
 mod tests {
-    use super::{Place, Sorted};
+    use super::{EntryPlace, SortedEntries};
     use crate::Rng;
     use crate::cell::Dictionary;
     use alloc::vec::Vec;
@@ -191,10 +190,10 @@ mod tests {
         let cell = |dictionary: &mut Dictionary, n: u32| dictionary.integer(n.into());
         let cells: Vec<_> = naive.iter().map(|n| [cell(&mut dictionary, *n)]).collect();
         let entries = cells.iter().map(|cells| &cells[..]).zip(naive.iter().copied());
-        let mut sorted = Sorted::new(1, entries);
+        let mut sorted = SortedEntries::new(1, entries);
         for round in 0..20_000_u32 {
             let number = u32::try_from(rng.below(6_000)).unwrap();
-            // First more come than go, then more go than come.
+            // First, more entries are added than removed. Then it is the other way round.
             let comes = rng.below(10) < if round < 10_000 { 7 } else { 1 };
             match naive.binary_search(&number) {
                 Err(at) if comes => {
@@ -215,7 +214,7 @@ mod tests {
                 let before = at.checked_sub(1).map(|at| naive[at]);
                 assert_eq!(sorted.before(from).map(|(_, slot)| slot), before);
                 assert!(sorted.slots(from..sorted.end()).eq(naive[at..].iter().copied()));
-                assert!(sorted.slots(Place::START..from).eq(naive[..at].iter().copied()));
+                assert!(sorted.slots(EntryPlace::START..from).eq(naive[..at].iter().copied()));
             }
         }
         assert!(sorted.entries().map(|(_, slot)| slot).eq(naive));

@@ -1,42 +1,41 @@
-//! Queries that somebody follows: what changed in their answers since they last asked.
+//! Subscriptions: the changes of a query's answer since the last poll.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use super::run::{Compiled, Source};
+use super::run::{Compiled, ReadSource};
 use super::{AsOf, Read};
 use crate::cell::{Cell, Dictionary};
 use crate::order;
 use crate::table::{Slot, Table};
 use crate::{Delta, Key, Row};
 
-/// The net changes to the answer of a query since they were last asked for.
+/// The net changes to the answer of a query since the last poll.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Batch {
-    /// What the answer is true at with them.
+    /// The position that the answer reflects with these changes.
     pub as_of: AsOf,
-    /// The changes in the order of the keys: a row that came to meet the condition is new, and one
-    /// that no longer does is gone.
+    /// The changes in the order of the keys. A row that now meets the condition is added, and one
+    /// that no longer does is removed.
     pub deltas: Vec<Delta>,
 }
 
-/// A query and what its follower knows of its answer.
+/// A query, and what its subscriber knows of the answer.
 #[derive(Debug, Clone)]
 pub(crate) struct Subscription {
     pub(crate) read: Read,
-    /// The number of the view and the query over it; none while there is no view that it can be
-    /// read from.
+    /// The number of the view, and the compiled query. None while the view does not exist.
     pub(crate) at: Option<(usize, Compiled)>,
-    known: Known,
+    known: KnownRows,
 }
 
-/// What the follower knows.
+/// The rows that the subscriber knows.
 #[derive(Debug, Clone)]
-enum Known {
-    /// These rows, and whether the view has others since.
+enum KnownRows {
+    /// These rows, and whether the view may have changed since.
     Rows(BTreeMap<Key, Row>, Freshness),
-    /// The rows as they are, but for these, of which it knows what stands here.
+    /// The current rows of the view, except that the subscriber knows these slots as they are here.
     Since(BTreeMap<Slot, Option<Box<[Cell]>>>),
 }
 
@@ -47,22 +46,22 @@ enum Freshness {
 }
 
 impl Subscription {
-    /// A subscription whose follower knows nothing.
+    /// Creates a subscription whose subscriber knows no rows.
     pub(crate) const fn new(read: Read, view: usize, compiled: Compiled) -> Self {
-        let known = Known::Rows(BTreeMap::new(), Freshness::Stale);
+        let known = KnownRows::Rows(BTreeMap::new(), Freshness::Stale);
         Self { read, at: Some((view, compiled)), known }
     }
 
-    /// Takes in the net changes of the table's last settling.
+    /// Takes in the changes that the table's last settling found.
     pub(crate) fn follow(&mut self, table: &Table, dictionary: &mut Dictionary) {
         let Some((_, compiled)) = &self.at else { return };
         for (slot, before, _) in table.changes() {
             match &mut self.known {
-                Known::Rows(_, freshness) => {
+                KnownRows::Rows(_, freshness) => {
                     *freshness = Freshness::Stale;
                     return;
                 }
-                Known::Since(known) => drop(known.entry(slot).or_insert_with(|| {
+                KnownRows::Since(known) => drop(known.entry(slot).or_insert_with(|| {
                     let before = before.filter(|row| compiled.passes(row, dictionary));
                     before.map(Into::into)
                 })),
@@ -70,18 +69,18 @@ impl Subscription {
         }
     }
 
-    /// Whether rows may have changed since the last poll.
+    /// Returns true if rows may have changed since the last poll.
     pub(crate) fn has_news(&self) -> bool {
         match &self.known {
             _ if self.at.is_none() => true,
-            Known::Rows(_, freshness) => matches!(freshness, Freshness::Stale),
-            Known::Since(since) => !since.is_empty(),
+            KnownRows::Rows(_, freshness) => matches!(freshness, Freshness::Stale),
+            KnownRows::Since(since) => !since.is_empty(),
         }
     }
 
-    /// Keeps what the follower knows while its view is exchanged for another.
+    /// Keeps the rows that the subscriber knows while its view is replaced.
     pub(crate) fn detach(&mut self, table: &Table, dictionary: &mut Dictionary) {
-        if let (Some((_, compiled)), Known::Since(since)) = (&self.at, &mut self.known) {
+        if let (Some((_, compiled)), KnownRows::Since(since)) = (&self.at, &mut self.known) {
             let slots: Vec<Slot> = table.ordered(dictionary).collect();
             let mut rows = BTreeMap::new();
             for slot in slots.into_iter().filter(|slot| !since.contains_key(slot)) {
@@ -94,24 +93,24 @@ impl Subscription {
                     rows.insert(dictionary.values(table.key(*slot)), dictionary.values(row));
                 }
             }
-            self.known = Known::Rows(rows, Freshness::Stale);
+            self.known = KnownRows::Rows(rows, Freshness::Stale);
         }
-        if let Known::Rows(_, freshness) = &mut self.known {
+        if let KnownRows::Rows(_, freshness) = &mut self.known {
             *freshness = Freshness::Stale;
         }
         self.at = None;
     }
 
-    /// The net changes since this was last asked; at first, every row as new.
+    /// Returns the net changes since the last poll. The first time, every row is new.
     pub(crate) fn poll(
         &mut self,
-        source: &mut Source<'_>,
+        source: &mut ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> Vec<Delta> {
         let Some((_, compiled)) = &self.at else { return Vec::new() };
         match &mut self.known {
-            Known::Rows(_, Freshness::Fresh) => Vec::new(),
-            Known::Rows(known, Freshness::Stale) => {
+            KnownRows::Rows(_, Freshness::Fresh) => Vec::new(),
+            KnownRows::Rows(known, Freshness::Stale) => {
                 let table = source.table;
                 let slots = compiled.run(source, None, dictionary).slots;
                 let mut rows: BTreeMap<Key, Row> = BTreeMap::new();
@@ -121,14 +120,15 @@ impl Subscription {
                 }
                 let deltas = between(known, &rows);
                 self.known = if compiled.is_limited() {
-                    // Which rows a limit lets in is not told by the rows that changed alone.
-                    Known::Rows(rows, Freshness::Fresh)
+                    // With a limit, the changed rows alone do not tell which rows are in the
+                    // answer.
+                    KnownRows::Rows(rows, Freshness::Fresh)
                 } else {
-                    Known::Since(BTreeMap::new())
+                    KnownRows::Since(BTreeMap::new())
                 };
                 deltas
             }
-            Known::Since(known) => {
+            KnownRows::Since(known) => {
                 let mut deltas = Vec::new();
                 for (slot, before) in core::mem::take(known) {
                     let row = source.table.row(slot);
@@ -148,7 +148,7 @@ impl Subscription {
     }
 }
 
-/// The changes that make the one of the other, in the order of the keys.
+/// Returns the changes from one answer to the other, in the order of the keys.
 fn between(before: &BTreeMap<Key, Row>, after: &BTreeMap<Key, Row>) -> Vec<Delta> {
     let is_same =
         |a: &Row, b: &Row| a.len() == b.len() && a.iter().zip(&**b).all(|(a, b)| a.is_same(b));

@@ -1,22 +1,24 @@
-//! Calls: what stands in the parentheses after a name.
+//! Parses function calls, from the opening parenthesis on.
 
 use alloc::boxed::Box;
 use alloc::format;
+use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
 use super::expr::{Aggregate, Expr, Leaf};
-use super::function::{Function, Kind, Span, Unit};
-use super::lexer::Kind as Token;
+use super::function::{DatePart, Function, Modifier, TimeSpan, unknown_format};
+use super::lexer::TokenKind;
 use super::parser::Parser;
-use super::{SqlError, SqlProblem};
+use super::{NO_CLOCK, SqlError, SqlProblem};
 use crate::Value;
 
-/// The most windows of one length that a moment may lie in.
+/// The largest number of overlapping windows that `hop` may assign to one moment.
 const MOST_WINDOWS: i64 = 1_000;
 
 impl Parser<'_> {
-    /// The call of `word`, which stands at `offset`; the opening parenthesis is taken.
+    /// Parses the call of `word`, which begins at `offset`. The opening parenthesis is already
+    /// taken.
     #[inline(never)]
     pub(super) fn call(&mut self, word: &str, offset: usize) -> Result<Expr<Leaf>, SqlError> {
         let expr = match word.to_ascii_lowercase().as_str() {
@@ -33,22 +35,49 @@ impl Parser<'_> {
             }
             "date_part" | "date_trunc" => self.date_call(word, offset),
             "tumble" | "hop" => self.window(word, offset),
-            _ => self.function(word, offset),
+            _ => match self.over_only(word, offset)? {
+                Some(expr) => return Ok(expr),
+                None => self.function(word, offset),
+            },
         }?;
-        self.refuse(&["OVER", "FILTER", "WITHIN"])?;
-        Ok(expr)
+        let expr = if self.take_word("FILTER") { self.filtered(expr)? } else { expr };
+        self.refuse(&["WITHIN"])?;
+        if self.take_word("OVER") { self.over_aggregate(expr, offset) } else { Ok(expr) }
+    }
+
+    /// Parses `FILTER (WHERE …)` after an aggregate. The result aggregates a CASE that is NULL in
+    /// the rows that do not match.
+    fn filtered(&mut self, expr: Expr<Leaf>) -> Result<Expr<Leaf>, SqlError> {
+        self.expect_symbol("(", "`(`")?;
+        let offset = self.offset();
+        self.expect_word("WHERE")?;
+        let condition = self.expr()?;
+        self.expect_symbol(")", "`)`")?;
+        let Expr::Leaf(Leaf::Aggregate(aggregate, argument, place)) = expr else {
+            let construct = "FILTER after what is no aggregate; write CASE WHEN … THEN … END";
+            return Err(SqlError::unsupported(construct, offset));
+        };
+        let counted = argument.map_or(Expr::Literal(Value::Int(1)), |argument| *argument);
+        let otherwise = Box::new(Expr::Literal(Value::Null));
+        let argument = Some(Box::new(Expr::Case(vec![(condition, counted)], otherwise)));
+        Ok(Expr::Leaf(Leaf::Aggregate(aggregate, argument, place)))
     }
 
     #[inline(never)]
     fn function(&mut self, word: &str, offset: usize) -> Result<Expr<Leaf>, SqlError> {
         let Some(function) = Function::find(word) else {
-            return Err(SqlError::unsupported(format!("the function `{word}`"), offset));
+            let construct = format!("the function `{word}`{}", instead_of(word));
+            return Err(SqlError::unsupported(construct, offset));
         };
         self.refuse(&["DISTINCT"])?;
+        let place = self.offset();
         let arguments = if self.take_symbol(")") { Vec::new() } else { self.list()? };
         let (fewest, most, expected) = function.arguments();
         if !(fewest..=most).contains(&arguments.len()) {
             return Err(miscounted(function.name(), expected, arguments.len(), offset));
+        }
+        if function.takes_modifiers() {
+            check_moment(function, &arguments, place)?;
         }
         Ok(Expr::Call(function, arguments))
     }
@@ -70,12 +99,8 @@ impl Parser<'_> {
             None
         } else {
             if self.is_word("DISTINCT") {
-                if aggregate != Aggregate::Count {
-                    let construct = format!("{}(DISTINCT …)", aggregate.name());
-                    return Err(SqlError::unsupported(construct, offset));
-                }
                 self.advance();
-                aggregate = Aggregate::CountDistinct;
+                aggregate = aggregate.of_distinct();
             }
             Some(Box::new(self.expr()?))
         };
@@ -83,9 +108,10 @@ impl Parser<'_> {
         Ok(Expr::Leaf(Leaf::Aggregate(aggregate, argument, offset)))
     }
 
-    /// `min` and `max`: of one argument over rows, of several within one.
+    /// Parses `min` or `max`. With one argument it is an aggregate over rows, with several it
+    /// compares them within a row.
     fn extreme(&mut self, is_least: bool, offset: usize) -> Result<Expr<Leaf>, SqlError> {
-        // The least of distinct values is the least of all.
+        // DISTINCT does not change a minimum or maximum.
         self.take_word("DISTINCT");
         let mut arguments = self.list()?;
         if arguments.len() == 1 {
@@ -101,33 +127,18 @@ impl Parser<'_> {
         Ok(Expr::Call(function, arguments))
     }
 
-    fn cast(&mut self) -> Result<Expr<Leaf>, SqlError> {
-        let expr = self.expr()?;
-        self.expect_word("AS")?;
-        let offset = self.offset();
-        let name = self.identifier("a type")?;
-        let Some(kind) = Kind::find(&name) else {
-            return Err(SqlError::unsupported(format!("CAST AS {name}"), offset));
-        };
-        if self.is_symbol("(") {
-            return Err(SqlError::unsupported(format!("CAST AS {name}(…)"), offset));
-        }
-        self.expect_symbol(")", "`)`")?;
-        Ok(Expr::Call(Function::Cast(kind), vec![expr]))
-    }
-
-    /// `extract(year FROM t)`.
+    /// Parses `extract(year FROM t)`.
     fn extract(&mut self) -> Result<Expr<Leaf>, SqlError> {
         let offset = self.offset();
         let name = self.identifier("a part of a date")?;
         self.expect_word("FROM")?;
         let moment = self.expr()?;
         self.expect_symbol(")", "`)`")?;
-        let unit = unit(&name, Unit::is_part, offset)?;
+        let unit = unit(&name, DatePart::is_part, offset)?;
         Ok(Expr::Call(Function::DatePart(unit), vec![moment]))
     }
 
-    /// `position(part IN text)`.
+    /// Parses `position(part IN text)`.
     fn position(&mut self) -> Result<Expr<Leaf>, SqlError> {
         let part = self.sum()?;
         self.expect_word("IN")?;
@@ -146,14 +157,14 @@ impl Parser<'_> {
             return Err(SqlError::unsupported(construct, place));
         };
         let function = if truncates {
-            Function::DateTrunc(unit(&part, Unit::truncates, place)?)
+            Function::DateTrunc(unit(&part, DatePart::truncates, place)?)
         } else {
-            Function::DatePart(unit(&part, Unit::is_part, place)?)
+            Function::DatePart(unit(&part, DatePart::is_part, place)?)
         };
         Ok(Expr::Call(function, vec![moment]))
     }
 
-    /// `tumble(t, '1 minute')` or `hop(t, '1 minute', '5 minutes')`.
+    /// Parses `tumble(t, '1 minute')` or `hop(t, '1 minute', '5 minutes')`.
     fn window(&mut self, word: &str, offset: usize) -> Result<Expr<Leaf>, SqlError> {
         let moment = self.expr()?;
         self.expect_symbol(",", "`,`")?;
@@ -173,26 +184,87 @@ impl Parser<'_> {
         Ok(Expr::Call(Function::Hop { slide: first, size }, vec![moment]))
     }
 
-    /// A length of time above zero.
-    fn length(&mut self) -> Result<Span, SqlError> {
-        self.span(|span| (span.micros() > 0).then_some(span))
+    /// Parses a length of time that is fixed and above zero.
+    fn length(&mut self) -> Result<TimeSpan, SqlError> {
+        self.span(|span| (span.is_fixed() && span.micros() > 0).then_some(span))
     }
 
-    /// `INTERVAL '5 minutes'`, the word of which may be left out, as what `wanted` makes of it.
-    pub(super) fn span(&mut self, wanted: fn(Span) -> Option<Span>) -> Result<Span, SqlError> {
-        self.take_word("INTERVAL");
-        let span = match self.peek() {
-            Token::Text(text) => Span::parse(text).and_then(wanted),
+    /// Parses `INTERVAL '5 minutes'`, `INTERVAL 5 MINUTES` or, without the keyword, `'5 minutes'`.
+    /// `convert` returns the span to use, or `None` to refuse it.
+    pub(super) fn span(
+        &mut self,
+        convert: fn(TimeSpan) -> Option<TimeSpan>,
+    ) -> Result<TimeSpan, SqlError> {
+        let has_keyword = self.take_word("INTERVAL");
+        let text = match (self.peek(), self.peek_second()) {
+            (TokenKind::Text(text) | TokenKind::Number(text), TokenKind::Word(unit))
+                if has_keyword =>
+            {
+                let with_unit = format!("{text} {unit}");
+                let is_unit_separate = TimeSpan::parse(&with_unit).is_some();
+                if is_unit_separate { Some((with_unit, 2)) } else { Some((text.clone(), 1)) }
+            }
+            (TokenKind::Text(text), _) => Some((text.clone(), 1)),
             _ => None,
         };
-        let span = span.ok_or_else(|| not_a_span(self.peek(), self.offset()))?;
-        self.advance();
+        let span = text
+            .and_then(|(text, tokens)| Some((TimeSpan::parse(&text).and_then(convert)?, tokens)));
+        let (span, tokens) = span.ok_or_else(|| not_a_span(self.peek(), self.offset()))?;
+        for _ in 0..tokens {
+            self.advance();
+        }
         Ok(span)
     }
 }
 
-fn unit(name: &str, is_known: fn(Unit) -> bool, offset: usize) -> Result<Unit, SqlError> {
-    let unit = Unit::find(name).filter(|unit| is_known(*unit));
+/// Checks the literal arguments of a function of moments. An unknown format or modifier would
+/// otherwise fail for every row.
+fn check_moment(
+    function: Function,
+    arguments: &[Expr<Leaf>],
+    offset: usize,
+) -> Result<(), SqlError> {
+    let written = |argument: &Expr<Leaf>| match argument {
+        Expr::Literal(Value::Text(text)) => Some(text.clone()),
+        _ => None,
+    };
+    let (format, rest) = arguments.split_at(usize::from(function == Function::Strftime));
+    if let Some(found) = format.first().and_then(written).and_then(|text| unknown_format(&text)) {
+        let construct = format!("`{found}` in strftime; there are {}", Function::FORMATS);
+        return Err(SqlError::unsupported(construct, offset));
+    }
+    for (number, argument) in rest.iter().enumerate() {
+        let Some(text) = written(argument) else { continue };
+        if number > 0 && Modifier::parse(&text).is_none() {
+            let construct = format!("the modifier '{text}'; there are {}", Modifier::KNOWN);
+            return Err(SqlError::unsupported(construct, offset));
+        }
+        if number == 0 && text.eq_ignore_ascii_case("now") {
+            return Err(SqlError::unsupported(format!("'now'; {NO_CLOCK}"), offset));
+        }
+    }
+    Ok(())
+}
+
+/// Returns what to write instead of a function of other databases, or an empty text.
+fn instead_of(word: &str) -> String {
+    match word.to_ascii_lowercase().as_str() {
+        "now" | "getdate" | "sysdate" | "current_timestamp" => format!("; {NO_CLOCK}"),
+        "group_concat" | "string_agg" | "array_agg" | "json_group_array" => {
+            "; a table view keeps a list with `append`".into()
+        }
+        "to_char" | "date_format" => "; write strftime('%Y-%m-%d', moment)".into(),
+        "datediff" | "date_diff" | "julianday" | "timestampdiff" | "age" => {
+            "; write unixepoch(later) - unixepoch(earlier), which is in seconds".into()
+        }
+        "dateadd" | "date_add" | "date_sub" => "; write moment + INTERVAL '1 day'".into(),
+        "total" => "; write coalesce(SUM(…), 0)".into(),
+        _ => String::new(),
+    }
+}
+
+fn unit(name: &str, is_known: fn(DatePart) -> bool, offset: usize) -> Result<DatePart, SqlError> {
+    let unit = DatePart::find(name).filter(|unit| is_known(*unit));
     unit.ok_or_else(|| SqlError::unsupported(format!("the part `{name}` of a date"), offset))
 }
 
@@ -205,8 +277,8 @@ fn miscounted(
     SqlError { offset, problem: SqlProblem::Arguments { function, expected, found } }
 }
 
-/// A text at `offset` that is no length of time, or none that fits here.
-fn not_a_span(found: &Token, offset: usize) -> SqlError {
+/// Returns the error for a token at `offset` that is not a length of time, or not one allowed here.
+fn not_a_span(found: &TokenKind, offset: usize) -> SqlError {
     let expected = "a length of time such as '5 minutes' or '1 hour 30 seconds'";
     SqlError { offset, problem: SqlProblem::Unexpected { expected, found: found.describe() } }
 }

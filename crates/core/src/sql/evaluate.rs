@@ -1,4 +1,4 @@
-//! Computing an expression, exactly or not at all.
+//! Evaluates expressions with exact integers and decimals.
 
 use alloc::format;
 use alloc::string::String;
@@ -8,75 +8,75 @@ use core::cmp::Ordering;
 use super::expr::{Expr, Operator};
 use super::function::{Function, fits};
 use crate::cell::{Cell, Dictionary};
+use crate::time::moment;
+use crate::value::number_of;
 use crate::{Decimal, Value};
 
-/// An expression that has no value for these inputs. No row was changed.
+/// An error while evaluating an expression. No row was changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum EvaluateError {
-    /// A result beyond 64 bits, or beyond 38 digits for decimals.
+    /// The result is beyond 64 bits, or beyond 38 digits for decimals.
     #[error("`{operation}` overflows")]
     Overflow {
         /// The operator or function.
         operation: &'static str,
     },
-    /// Division by zero.
+    /// The divisor is zero.
     #[error("`{operation}` by zero")]
     DivisionByZero {
         /// The operator.
         operation: &'static str,
     },
-    /// An operand of a kind that the operation does not take.
+    /// The operation does not take operands of this kind.
     #[error("`{operation}` expected {expected}, found {found}")]
     Type {
         /// The operator or function.
         operation: &'static str,
-        /// What it takes.
+        /// The kind that the operation takes.
         expected: &'static str,
-        /// What it got.
+        /// The kind found.
         found: &'static str,
     },
-    /// A text that cannot be read as what the operation takes.
+    /// The operation cannot read this text.
     #[error("`{operation}` expected {expected}, found '{text}'")]
     Text {
         /// The operator or function.
         operation: &'static str,
-        /// What it takes.
+        /// The form that the operation takes.
         expected: &'static str,
-        /// What it got, or its beginning.
+        /// The text found, or its beginning.
         text: String,
     },
-    /// A text longer than expressions may make.
+    /// The text would be longer than expressions may make.
     #[error("`{operation}` makes a text of more than {limit} bytes")]
     TooLong {
         /// The operator or function.
         operation: &'static str,
-        /// The most bytes.
+        /// The limit in bytes.
         limit: usize,
     },
-    /// A number in an event that cannot be kept exactly.
-    #[error(
-        "the number {text} in `{path}` is beyond 64 bits or 38 digits, 18 of them after the point"
-    )]
+    /// A number in an event is too large to be kept.
+    #[error("the number {text} in `{path}` is beyond 10^309")]
     Number {
-        /// Where in the event.
+        /// The path of the number in the event.
         path: String,
-        /// As it was written.
+        /// The number as written in the event.
         text: String,
     },
 }
 
-/// Where an expression gets the values of its leaves from.
+/// Supplies the values of an expression's leaves.
 pub(crate) trait Scope<L> {
-    /// The value of a leaf.
+    /// Returns the value of a leaf.
     fn leaf(&mut self, leaf: &L) -> Result<Cell, EvaluateError>;
 
-    /// What the cells stand for.
+    /// Returns the dictionary in which the cells can be looked up.
     fn dictionary(&mut self) -> &mut Dictionary;
 }
 
 impl<L> Expr<L> {
-    /// The value.
+    /// Returns the value of the expression.
     pub(crate) fn evaluate(&self, scope: &mut impl Scope<L>) -> Result<Cell, EvaluateError> {
         Ok(match self {
             Self::Literal(value) => scope.dictionary().cell(value),
@@ -130,7 +130,7 @@ impl<L> Expr<L> {
         })
     }
 
-    /// Whether a condition holds: neither false nor NULL.
+    /// Returns true if the condition is true, and false if it is false or NULL.
     #[inline]
     pub(crate) fn is_true(
         &self,
@@ -164,7 +164,8 @@ fn truth(
     }
 }
 
-/// `AND` and `OR` with NULL as "unknown". The right side is left alone where the left decides.
+/// Evaluates `AND` or `OR`, with NULL as "unknown". The right side is not evaluated if the left
+/// side decides the result.
 fn logic<L>(
     operator: Operator,
     a: &Expr<L>,
@@ -204,18 +205,30 @@ fn one_of<L>(
     Ok(if unknown { Cell::NULL } else { Cell::FALSE })
 }
 
-/// The order of two values in an expression, where a boolean beside a number counts as 0 or 1.
+/// Compares two values as expressions do. Beside a number, a boolean counts as 0 or 1. A text that
+/// is a number equals that number, and texts of the same moment are equal.
 pub(super) fn compare(a: &Value, b: &Value) -> Ordering {
     match (a, b) {
         (Value::Bool(_), Value::Int(_) | Value::Decimal(_))
         | (Value::Int(_) | Value::Decimal(_), Value::Bool(_)) => {
             a.as_decimal().cmp(&b.as_decimal())
         }
+        (Value::Text(a), Value::Text(b)) => moment::compare_meaning(a, b),
+        (Value::Text(text), Value::Int(_) | Value::Decimal(_))
+            if number_of(text).as_ref() == Some(b) =>
+        {
+            Ordering::Equal
+        }
+        (Value::Int(_) | Value::Decimal(_), Value::Text(text))
+            if number_of(text).as_ref() == Some(a) =>
+        {
+            Ordering::Equal
+        }
         _ => a.cmp(b),
     }
 }
 
-/// What an operator other than `AND` and `OR` makes of two values.
+/// Applies an operator other than `AND` and `OR`.
 pub(crate) fn binary(
     operator: Operator,
     a: Cell,
@@ -246,10 +259,9 @@ pub(crate) fn binary(
     };
     if a.is_text() && b.is_text() {
         return Ok(match operator {
-            // One text has one cell.
-            Operator::Equal => a == b,
-            Operator::NotEqual => a != b,
-            _ => holds(dictionary.compare(a, b)),
+            Operator::Equal => dictionary.is_same_text(a, b),
+            Operator::NotEqual => !dictionary.is_same_text(a, b),
+            _ => holds(dictionary.compare_texts(a, b)),
         }
         .into());
     }
@@ -271,7 +283,8 @@ fn whole(operator: Operator, a: i64, b: i64) -> Result<i64, EvaluateError> {
     result.ok_or(EvaluateError::Overflow { operation })
 }
 
-/// Integers stay integers, so `7 / 2` is 3; with a decimal on either side the result is one.
+/// Applies an arithmetic operator. Two integers give an integer, so `7 / 2` is 3. Otherwise the
+/// result is a decimal.
 pub(super) fn arithmetic(operator: Operator, a: &Value, b: &Value) -> Result<Value, EvaluateError> {
     let operation = operator.symbol();
     let number = |value: &Value| {
@@ -296,7 +309,7 @@ pub(super) fn arithmetic(operator: Operator, a: &Value, b: &Value) -> Result<Val
     Ok(Value::Decimal(result))
 }
 
-/// The integer a value is; a boolean counts as 0 or 1.
+/// Returns the value as an integer. A boolean counts as 0 or 1.
 fn integer(value: &Value) -> Option<i64> {
     match value {
         Value::Int(number) => Some(*number),

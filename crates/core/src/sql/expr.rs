@@ -1,4 +1,4 @@
-//! Expressions as trees, over any kind of leaf.
+//! Expression trees. The type of their leaves is a parameter.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -9,7 +9,7 @@ use core::fmt;
 use super::function::Function;
 use crate::Value;
 
-/// An expression whose values come from leaves `L`.
+/// An expression over leaves of type `L`.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Expr<L> {
     Literal(Value),
@@ -18,7 +18,7 @@ pub(crate) enum Expr<L> {
     Negate(Box<Expr<L>>),
     Binary(Operator, Box<Expr<L>>, Box<Expr<L>>),
     IsNull(Box<Expr<L>>),
-    /// The first is one of the others.
+    /// True if the first expression equals one of the others.
     In(Box<Expr<L>>, Vec<Expr<L>>),
     /// Conditions with their results, and the result if none holds.
     Case(Vec<(Expr<L>, Expr<L>)>, Box<Expr<L>>),
@@ -63,7 +63,7 @@ impl Operator {
         }
     }
 
-    /// Whether it holds for two values in an order, if it compares.
+    /// Returns the test of a comparison operator, or `None` for other operators.
     pub(crate) fn comparison(self) -> Option<fn(Ordering) -> bool> {
         Some(match self {
             Self::Equal => Ordering::is_eq,
@@ -77,32 +77,44 @@ impl Operator {
     }
 }
 
-/// What a parsed expression takes its values from.
+/// A leaf of a parsed expression: a name or an aggregate.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Leaf {
     Name(Name),
-    /// An aggregate and what it runs over: nothing for `COUNT(*)`.
+    /// An aggregate with its argument and its offset in the text. `COUNT(*)` has no argument.
     Aggregate(Aggregate, Option<Box<Expr<Leaf>>>, usize),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Aggregate {
     Average,
+    AverageDistinct,
     Count,
     CountDistinct,
     Max,
     Min,
     Sum,
+    SumDistinct,
 }
 
 impl Aggregate {
     pub(crate) const fn name(self) -> &'static str {
         match self {
-            Self::Average => "AVG",
+            Self::Average | Self::AverageDistinct => "AVG",
             Self::Count | Self::CountDistinct => "COUNT",
             Self::Max => "MAX",
             Self::Min => "MIN",
-            Self::Sum => "SUM",
+            Self::Sum | Self::SumDistinct => "SUM",
+        }
+    }
+
+    /// Returns the variant of the aggregate that counts equal values once.
+    pub(super) const fn of_distinct(self) -> Self {
+        match self {
+            Self::Average => Self::AverageDistinct,
+            Self::Count => Self::CountDistinct,
+            Self::Sum => Self::SumDistinct,
+            other => other,
         }
     }
 }
@@ -110,9 +122,32 @@ impl Aggregate {
 /// A name with its parts, such as `data.items[0]."unit price"`.
 #[derive(Debug, Clone)]
 pub(crate) struct Name {
-    pub(crate) steps: Vec<Step>,
+    pub(crate) steps: Vec<PathStep>,
     pub(crate) offset: usize,
 }
+
+impl Name {
+    pub(crate) fn of(fields: Vec<String>, offset: usize) -> Self {
+        Self { steps: fields.into_iter().map(PathStep::Field).collect(), offset }
+    }
+
+    /// Returns the first part of a name with several parts. It may be the name of a view.
+    pub(crate) fn qualifier(&self) -> Option<&str> {
+        match self.steps.as_slice() {
+            [PathStep::Field(view), _, ..] => Some(view),
+            _ => None,
+        }
+    }
+
+    /// Returns true if the parser made this name for the result of a subquery.
+    pub(crate) fn is_of_subquery(&self) -> bool {
+        self.qualifier().is_some_and(|view| view.starts_with(SUBQUERY))
+    }
+}
+
+/// The prefix of the names that the parser gives to subqueries. No written name contains it unless
+/// it is quoted.
+pub(crate) const SUBQUERY: &str = "(SELECT";
 
 impl PartialEq for Name {
     fn eq(&self, other: &Self) -> bool {
@@ -120,28 +155,60 @@ impl PartialEq for Name {
     }
 }
 
-/// One part of a name: how to go one level down in JSON.
+/// One part of a name. It selects a field or an element in JSON.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(crate) enum PathStep {
     Field(String),
     Element(usize),
+}
+
+impl PathStep {
+    /// Stands for the only column of a view, whatever its name. Only the parser makes this step.
+    pub(crate) const ONLY: Self = Self::Element(usize::MAX);
+
+    /// Returns true if it is the field with this name.
+    #[inline]
+    pub(crate) fn is_field(&self, name: &str) -> bool {
+        matches!(self, Self::Field(field) if field == name)
+    }
 }
 
 impl fmt::Display for Name {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (index, step) in self.steps.iter().enumerate() {
             match step {
-                Step::Field(field) if index == 0 => f.write_str(field)?,
-                Step::Field(field) => write!(f, ".{field}")?,
-                Step::Element(element) => write!(f, "[{element}]")?,
+                PathStep::Field(field) if index == 0 => f.write_str(field)?,
+                PathStep::Field(field) => write!(f, ".{field}")?,
+                PathStep::Element(element) => write!(f, "[{element}]")?,
             }
         }
         Ok(())
     }
 }
 
+impl Expr<Leaf> {
+    /// Returns the number of nodes, with those in the arguments of aggregates.
+    pub(super) fn size(&self) -> usize {
+        let sum = |exprs: &[Self]| exprs.iter().map(Self::size).sum::<usize>();
+        1 + match self {
+            Self::Literal(_) | Self::Leaf(Leaf::Name(_) | Leaf::Aggregate(_, None, _)) => 0,
+            Self::Leaf(Leaf::Aggregate(_, Some(inner), _))
+            | Self::Not(inner)
+            | Self::Negate(inner)
+            | Self::IsNull(inner) => inner.size(),
+            Self::Binary(_, a, b) => a.size() + b.size(),
+            Self::In(first, rest) => first.size() + sum(rest),
+            Self::Case(arms, otherwise) => {
+                let arms = arms.iter().map(|(when, then)| when.size() + then.size());
+                arms.sum::<usize>() + otherwise.size()
+            }
+            Self::Call(_, arguments) => sum(arguments),
+        }
+    }
+}
+
 impl<L> Expr<L> {
-    /// Shows each leaf to `see`, from the left.
+    /// Calls `see` with each leaf, from left to right.
     pub(crate) fn for_each_leaf(&self, see: &mut impl FnMut(&L)) {
         match self {
             Self::Literal(_) => {}
@@ -170,7 +237,7 @@ impl<L> Expr<L> {
         }
     }
 
-    /// Lets `change` change each leaf, from the left.
+    /// Calls `change` with each leaf, from left to right.
     pub(crate) fn for_each_leaf_mut(&mut self, change: &mut impl FnMut(&mut L)) {
         match self {
             Self::Literal(_) => {}
@@ -203,8 +270,9 @@ impl<L> Expr<L> {
         }
     }
 
-    /// The same expression over other leaves. `replace` is asked for each node from the top; where
-    /// it answers, its answer stands for the whole subtree, and it must answer for every leaf.
+    /// Returns the expression with other leaves. `replace` is called for each node from the top. If
+    /// it returns an expression, that replaces the whole subtree. It must return one for every
+    /// leaf.
     pub(crate) fn try_map<M, E>(
         &self,
         replace: &mut impl FnMut(&Self) -> Result<Option<Expr<M>>, E>,

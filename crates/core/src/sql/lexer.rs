@@ -1,4 +1,4 @@
-//! Text to tokens.
+//! Splits SQL text into tokens.
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -6,15 +6,15 @@ use alloc::vec::Vec;
 
 use super::{SqlError, SqlProblem};
 
-/// A piece of the text and where it begins.
+/// A token with its offset in the text.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Token {
-    pub(super) kind: Kind,
+    pub(super) kind: TokenKind,
     pub(super) offset: usize,
 }
 
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Kind {
+pub(super) enum TokenKind {
     /// A word without quotes: a keyword, a function or a column.
     Word(String),
     /// A name in double quotes: always a column.
@@ -25,8 +25,8 @@ pub(super) enum Kind {
     End,
 }
 
-impl Kind {
-    /// As messages show it.
+impl TokenKind {
+    /// Returns the token as error messages show it.
     pub(super) fn describe(&self) -> String {
         match self {
             Self::Word(word) | Self::Number(word) => format!("`{word}`"),
@@ -38,20 +38,21 @@ impl Kind {
     }
 }
 
-/// The longer ones first, since `<` begins `<=`.
-const SYMBOLS: [&str; 21] = [
-    "<>", "!=", "<=", ">=", "||", "==", "(", ")", ",", ".", "[", "]", "+", "-", "*", "/", "%", "=",
-    "<", ">", ";",
+/// The symbols. A longer one comes before its own prefix, such as `<=` before `<`.
+const SYMBOLS: [&str; 24] = [
+    "->>", "->", "::", "<>", "!=", "<=", ">=", "||", "==", "(", ")", ",", ".", "[", "]", "+", "-",
+    "*", "/", "%", "=", "<", ">", ";",
 ];
 
+/// Returns the tokens of a text. The last one is [`TokenKind::End`].
 pub(super) fn tokens(text: &str) -> Result<Vec<Token>, SqlError> {
     let mut tokens = Vec::new();
     let mut at = 0;
     while let Some(c) = text[at..].chars().next() {
         let offset = at;
         let kind = match c {
-            c if c.is_ascii_whitespace() => {
-                at += 1;
+            c if c.is_whitespace() => {
+                at += c.len_utf8();
                 continue;
             }
             '-' if text[at..].starts_with("--") => {
@@ -67,15 +68,15 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Token>, SqlError> {
                 at += 2 + end + 2;
                 continue;
             }
-            '\'' => Kind::Text(quoted(text, &mut at, '\'')?),
-            '"' => Kind::Quoted(quoted(text, &mut at, '"')?),
-            '0'..='9' => Kind::Number(number(text, &mut at)),
+            '\'' => TokenKind::Text(quoted(text, &mut at, '\'')?),
+            '"' => TokenKind::Quoted(quoted(text, &mut at, '"')?),
+            '0'..='9' => TokenKind::Number(number(text, &mut at)),
             c if c.is_alphabetic() || c == '_' => {
                 let rest = &text[at..];
                 let end =
                     rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len());
                 at += end;
-                Kind::Word(rest[..end].to_string())
+                TokenKind::Word(rest[..end].to_string())
             }
             c => {
                 let Some(symbol) =
@@ -86,16 +87,16 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Token>, SqlError> {
                     return Err(SqlError { offset, problem });
                 };
                 at += symbol.len();
-                Kind::Symbol(symbol)
+                TokenKind::Symbol(symbol)
             }
         };
         tokens.push(Token { kind, offset });
     }
-    tokens.push(Token { kind: Kind::End, offset: text.len() });
+    tokens.push(Token { kind: TokenKind::End, offset: text.len() });
     Ok(tokens)
 }
 
-/// Reads up to the closing quote; a doubled quote stands for one.
+/// Reads a quoted text. A doubled quote stands for one.
 fn quoted(text: &str, at: &mut usize, quote: char) -> Result<String, SqlError> {
     let offset = *at;
     let mut out = String::new();

@@ -1,20 +1,25 @@
-//! Tokens to expressions, by precedence.
+//! Parses tokens into expressions, by precedence.
 
 use alloc::boxed::Box;
 use alloc::string::{String, ToString as _};
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::expr::{Expr, Leaf, Name, Operator, Step};
-use super::function::{Function, Span};
-use super::lexer::{Kind, Token, tokens};
+use super::expr::{Expr, Leaf, Name, Operator, PathStep};
+use super::function::{Function, TimeSpan};
+use super::lexer::{Token, TokenKind, tokens};
+use super::nested::Nested;
 use super::{SqlError, SqlProblem};
 use crate::Value;
 
-/// How deep a tree of operators, parentheses and the like may grow: whatever walks it recurses.
+/// The deepest nesting of an expression. It bounds the stack, since functions recurse over the
+/// tree.
 const MAX_DEPTH: usize = 64;
 
-/// Parses a text that is one scalar expression.
+/// The most nodes that [`Parser::copy`] may add to the expressions of a text.
+const MAX_COPIED: usize = 10_000;
+
+/// Parses a text that consists of one scalar expression.
 pub(crate) fn parse_expr(text: &str) -> Result<Expr<Leaf>, SqlError> {
     let mut parser = Parser::new(text)?;
     let expr = parser.expr()?;
@@ -22,7 +27,7 @@ pub(crate) fn parse_expr(text: &str) -> Result<Expr<Leaf>, SqlError> {
     Ok(expr)
 }
 
-/// Words that are grammar and so are no names of columns unless they are quoted.
+/// Keywords that cannot be names of columns unless they are quoted.
 const RESERVED: [&str; 46] = [
     "AND",
     "AS",
@@ -72,31 +77,43 @@ const RESERVED: [&str; 46] = [
     "WITH",
 ];
 
-/// A parser. What it does for one kind of expression is never inlined into what does others: in
-/// WebAssembly, large functions that recurse are taken for hot ones, and compiled once more.
+/// A recursive-descent parser.
+///
+/// The functions for the kinds of expressions are not inlined into each other. In WebAssembly, a
+/// browser takes large recursive functions for hot ones and compiles them a second time.
 pub(super) struct Parser<'a> {
     pub(super) text: &'a str,
     tokens: Vec<Token>,
     at: usize,
     depth: usize,
+    /// The number of nodes that were copied.
+    copied: usize,
+    pub(super) nested: Nested,
 }
 
 impl<'a> Parser<'a> {
     pub(super) fn new(text: &'a str) -> Result<Self, SqlError> {
-        Ok(Self { text, tokens: tokens(text)?, at: 0, depth: 0 })
+        let (tokens, nested) = (tokens(text)?, Nested::default());
+        Ok(Self { text, tokens, at: 0, depth: 0, copied: 0, nested })
     }
 
-    pub(super) fn peek(&self) -> &Kind {
+    pub(super) fn peek(&self) -> &TokenKind {
         &self.tokens[self.at].kind
+    }
+
+    /// Returns the token after the next one.
+    pub(super) fn peek_second(&self) -> &TokenKind {
+        let last = self.tokens.len() - 1;
+        &self.tokens[(self.at + 1).min(last)].kind
     }
 
     pub(super) fn offset(&self) -> usize {
         self.tokens[self.at].offset
     }
 
-    pub(super) fn advance(&mut self) -> Kind {
+    pub(super) fn advance(&mut self) -> TokenKind {
         let kind = self.tokens[self.at].kind.clone();
-        // The last token is the end, which stays.
+        // The last token marks the end and is never passed.
         self.at = (self.at + 1).min(self.tokens.len() - 1);
         kind
     }
@@ -106,9 +123,9 @@ impl<'a> Parser<'a> {
         SqlError { offset: self.offset(), problem }
     }
 
-    /// Whether the next token is that keyword.
+    /// Returns true if the next token is this keyword.
     pub(super) fn is_word(&self, keyword: &str) -> bool {
-        matches!(self.peek(), Kind::Word(word) if word.eq_ignore_ascii_case(keyword))
+        matches!(self.peek(), TokenKind::Word(word) if word.eq_ignore_ascii_case(keyword))
     }
 
     pub(super) fn take_word(&mut self, keyword: &str) -> bool {
@@ -124,7 +141,7 @@ impl<'a> Parser<'a> {
     }
 
     pub(super) fn is_symbol(&self, symbol: &str) -> bool {
-        matches!(self.peek(), Kind::Symbol(found) if *found == symbol)
+        matches!(self.peek(), TokenKind::Symbol(found) if *found == symbol)
     }
 
     pub(super) fn take_symbol(&mut self, symbol: &str) -> bool {
@@ -143,9 +160,11 @@ impl<'a> Parser<'a> {
         if self.take_symbol(symbol) { Ok(()) } else { Err(self.unexpected(expected)) }
     }
 
-    /// Refuses the next word by its name if it is one of these.
+    /// Returns an error if the next word is one of these. What to write instead may follow the word
+    /// after a semicolon.
     pub(super) fn refuse(&self, words: &[&str]) -> Result<(), SqlError> {
-        match words.iter().find(|word| self.is_word(word)) {
+        let is_next = |word: &&&str| self.is_word(word.split(';').next().unwrap_or_default());
+        match words.iter().find(is_next) {
             Some(word) => Err(SqlError::unsupported(*word, self.offset())),
             None => Ok(()),
         }
@@ -153,27 +172,27 @@ impl<'a> Parser<'a> {
 
     pub(super) fn end(&mut self) -> Result<(), SqlError> {
         self.take_symbol(";");
-        if *self.peek() == Kind::End { Ok(()) } else { Err(self.unexpected("the end")) }
+        if *self.peek() == TokenKind::End { Ok(()) } else { Err(self.unexpected("the end")) }
     }
 
-    /// A name of one part: a column, a view or an alias.
+    /// Parses a name of one part: a column, a view or an alias.
     pub(super) fn identifier(&mut self, expected: &'static str) -> Result<String, SqlError> {
         match self.peek() {
-            Kind::Word(word) if !is_reserved(word) => {}
-            Kind::Quoted(_) => {}
+            TokenKind::Word(word) if !is_reserved(word) => {}
+            TokenKind::Quoted(_) => {}
             _ => return Err(self.unexpected(expected)),
         }
         match self.advance() {
-            Kind::Word(name) | Kind::Quoted(name) => Ok(name),
+            TokenKind::Word(name) | TokenKind::Quoted(name) => Ok(name),
             _ => Err(self.unexpected(expected)),
         }
     }
 
-    /// The view of `view.*`, if that comes next.
+    /// Takes `view.*` if that comes next, and returns the name of the view.
     pub(super) fn take_all_of(&mut self) -> Option<String> {
         let [view, dot, star] = self.tokens.get(self.at..self.at + 3)? else { return None };
-        let (Kind::Word(name) | Kind::Quoted(name)) = &view.kind else { return None };
-        if dot.kind != Kind::Symbol(".") || star.kind != Kind::Symbol("*") {
+        let (TokenKind::Word(name) | TokenKind::Quoted(name)) = &view.kind else { return None };
+        if dot.kind != TokenKind::Symbol(".") || star.kind != TokenKind::Symbol("*") {
             return None;
         }
         let name = name.clone();
@@ -182,17 +201,17 @@ impl<'a> Parser<'a> {
     }
 
     pub(super) fn number(&mut self) -> Option<String> {
-        let Kind::Number(text) = self.peek() else { return None };
+        let TokenKind::Number(text) = self.peek() else { return None };
         let text = text.clone();
         self.advance();
         Some(text)
     }
 
     pub(super) fn expr(&mut self) -> Result<Expr<Leaf>, SqlError> {
-        self.nested(Self::or)
+        self.deeper(Self::or)
     }
 
-    fn nested(
+    fn deeper(
         &mut self,
         parse: impl FnOnce(&mut Self) -> Result<Expr<Leaf>, SqlError>,
     ) -> Result<Expr<Leaf>, SqlError> {
@@ -202,7 +221,7 @@ impl<'a> Parser<'a> {
         expr
     }
 
-    fn deepen(&mut self) -> Result<(), SqlError> {
+    pub(super) fn deepen(&mut self) -> Result<(), SqlError> {
         if self.depth == MAX_DEPTH {
             let problem = SqlProblem::TooDeep { limit: MAX_DEPTH };
             return Err(SqlError { offset: self.offset(), problem });
@@ -211,7 +230,20 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    /// Operands joined by operators of one precedence, from the left; each makes the tree deeper.
+    /// Returns a copy of an operand that is written once but used several times. Each level of
+    /// nesting can double the copies, so their total size has a limit.
+    pub(super) fn copy(&mut self, operand: &Expr<Leaf>) -> Result<Expr<Leaf>, SqlError> {
+        self.copied += operand.size();
+        if self.copied > MAX_COPIED {
+            let parts = "values and operators repeated by BETWEEN, CASE and IN";
+            let problem = SqlProblem::TooMany { limit: MAX_COPIED, parts };
+            return Err(SqlError { offset: self.offset(), problem });
+        }
+        Ok(operand.clone())
+    }
+
+    /// Parses operands joined by operators of one precedence, which associate to the left. Each
+    /// operator makes the tree deeper.
     fn chain(
         &mut self,
         operand: fn(&mut Self) -> Result<Expr<Leaf>, SqlError>,
@@ -237,62 +269,9 @@ impl<'a> Parser<'a> {
 
     fn not(&mut self) -> Result<Expr<Leaf>, SqlError> {
         if self.take_word("NOT") {
-            return Ok(Expr::Not(Box::new(self.nested(Self::not)?)));
+            return Ok(Expr::Not(Box::new(self.deeper(Self::not)?)));
         }
         self.comparison()
-    }
-
-    #[inline(never)]
-    fn comparison(&mut self) -> Result<Expr<Leaf>, SqlError> {
-        let first = self.sum()?;
-        if self.take_word("IS") {
-            let negated = self.take_word("NOT");
-            self.expect_word("NULL")?;
-            return Ok(negate_if(negated, Expr::IsNull(Box::new(first))));
-        }
-        let negated = self.take_word("NOT");
-        if self.take_word("IN") {
-            self.expect_symbol("(", "`(`")?;
-            if self.is_word("SELECT") {
-                return Err(SqlError::unsupported("IN (SELECT …)", self.offset()));
-            }
-            let rest = self.list()?;
-            return Ok(negate_if(negated, Expr::In(Box::new(first), rest)));
-        }
-        if self.take_word("BETWEEN") {
-            let low = self.sum()?;
-            self.expect_word("AND")?;
-            let high = self.sum()?;
-            let above = binary(Operator::GreaterOrEqual, first.clone(), low);
-            let below = binary(Operator::LessOrEqual, first, high);
-            return Ok(negate_if(negated, binary(Operator::And, above, below)));
-        }
-        if self.take_word("LIKE") {
-            let pattern = self.sum()?;
-            self.refuse(&["ESCAPE"])?;
-            return Ok(negate_if(negated, Expr::Call(Function::Like, vec![first, pattern])));
-        }
-        self.refuse(&["GLOB", "ILIKE", "REGEXP", "MATCH", "SIMILAR", "COLLATE"])?;
-        if negated {
-            return Err(self.unexpected("IN, LIKE or BETWEEN"));
-        }
-        let Some(operator) = self.comparison_operator() else { return Ok(first) };
-        Ok(binary(operator, first, self.sum()?))
-    }
-
-    fn comparison_operator(&mut self) -> Option<Operator> {
-        let Kind::Symbol(symbol) = self.peek() else { return None };
-        let operator = match *symbol {
-            "=" | "==" => Operator::Equal,
-            "<>" | "!=" => Operator::NotEqual,
-            "<" => Operator::Less,
-            "<=" => Operator::LessOrEqual,
-            ">" => Operator::Greater,
-            ">=" => Operator::GreaterOrEqual,
-            _ => return None,
-        };
-        self.advance();
-        Some(operator)
     }
 
     pub(super) fn sum(&mut self) -> Result<Expr<Leaf>, SqlError> {
@@ -302,7 +281,7 @@ impl<'a> Parser<'a> {
             self.deepen()?;
             expr = if self.is_word("INTERVAL") {
                 let is_sum = operator == Operator::Add;
-                let span = self.span(if is_sum { Some } else { Span::negated })?;
+                let span = self.span(if is_sum { Some } else { TimeSpan::negated })?;
                 Expr::Call(Function::Shift(span), vec![expr])
             } else {
                 binary(operator, expr, self.product()?)
@@ -323,7 +302,26 @@ impl<'a> Parser<'a> {
     }
 
     fn concat(&mut self) -> Result<Expr<Leaf>, SqlError> {
-        self.chain(Self::unary, |parser| parser.one_of(&[("||", Operator::Concat)]))
+        let mut expr = self.unary()?;
+        let depth = self.depth;
+        loop {
+            let function = if self.take_symbol("||") {
+                None
+            } else if self.take_symbol("->>") {
+                Some(Function::Member)
+            } else if self.take_symbol("->") {
+                Some(Function::Part)
+            } else {
+                self.depth = depth;
+                return Ok(expr);
+            };
+            self.deepen()?;
+            let other = self.unary()?;
+            expr = match function {
+                None => binary(Operator::Concat, expr, other),
+                Some(function) => Expr::Call(function, vec![expr, other]),
+            };
+        }
     }
 
     fn one_of(&mut self, operators: &[(&str, Operator)]) -> Option<Operator> {
@@ -334,36 +332,43 @@ impl<'a> Parser<'a> {
 
     fn unary(&mut self) -> Result<Expr<Leaf>, SqlError> {
         if self.take_symbol("-") {
-            return Ok(Expr::Negate(Box::new(self.nested(Self::unary)?)));
+            return Ok(Expr::Negate(Box::new(self.deeper(Self::unary)?)));
         }
         if self.take_symbol("+") {
-            return self.nested(Self::unary);
+            return self.deeper(Self::unary);
         }
-        self.primary()
+        let mut expr = self.primary()?;
+        let depth = self.depth;
+        while self.take_symbol("::") {
+            self.deepen()?;
+            expr = self.cast_to(expr)?;
+        }
+        self.depth = depth;
+        Ok(expr)
     }
 
     #[inline(never)]
     fn primary(&mut self) -> Result<Expr<Leaf>, SqlError> {
         let offset = self.offset();
         match self.peek().clone() {
-            Kind::Number(text) => {
+            TokenKind::Number(text) => {
                 self.advance();
                 number(text, offset).map(Expr::Literal)
             }
-            Kind::Text(text) => {
+            TokenKind::Text(text) => {
                 self.advance();
                 Ok(Expr::Literal(Value::text(&text)))
             }
-            Kind::Symbol("(") => {
+            TokenKind::Symbol("(") => {
                 self.advance();
-                if self.is_word("SELECT") {
-                    return Err(SqlError::unsupported("a subquery", self.offset()));
+                if self.is_select() {
+                    return self.value_of_select();
                 }
                 let expr = self.expr()?;
                 self.expect_symbol(")", "`)`")?;
                 Ok(expr)
             }
-            Kind::Word(word) => {
+            TokenKind::Word(word) => {
                 for (keyword, value) in [
                     ("NULL", Value::Null),
                     ("TRUE", Value::Bool(true)),
@@ -376,8 +381,11 @@ impl<'a> Parser<'a> {
                 if self.take_word("CASE") {
                     return self.case();
                 }
-                self.refuse(&["EXISTS", "NOT", "INTERVAL"])?;
-                let is_call = self.tokens[self.at + 1].kind == Kind::Symbol("(");
+                if self.take_word("EXISTS") {
+                    return self.exists();
+                }
+                self.refuse(&["NOT", "INTERVAL; write it after a moment and a + or -"])?;
+                let is_call = self.tokens[self.at + 1].kind == TokenKind::Symbol("(");
                 let is_function = ["CAST", "LEFT", "RIGHT"].iter().any(|name| self.is_word(name));
                 if is_call && (is_function || !is_reserved(&word)) {
                     self.advance();
@@ -386,27 +394,29 @@ impl<'a> Parser<'a> {
                 }
                 self.name()
             }
-            Kind::Quoted(_) => self.name(),
-            Kind::Symbol(_) | Kind::End => Err(self.unexpected("a value")),
+            TokenKind::Quoted(_) => self.name(),
+            TokenKind::Symbol(_) | TokenKind::End => Err(self.unexpected("a value")),
         }
     }
 
     #[inline(never)]
     fn name(&mut self) -> Result<Expr<Leaf>, SqlError> {
         let offset = self.offset();
-        let mut steps = vec![Step::Field(self.identifier("a value")?)];
+        let mut steps = vec![PathStep::Field(self.identifier("a value")?)];
         loop {
             if self.take_symbol(".") {
-                // After a dot every word is a name, as in `data.group`.
+                // After a dot, a keyword is a name too, as in `data.group`.
                 match self.advance() {
-                    Kind::Word(field) | Kind::Quoted(field) => steps.push(Step::Field(field)),
+                    TokenKind::Word(field) | TokenKind::Quoted(field) => {
+                        steps.push(PathStep::Field(field));
+                    }
                     _ => return Err(self.unexpected("a name")),
                 }
             } else if self.take_symbol("[") {
                 let index = self.number().and_then(|text| text.parse().ok());
                 let Some(index) = index else { return Err(self.unexpected("an index")) };
                 self.expect_symbol("]", "`]`")?;
-                steps.push(Step::Element(index));
+                steps.push(PathStep::Element(index));
             } else {
                 return Ok(Expr::Leaf(Leaf::Name(Name { steps, offset })));
             }
@@ -418,10 +428,10 @@ impl<'a> Parser<'a> {
         let subject = if self.is_word("WHEN") { None } else { Some(self.expr()?) };
         let mut arms = Vec::new();
         while self.take_word("WHEN") {
-            let mut when = self.expr()?;
-            if let Some(subject) = &subject {
-                when = binary(Operator::Equal, subject.clone(), when);
-            }
+            let when = match &subject {
+                Some(subject) => binary(Operator::Equal, self.copy(subject)?, self.expr()?),
+                None => self.expr()?,
+            };
             self.expect_word("THEN")?;
             arms.push((when, self.expr()?));
         }
@@ -434,7 +444,7 @@ impl<'a> Parser<'a> {
         Ok(Expr::Case(arms, Box::new(otherwise)))
     }
 
-    /// Expressions up to the closing parenthesis.
+    /// Parses expressions up to the closing parenthesis.
     pub(super) fn list(&mut self) -> Result<Vec<Expr<Leaf>>, SqlError> {
         let mut list = vec![self.expr()?];
         while self.take_symbol(",") {
@@ -449,11 +459,11 @@ fn is_reserved(word: &str) -> bool {
     RESERVED.iter().any(|reserved| word.eq_ignore_ascii_case(reserved))
 }
 
-fn binary(operator: Operator, a: Expr<Leaf>, b: Expr<Leaf>) -> Expr<Leaf> {
+pub(super) fn binary(operator: Operator, a: Expr<Leaf>, b: Expr<Leaf>) -> Expr<Leaf> {
     Expr::Binary(operator, Box::new(a), Box::new(b))
 }
 
-fn negate_if(negated: bool, expr: Expr<Leaf>) -> Expr<Leaf> {
+pub(super) fn negate_if(negated: bool, expr: Expr<Leaf>) -> Expr<Leaf> {
     if negated { Expr::Not(Box::new(expr)) } else { expr }
 }
 

@@ -1,53 +1,82 @@
-//! The form of `SELECT` that derived views are.
+//! Parses the `SELECT` statements that define derived views.
 
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
 use super::SqlError;
-use super::expr::{Expr, Leaf};
+use super::expr::{Expr, Leaf, Name, PathStep};
+use super::nested::Nested;
+use super::over::OverCall;
 use super::parser::Parser;
+use crate::Value;
 
-/// `SELECT … UNION ALL SELECT … ORDER BY … LIMIT …`.
+/// `SELECT … UNION ALL SELECT … ORDER BY … LIMIT … OFFSET …`.
 #[derive(Debug, Clone)]
 pub(crate) struct Statement {
-    /// One, or those that UNION ALL puts together.
+    /// The SELECTs joined by UNION ALL, or a single one.
     pub(crate) selects: Vec<Select>,
     pub(crate) order: Vec<SortTerm>,
     pub(crate) limit: Option<u64>,
+    /// The number of rows skipped by OFFSET.
+    pub(crate) skipped: u64,
 }
 
 /// `SELECT items FROM source JOIN … WHERE … GROUP BY … HAVING … QUALIFY …`.
 #[derive(Debug, Clone)]
 pub(crate) struct Select {
-    /// Where it stands.
+    /// The position in the text.
     pub(crate) offset: usize,
     pub(crate) is_distinct: bool,
-    pub(crate) items: Vec<Item>,
-    pub(crate) from: Source,
+    pub(crate) items: Vec<SelectItem>,
+    pub(crate) from: FromItem,
     pub(crate) joins: Vec<JoinClause>,
     pub(crate) filter: Option<Expr<Leaf>>,
     pub(crate) group: Vec<Expr<Leaf>>,
     pub(crate) having: Option<Expr<Leaf>>,
     pub(crate) qualify: Option<Qualify>,
+    /// The window functions in its columns.
+    pub(crate) overs: Vec<OverCall>,
 }
 
-/// A view that is read.
+/// An entry of FROM or JOIN.
 #[derive(Debug, Clone)]
-pub(crate) struct Source {
-    pub(crate) view: String,
-    /// What names may be qualified with: the alias or the view's name.
+pub(crate) struct FromItem {
+    pub(crate) reads: Reads,
+    /// The qualifier of its columns: the alias or the name of the view.
     pub(crate) qualifier: String,
-    /// Where its name stands.
+    /// The position of the entry in the text.
     pub(crate) offset: usize,
+    /// True if the parser added the entry to evaluate a subquery. It then matches each row at most
+    /// once, and a name without a qualifier never refers to it.
+    pub(crate) is_helper: bool,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) enum Reads {
+    View(String),
+    /// A SELECT nested in the text, by its index.
+    Inner(usize),
 }
 
 #[derive(Debug, Clone)]
 pub(crate) struct JoinClause {
-    pub(crate) source: Source,
-    /// Whether rows of the left side that match nothing stay.
+    pub(crate) source: FromItem,
+    /// True if rows of the left side that match nothing stay in the result.
     pub(crate) is_left: bool,
-    pub(crate) on: Expr<Leaf>,
+    pub(crate) on: JoinConstraint,
+}
+
+/// The condition for two rows to match.
+#[derive(Debug, Clone)]
+pub(crate) enum JoinConstraint {
+    Condition(Expr<Leaf>),
+    /// Rows match if they are equal in these columns. The result has each of them once.
+    Using(Vec<Name>),
+    /// Rows match if they are equal in all columns of the same name.
+    Natural,
+    /// All rows match.
+    Every,
 }
 
 /// `QUALIFY ROW_NUMBER() OVER (PARTITION BY … ORDER BY …) <= limit`.
@@ -58,55 +87,210 @@ pub(crate) struct Qualify {
     pub(crate) limit: u64,
 }
 
-/// What to sort by.
+/// A term of ORDER BY. An integer literal is the number of a column, from 1.
 #[derive(Debug, Clone)]
 pub(crate) struct SortTerm {
     pub(crate) expr: Expr<Leaf>,
     pub(crate) is_downwards: bool,
     pub(crate) offset: usize,
+    /// The position of NULLS, if it asks for another order than NULL as the least value.
+    pub(crate) nulls: Option<usize>,
 }
 
 /// An entry of the list after `SELECT`.
 #[derive(Debug, Clone)]
-pub(crate) enum Item {
-    /// `*` or `view.*`, and where it stands.
+pub(crate) enum SelectItem {
+    /// `*` or `view.*`, with its position.
     Everything(Option<String>, usize),
     Column {
         expr: Expr<Leaf>,
-        /// The alias or, without one, the expression as it was written.
+        /// The alias, or the expression as written if it has none.
         name: String,
         offset: usize,
     },
 }
 
-pub(crate) fn parse_select(text: &str) -> Result<Statement, SqlError> {
+/// A SELECT of a text. It can read the SELECTs before it, by their indexes.
+#[derive(Debug, Clone)]
+pub(crate) struct Inner {
+    /// Its name in the text.
+    pub(crate) name: String,
+    pub(crate) statement: Statement,
+}
+
+/// Parses a text that is a SELECT. Returns the SELECTs nested in it and, as the last one, the
+/// whole.
+pub(crate) fn parse_select(text: &str) -> Result<Vec<Inner>, SqlError> {
     let mut parser = Parser::new(text)?;
-    parser.refuse(&["WITH", "VALUES"])?;
-    let mut selects = vec![select(&mut parser)?];
+    parser.nested = Nested::allowed();
+    let statement = statement(&mut parser)?;
+    parser.end()?;
+    if let Some(over) = parser.nested.overs.first() {
+        let construct = "a window function outside of the columns; name it there, and use the name in \
+                         an outer SELECT";
+        return Err(SqlError::unsupported(construct, over.offset));
+    }
+    let mut all = parser.nested.made;
+    all.push(Inner { name: String::new(), statement });
+    Ok(all)
+}
+
+/// Parses a SELECT with its WITH, UNION, ORDER BY and LIMIT.
+pub(super) fn statement(parser: &mut Parser<'_>) -> Result<Statement, SqlError> {
+    let named = parser.begin_select()?;
+    if parser.take_word("WITH") {
+        with(parser)?;
+    }
+    parser.refuse(&["VALUES; write SELECT … UNION ALL SELECT …"])?;
+    let statement = compound(parser)?;
+    parser.end_select(named);
+    Ok(statement)
+}
+
+/// Parses `name AS (SELECT …), …` after `WITH`.
+fn with(parser: &mut Parser<'_>) -> Result<(), SqlError> {
+    parser.refuse(&["RECURSIVE; a view cannot read itself"])?;
+    loop {
+        let name = parser.identifier("a name")?;
+        let columns = if parser.take_symbol("(") { identifiers(parser)? } else { Vec::new() };
+        parser.expect_word("AS")?;
+        parser.take_word("NOT");
+        parser.take_word("MATERIALIZED");
+        parser.expect_symbol("(", "`(`")?;
+        let mut inner = statement(parser)?;
+        parser.expect_symbol(")", "`)`")?;
+        if !columns.is_empty() {
+            rename(&mut inner, columns)?;
+        }
+        parser.name_select(name, inner);
+        if !parser.take_symbol(",") {
+            return Ok(());
+        }
+    }
+}
+
+/// Renames the columns of a statement.
+fn rename(statement: &mut Statement, names: Vec<String>) -> Result<(), SqlError> {
+    let Select { items, offset, .. } = &mut statement.selects[0];
+    if items.len() != names.len()
+        || items.iter().any(|item| matches!(item, SelectItem::Everything(..)))
+    {
+        let construct = "a list of other columns before AS; name them with AS in the SELECT";
+        return Err(SqlError::unsupported(construct, *offset));
+    }
+    for (item, new) in items.iter_mut().zip(names) {
+        if let SelectItem::Column { name, .. } = item {
+            *name = new;
+        }
+    }
+    Ok(())
+}
+
+fn identifiers(parser: &mut Parser<'_>) -> Result<Vec<String>, SqlError> {
+    let mut names = vec![parser.identifier("a column")?];
+    while parser.take_symbol(",") {
+        names.push(parser.identifier("a column")?);
+    }
+    parser.expect_symbol(")", "`,` or `)`")?;
+    Ok(names)
+}
+
+fn compound(parser: &mut Parser<'_>) -> Result<Statement, SqlError> {
+    let first = select(parser)?;
+    let items = first.items.clone();
+    let mut is_apart = !first.overs.is_empty() || (first.is_distinct && first.is_more());
+    let mut selects = Vec::new();
+    selects.push(parser.without_copies(first));
     while parser.is_word("UNION") {
         let offset = parser.offset();
         parser.advance();
-        if !parser.take_word("ALL") {
-            return Err(SqlError::unsupported("UNION without ALL", offset));
+        let is_all = parser.take_word("ALL");
+        if !is_all {
+            parser.take_word("DISTINCT");
         }
-        selects.push(select(&mut parser)?);
+        if let Some(last) = selects.pop() {
+            selects.push(parser.without_overs(last));
+        }
+        let next = select(parser)?;
+        let next = parser.without_copies(next);
+        selects.push(parser.without_overs(next));
+        if !is_all {
+            let all = Statement::new(core::mem::take(&mut selects));
+            selects.push(Select { is_distinct: true, ..parser.all_of(all, offset) });
+        }
+        is_apart = true;
     }
-    parser.refuse(&["INTERSECT", "EXCEPT"])?;
-    let order = if parser.take_word("ORDER") { sort_terms(&mut parser)? } else { Vec::new() };
-    let limit = if parser.take_word("LIMIT") { Some(limit(&mut parser)?) } else { None };
-    parser.refuse(&["OFFSET", "UNION", "INTERSECT", "EXCEPT", "FETCH", "FOR"])?;
-    parser.end()?;
-    Ok(Statement { selects, order, limit })
+    parser.refuse(&[
+        "INTERSECT; write WHERE … IN (SELECT …)",
+        "EXCEPT; write WHERE NOT EXISTS (SELECT …)",
+    ])?;
+    let offset = parser.offset();
+    let mut order = Vec::new();
+    if parser.take_word("ORDER") {
+        order = parser.without_subqueries("ORDER BY; name it as a column", |parser| {
+            parser.expect_word("BY")?;
+            order_terms(parser, true)
+        })?;
+    }
+    if is_apart {
+        for term in &mut order {
+            term.expr = by_number(&term.expr, &items);
+        }
+        let is_column = |term: &SortTerm| {
+            matches!(term.expr, Expr::Leaf(Leaf::Name(_)) | Expr::Literal(_))
+                && term.nulls.is_none()
+        };
+        if selects.len() > 1 && !order.iter().all(is_column) {
+            let all = Statement::new(core::mem::take(&mut selects));
+            selects.push(parser.all_of(all, offset));
+        }
+    }
+    let (limit, skipped) = cut(parser)?;
+    parser.refuse(&["UNION", "FOR"])?;
+    if !order.is_empty() || limit.is_some() || skipped > 0 {
+        selects = selects.into_iter().map(|select| parser.without_overs(select)).collect();
+    }
+    Ok(Statement { selects, order, limit, skipped })
+}
+
+/// Returns the number of the column that an expression refers to, or the expression itself. A name
+/// refers to an alias first.
+fn by_number(expr: &Expr<Leaf>, items: &[SelectItem]) -> Expr<Leaf> {
+    let is_alias = |item: &SelectItem| match (item, expr) {
+        (SelectItem::Column { name: alias, .. }, Expr::Leaf(Leaf::Name(name))) => {
+            let steps = name.steps.as_slice();
+            matches!(steps, [PathStep::Field(field)] if field.eq_ignore_ascii_case(alias))
+        }
+        _ => false,
+    };
+    if items.iter().any(is_alias) {
+        return expr.clone();
+    }
+    let is_it =
+        |item: &SelectItem| matches!(item, SelectItem::Column { expr: known, .. } if known == expr);
+    let is_plain = items.iter().all(|item| matches!(item, SelectItem::Column { .. }));
+    let place = items.iter().position(is_it).filter(|_| is_plain);
+    let number = place.and_then(|place| i64::try_from(place + 1).ok());
+    number.map_or_else(|| expr.clone(), |number| Expr::Literal(Value::Int(number)))
 }
 
 fn select(parser: &mut Parser<'_>) -> Result<Select, SqlError> {
     let offset = parser.offset();
-    if parser.is_symbol("(") {
-        return Err(SqlError::unsupported("a SELECT in parentheses", offset));
+    if parser.take_symbol("(") {
+        let inner = statement(parser)?;
+        parser.expect_symbol(")", "`)`")?;
+        return Ok(parser.all_of(inner, offset));
     }
+    let (subqueries, overs) = (parser.nested.subqueries.len(), parser.nested.overs.len());
     parser.expect_word("SELECT")?;
     let is_distinct = parser.take_word("DISTINCT");
-    parser.refuse(&["ALL", "ON", "TOP"])?;
+    if !is_distinct {
+        parser.take_word("ALL");
+    }
+    parser.refuse(&[
+        "ON; write QUALIFY ROW_NUMBER() OVER (PARTITION BY … ORDER BY …) = 1",
+        "TOP; write LIMIT after ORDER BY",
+    ])?;
     let mut items = Vec::new();
     loop {
         items.push(item(parser)?);
@@ -114,74 +298,129 @@ fn select(parser: &mut Parser<'_>) -> Result<Select, SqlError> {
             break;
         }
     }
+    let overs = parser.nested.overs.split_off(overs);
     parser.expect_word("FROM")?;
     let from = source(parser)?;
     let joins = joins(parser)?;
     let filter = if parser.take_word("WHERE") { Some(parser.expr()?) } else { None };
     let group = if parser.take_word("GROUP") { terms(parser, "GROUP BY")? } else { Vec::new() };
     let having = if parser.take_word("HAVING") { Some(parser.expr()?) } else { None };
-    parser.refuse(&["WINDOW"])?;
+    parser.refuse(&["WINDOW; write the window after OVER"])?;
     let qualify = if parser.take_word("QUALIFY") { Some(qualify(parser)?) } else { None };
-    Ok(Select { offset, is_distinct, items, from, joins, filter, group, having, qualify })
+    if let (Some(_), Some(over)) = (&qualify, overs.first()) {
+        let construct = "a window function beside QUALIFY; write QUALIFY in an outer SELECT";
+        return Err(SqlError::unsupported(construct, over.offset));
+    }
+    let select =
+        Select { offset, is_distinct, items, from, joins, filter, group, having, qualify, overs };
+    parser.join_subqueries(select, subqueries)
 }
 
-fn source(parser: &mut Parser<'_>) -> Result<Source, SqlError> {
-    if parser.is_symbol("(") {
-        return Err(SqlError::unsupported("a subquery", parser.offset()));
-    }
+fn source(parser: &mut Parser<'_>) -> Result<FromItem, SqlError> {
     let offset = parser.offset();
-    let view = parser.identifier("the name of a view")?;
-    let qualifier = if parser.take_word("AS") {
-        parser.identifier("an alias")?
-    } else {
-        parser.identifier("").unwrap_or_else(|_| view.clone())
-    };
-    if parser.is_symbol(",") {
-        return Err(SqlError::unsupported("a list of views in FROM", parser.offset()));
+    if parser.take_symbol("(") {
+        if !parser.is_select() && !parser.is_symbol("(") {
+            return Err(SqlError::unsupported("a join in parentheses; write it without", offset));
+        }
+        let inner = statement(parser)?;
+        parser.expect_symbol(")", "`)`")?;
+        let name = alias(parser)?;
+        return Ok(parser.source_of(inner, name, offset));
     }
-    Ok(Source { view, qualifier, offset })
+    let view = parser.identifier("the name of a view")?;
+    let qualifier = alias(parser)?.unwrap_or_else(|| view.clone());
+    let reads = match parser.nested.named(&view) {
+        Some(inner) => Reads::Inner(inner),
+        None => Reads::View(view),
+    };
+    Ok(FromItem { reads, qualifier, offset, is_helper: false })
+}
+
+/// Parses an alias, with `AS` or without.
+fn alias(parser: &mut Parser<'_>) -> Result<Option<String>, SqlError> {
+    if parser.take_word("AS") {
+        return parser.identifier("an alias").map(Some);
+    }
+    Ok(parser.identifier("").ok())
 }
 
 fn joins(parser: &mut Parser<'_>) -> Result<Vec<JoinClause>, SqlError> {
     let mut joins = Vec::new();
     loop {
-        parser.refuse(&["RIGHT", "FULL", "CROSS", "NATURAL"])?;
-        let is_left = parser.take_word("LEFT");
+        if parser.take_symbol(",") {
+            joins.push(JoinClause {
+                source: source(parser)?,
+                is_left: false,
+                on: JoinConstraint::Every,
+            });
+            continue;
+        }
+        let is_cross = parser.take_word("CROSS");
+        let is_natural = !is_cross && parser.take_word("NATURAL");
+        parser.refuse(&[
+            "RIGHT; write LEFT JOIN with the two views exchanged",
+            "FULL; write a LEFT JOIN, UNION ALL, and the rows of the other view WHERE NOT EXISTS …",
+        ])?;
+        let is_left = !is_cross && parser.take_word("LEFT");
         if is_left {
             parser.take_word("OUTER");
         }
-        if is_left || parser.take_word("INNER") {
+        if is_cross || is_left || parser.take_word("INNER") || is_natural {
             parser.expect_word("JOIN")?;
         } else if !parser.take_word("JOIN") {
             return Ok(joins);
         }
         let source = source(parser)?;
-        parser.refuse(&["USING"])?;
-        parser.expect_word("ON")?;
-        joins.push(JoinClause { source, is_left, on: parser.expr()? });
+        let on = if is_cross {
+            JoinConstraint::Every
+        } else if is_natural {
+            JoinConstraint::Natural
+        } else if parser.take_word("USING") {
+            JoinConstraint::Using(using(parser)?)
+        } else {
+            parser.expect_word("ON")?;
+            JoinConstraint::Condition(
+                parser.without_subqueries("ON; write it in WHERE", Parser::expr)?,
+            )
+        };
+        joins.push(JoinClause { source, is_left, on });
     }
 }
 
-fn item(parser: &mut Parser<'_>) -> Result<Item, SqlError> {
+fn using(parser: &mut Parser<'_>) -> Result<Vec<Name>, SqlError> {
+    parser.expect_symbol("(", "`(`")?;
+    let mut names = Vec::new();
+    loop {
+        let offset = parser.offset();
+        names.push(Name::of(vec![parser.identifier("a column")?], offset));
+        if !parser.take_symbol(",") {
+            parser.expect_symbol(")", "`,` or `)`")?;
+            return Ok(names);
+        }
+    }
+}
+
+fn item(parser: &mut Parser<'_>) -> Result<SelectItem, SqlError> {
     let offset = parser.offset();
     if parser.take_symbol("*") {
-        return Ok(Item::Everything(None, offset));
+        return Ok(SelectItem::Everything(None, offset));
     }
     if let Some(view) = parser.take_all_of() {
-        return Ok(Item::Everything(Some(view), offset));
+        return Ok(SelectItem::Everything(Some(view), offset));
     }
     let expr = parser.expr()?;
     let written = parser.text[offset..parser.offset()].trim_end();
-    let name = if parser.take_word("AS") {
-        parser.identifier("an alias")?
+    let name = if let Some(name) = alias(parser)? {
+        name
     } else if let Expr::Leaf(Leaf::Name(name)) = &expr
-        && let Some(super::Step::Field(last)) = name.steps.last()
+        && let Some(PathStep::Field(last)) = name.steps.last()
+        && !name.is_of_subquery()
     {
         last.clone()
     } else {
         written.into()
     };
-    Ok(Item::Column { expr, name, offset })
+    Ok(SelectItem::Column { expr, name, offset })
 }
 
 fn qualify(parser: &mut Parser<'_>) -> Result<Qualify, SqlError> {
@@ -195,10 +434,10 @@ fn qualify(parser: &mut Parser<'_>) -> Result<Qualify, SqlError> {
     parser.expect_symbol(")", "`)`")?;
     parser.expect_word("OVER")?;
     parser.expect_symbol("(", "`(`")?;
-    let partition =
-        if parser.take_word("PARTITION") { terms(parser, "PARTITION BY")? } else { Vec::new() };
-    parser.expect_word("ORDER")?;
-    let order = sort_terms(parser)?;
+    let (partition, order) = partition_and_order(parser)?;
+    if order.is_empty() {
+        return Err(parser.unexpected("ORDER BY"));
+    }
     parser.refuse(&["ROWS", "RANGE", "GROUPS"])?;
     parser.expect_symbol(")", "`)`")?;
     let is_strict = parser.is_symbol("<");
@@ -207,67 +446,117 @@ fn qualify(parser: &mut Parser<'_>) -> Result<Qualify, SqlError> {
         return Err(SqlError::unsupported(form, offset));
     }
     parser.advance();
-    let number = limit(parser)?;
+    let number = whole(parser)?;
     if is_equal && number != 1 {
         return Err(SqlError::unsupported(form, offset));
     }
     Ok(Qualify { partition, order, limit: number.saturating_sub(is_strict.into()) })
 }
 
+/// Parses what may stand first after `OVER (`.
+pub(super) fn partition_and_order(
+    parser: &mut Parser<'_>,
+) -> Result<(Vec<Expr<Leaf>>, Vec<SortTerm>), SqlError> {
+    let partition =
+        if parser.take_word("PARTITION") { terms(parser, "PARTITION BY")? } else { Vec::new() };
+    let mut order = Vec::new();
+    if parser.take_word("ORDER") {
+        parser.expect_word("BY")?;
+        order = order_terms(parser, false)?;
+    }
+    Ok((partition, order))
+}
+
 fn terms(parser: &mut Parser<'_>, clause: &'static str) -> Result<Vec<Expr<Leaf>>, SqlError> {
     parser.expect_word("BY")?;
     let mut terms = Vec::new();
     loop {
-        terms.push(term(parser, clause)?);
+        terms.push(term(parser, clause, clause == "GROUP BY")?);
         if !parser.take_symbol(",") {
             return Ok(terms);
         }
     }
 }
 
-fn term(parser: &mut Parser<'_>, clause: &'static str) -> Result<Expr<Leaf>, SqlError> {
+/// Parses an expression to group, partition or sort by. Only some clauses accept the number of a
+/// column.
+fn term(
+    parser: &mut Parser<'_>,
+    clause: &'static str,
+    may_be_number: bool,
+) -> Result<Expr<Leaf>, SqlError> {
     let offset = parser.offset();
     let term = parser.expr()?;
     let is_number = |expr: &Expr<Leaf>| matches!(expr, Expr::Literal(_));
+    if may_be_number && matches!(term, Expr::Literal(Value::Int(_))) {
+        return Ok(term);
+    }
     if is_number(&term) || matches!(&term, Expr::Negate(inner) if is_number(inner)) {
-        // SQL reads a number here as the number of a column, which breaks when columns move.
         return Err(SqlError::unsupported(alloc::format!("a constant in {clause}"), offset));
     }
     Ok(term)
 }
 
-/// Parses a text that is what stands after `ORDER BY`.
+/// Parses a text that consists of the terms of an ORDER BY.
 pub(crate) fn parse_order(text: &str) -> Result<Vec<SortTerm>, SqlError> {
     let mut parser = Parser::new(text)?;
-    let terms = order_terms(&mut parser)?;
+    let terms = order_terms(&mut parser, false)?;
     parser.end()?;
     Ok(terms)
 }
 
-fn sort_terms(parser: &mut Parser<'_>) -> Result<Vec<SortTerm>, SqlError> {
-    parser.expect_word("BY")?;
-    order_terms(parser)
-}
-
-fn order_terms(parser: &mut Parser<'_>) -> Result<Vec<SortTerm>, SqlError> {
+fn order_terms(parser: &mut Parser<'_>, has_numbers: bool) -> Result<Vec<SortTerm>, SqlError> {
     let mut terms = Vec::new();
     loop {
         let offset = parser.offset();
-        let expr = term(parser, "ORDER BY")?;
+        let expr = term(parser, "ORDER BY", has_numbers)?;
         let is_downwards = !parser.take_word("ASC") && parser.take_word("DESC");
-        parser.refuse(&["NULLS", "COLLATE"])?;
-        terms.push(SortTerm { expr, is_downwards, offset });
+        let place = parser.offset();
+        let mut nulls = None;
+        if parser.take_word("NULLS") {
+            let is_last = parser.take_word("LAST");
+            if !is_last {
+                parser.expect_word("FIRST")?;
+            }
+            // NULL is the least value, so it comes last in descending order.
+            nulls = (is_last != is_downwards).then_some(place);
+        }
+        terms.push(SortTerm { expr, is_downwards, offset, nulls });
         if !parser.take_symbol(",") {
             return Ok(terms);
         }
     }
 }
 
-fn limit(parser: &mut Parser<'_>) -> Result<u64, SqlError> {
-    let refused = parser.unexpected("a whole number");
-    let limit = parser.number().and_then(|text| text.parse().ok()).ok_or(refused)?;
-    if parser.is_symbol(",") {
-        return Err(SqlError::unsupported("LIMIT with an offset", parser.offset()));
+/// Parses `LIMIT count OFFSET skipped` or one of its other forms. Returns the count and the number
+/// of rows to skip.
+fn cut(parser: &mut Parser<'_>) -> Result<(Option<u64>, u64), SqlError> {
+    let (mut limit, mut skipped) = (None, 0);
+    if parser.take_word("LIMIT") {
+        if parser.take_symbol("-") {
+            // As in `SQLite`, a negative limit means no limit.
+            whole(parser)?;
+        } else {
+            limit = Some(whole(parser)?);
+        }
+        if parser.take_symbol(",") {
+            (skipped, limit) = (limit.unwrap_or(0), Some(whole(parser)?));
+        }
     }
-    Ok(limit)
+    if parser.take_word("OFFSET") {
+        skipped = whole(parser)?;
+        let _ = parser.take_word("ROWS") || parser.take_word("ROW");
+    }
+    if parser.take_word("FETCH") {
+        let _ = parser.take_word("FIRST") || parser.take_word("NEXT");
+        limit = Some(if parser.is_word("ROW") { 1 } else { whole(parser)? });
+        let _ = parser.take_word("ROWS") || parser.take_word("ROW");
+        parser.expect_word("ONLY")?;
+    }
+    Ok((limit, skipped))
+}
+
+pub(super) fn whole(parser: &mut Parser<'_>) -> Result<u64, SqlError> {
+    let refused = parser.unexpected("a whole number");
+    parser.number().and_then(|text| text.parse().ok()).ok_or(refused)
 }

@@ -1,10 +1,11 @@
 use alloc::format;
 use alloc::string::{String, ToString as _};
 
-use super::{EvaluateError, Leaf, Scope, parse_expr, parse_select};
+use super::{EvaluateError, Inner, Leaf, Reads, Scope, parse_expr, parse_select};
 use crate::cell::{Cell, Dictionary};
 
-/// What an expression comes to, with `n` as 5, `t` as 'Text' and every other name NULL.
+/// Evaluates an expression and returns the value or the error as a text. `n` is 5, `t` is 'Text',
+/// and every other name is NULL.
 fn eval(text: &str) -> String {
     let expr = match parse_expr(text) {
         Ok(expr) => expr,
@@ -70,13 +71,17 @@ fn null_is_unknown() {
         ("CASE WHEN x THEN 1 WHEN n = 5 THEN 2 END", "2"),
         ("CASE n WHEN 4 THEN 'four' ELSE 'other' END", "other"),
         ("data.group.\"odd name\"[0]", "NULL"),
+        ("x IS UNKNOWN AND x IS NOT TRUE AND n IS TRUE AND n IS NOT FALSE", "true"),
+        ("x IS FALSE", "false"),
+        ("x IS NOT DISTINCT FROM NULL AND n IS DISTINCT FROM x AND n IS 5", "true"),
+        ("n IS NOT 5 OR x IS n", "false"),
     ] {
         assert_eq!(eval(text), value, "{text}");
     }
 }
 
 #[test]
-fn functions_do_what_sqlites_do() {
+fn functions_agree_with_sqlite() {
     for (text, value) in [
         ("substr('abcdef', 2, 3)", "bcd"),
         ("substr('abcdef', -2)", "ef"),
@@ -109,13 +114,31 @@ fn functions_do_what_sqlites_do() {
         ("CAST('12' AS INTEGER) + CAST('0.5' AS DECIMAL)", "12.5"),
         ("CAST(1 AS TEXT) || CAST(TRUE AS TEXT)", "1true"),
         ("CAST(0 AS BOOLEAN) OR CAST('true' AS BOOLEAN)", "true"),
+        ("CAST('2.345' AS DECIMAL(10, 2)) + CAST(2 AS REAL) + '0.5'::DOUBLE PRECISION", "4.85"),
+        ("CAST('abcdef' AS VARCHAR(3)) || 12.9::INT", "abc12"),
+        ("CAST('2026-01-02T23:00:00-02:00' AS DATE)", "2026-01-03"),
+        ("'2026-01-02'::TIMESTAMP WITH TIME ZONE", "2026-01-02T00:00:00.000Z"),
+        ("length(12345) || upper(n) || substr(12345, 2, 2) || replace(121, 1, 'x')", "5523x2x"),
+        (
+            "n LIKE '5' AND 'a_c' LIKE 'a!_c' ESCAPE '!' AND 'abc' NOT LIKE 'a!_c' ESCAPE '!'",
+            "true",
+        ),
+        ("t ILIKE 'TE%'", "true"),
+        ("concat(t, x, n) || concat_ws('-', 1, x, 2)", "Text51-2"),
+        ("concat(x) || 'a'", "a"),
+        ("concat_ws(x, 1, 2)", "NULL"),
+        ("'{\"a\":{\"b\":[1,2.5]}}' ->> '$.a.b[1]'", "2.5"),
+        ("'{\"a\":{\"b\":[1,2.5]}}' -> 'a' -> 'b' ->> -2", "1"),
+        ("'{\"a b\":\"x\"}' -> '$.\"a b\"'", "\"x\""),
+        ("json_extract('{\"a\":[true]}', '$.a[#-1]')", "true"),
+        ("'[1]' ->> 7", "NULL"),
     ] {
         assert_eq!(eval(text), value, "{text}");
     }
 }
 
 #[test]
-fn like_matches_as_sqlites_does_in_bounded_time() {
+fn like_agrees_with_sqlite_in_bounded_time() {
     for (text, pattern, matches) in [
         ("Banana", "b%NA", true),
         ("banana", "b_n%a", true),
@@ -137,7 +160,7 @@ fn like_matches_as_sqlites_does_in_bounded_time() {
 }
 
 #[test]
-fn dates_are_read_in_utc_and_counted_exactly() {
+fn date_functions_work_in_utc() {
     for (text, value) in [
         ("date('2011-10-12T01:45:40+02:00')", "2011-10-11"),
         ("time('2011-10-11 13:45:40.276')", "13:45:40"),
@@ -157,13 +180,26 @@ fn dates_are_read_in_utc_and_counted_exactly() {
         ("'2024-02-28T23:00:00Z' + INTERVAL '1 day 2 hours'", "2024-03-01T01:00:00.000Z"),
         ("'2024-03-01' - INTERVAL '1 millisecond'", "2024-02-29T23:59:59.999Z"),
         ("date(x)", "NULL"),
+        ("date('2026-01-31', '+1 month')", "2026-03-03"),
+        ("date('2026-01-31' + INTERVAL '1 month')", "2026-02-28"),
+        ("'2024-02-29' - INTERVAL '1 year' + INTERVAL 2 DAYS", "2023-03-02T00:00:00.000Z"),
+        ("'2026-01-02' + INTERVAL '1' QUARTER", "2026-04-02T00:00:00.000Z"),
+        ("datetime('2026-03-15T10:00:00Z', 'start of month', '-1.5 days')", "2026-02-27 12:00:00"),
+        (
+            "date('2026-01-02', 'weekday 0') || date('2026-01-02', 'WEEKDAY 5')",
+            "2026-01-042026-01-02",
+        ),
+        ("datetime(1767323045.5, 'unixepoch')", "2026-01-02 03:04:05"),
+        ("strftime('%Y-%m', '2026-01-02', '-1 month')", "2025-12"),
+        ("unixepoch('1970-01-01', '+1 hour')", "3600"),
+        ("date('2026-01-02', '+' || n || ' days')", "2026-01-07"),
     ] {
         assert_eq!(eval(text), value, "{text}");
     }
 }
 
 #[test]
-fn a_text_that_grows_by_itself_meets_a_limit() {
+fn a_text_that_grows_too_long_is_an_error() {
     let mut text = "'xxxxxxxx'".to_string();
     for _ in 0..18 {
         text = format!("replace({text}, 'x', 'xx')");
@@ -172,21 +208,28 @@ fn a_text_that_grows_by_itself_meets_a_limit() {
 }
 
 #[test]
-fn what_has_no_value_says_why() {
+fn errors_of_evaluation_name_the_operation_and_the_reason() {
     for (text, message) in [
         ("n / 0", "`/` by zero"),
         ("n % 0.0", "`%` by zero"),
         ("9223372036854775807 + 1", "`+` overflows"),
         ("t * 2", "`*` expected a number, found text"),
         ("t AND TRUE", "`AND` expected a condition, found text"),
-        ("length(n)", "`length` expected a text, found integer"),
+        ("'{' ->> 'a'", "`->>` expected JSON, found '{'"),
+        ("'{}' ->> '$a'", "`->>` expected a path such as $.items[0].price, found '$a'"),
+        (
+            "date('2026-01-01', 'next ' || t)",
+            "`date` expected '+1 day' and the like, 'start of month', 'weekday 1' and 'unixepoch', \
+             all in UTC, found 'next Text'",
+        ),
+        ("date('9999-12-31', '+1 day')", "`date` overflows"),
         ("CAST('12a' AS INTEGER)", "`CAST` expected an integer, found '12a'"),
         ("CAST(1e30 AS INTEGER)", "`CAST` overflows"),
         ("year('today')", "`extract` expected a time such as 2026-11-22T10:00:00Z, found 'today'"),
         ("hour(n)", "`extract` expected a time, found integer"),
         ("'9999-12-31' + INTERVAL '1 day'", "`INTERVAL` overflows"),
         (
-            "strftime('%Q', '2026-01-01')",
+            "strftime('%' || 'Q', '2026-01-01')",
             "`strftime` expected %Y %m %d %H %M %S %f %j %w %s %F %T or %%, found '%Q'",
         ),
     ] {
@@ -195,18 +238,31 @@ fn what_has_no_value_says_why() {
 }
 
 #[test]
-fn what_is_not_understood_is_refused_by_name_and_place() {
+fn an_unsupported_expression_is_refused_by_name_and_place() {
     for (text, message) in [
         ("", "expected a value, found the end at byte 0"),
         ("1 +", "expected a value, found the end at byte 3"),
         ("(1", "expected `)`, found the end at byte 2"),
         ("1 2", "expected the end, found `2` at byte 2"),
         ("'abc", "expected a closing `'`, found the end at byte 0"),
-        ("n LIKE 'a%' ESCAPE '!'", "ESCAPE is not supported at byte 12"),
-        ("n GLOB 'a*'", "GLOB is not supported at byte 2"),
+        ("n GLOB 'a*'", "GLOB is not supported at byte 2; write LIKE with % and _"),
         ("hash(n)", "the function `hash` is not supported at byte 0"),
         ("substr(t)", "substr takes 2 or 3 arguments, found 1 at byte 0"),
-        ("SUM(DISTINCT n)", "SUM(DISTINCT …) is not supported at byte 0"),
+        (
+            "strftime('%W', t)",
+            "`%W` in strftime is not supported at byte 9; \
+             there are %Y %m %d %H %M %S %f %j %w %s %F %T or %%",
+        ),
+        (
+            "date(t, 'localtime')",
+            "the modifier 'localtime' is not supported at byte 5; there are '+1 day' and the like, \
+             'start of month', 'weekday 1' and 'unixepoch', all in UTC",
+        ),
+        (
+            "date('now')",
+            "'now' is not supported at byte 5; \
+             views follow from events alone, so write the `time` of an event",
+        ),
         ("date_trunc('century', t)", "the part `century` of a date is not supported at byte 11"),
         ("extract(week FROM t)", "the part `week` of a date is not supported at byte 8"),
         (
@@ -217,9 +273,16 @@ fn what_is_not_understood_is_refused_by_name_and_place() {
             "hop(t, '2 minutes', '5 minutes')",
             "hop with a size that is not 1 to 1000 times its step is not supported at byte 0",
         ),
-        ("(SELECT 1)", "a subquery is not supported at byte 1"),
-        ("CAST(n AS REAL)", "CAST AS REAL is not supported at byte 10"),
-        ("CAST(n AS DECIMAL(9, 2))", "CAST AS DECIMAL(…) is not supported at byte 10"),
+        ("(SELECT 1)", "a SELECT here is not supported at byte 1; write it in the `sql` of a view"),
+        (
+            "CAST(n AS BLOB)",
+            "CAST AS BLOB is not supported at byte 10; \
+             there are INTEGER, DECIMAL, REAL, TEXT, BOOLEAN, DATE and TIMESTAMP",
+        ),
+        (
+            "tumble(t, '1 month')",
+            "expected a length of time such as '5 minutes' or '1 hour 30 seconds', found '1 month' at byte 10",
+        ),
         ("n ? 1", "expected an SQL expression, found `?` at byte 2"),
         (
             "9223372036854775808",
@@ -232,7 +295,7 @@ fn what_is_not_understood_is_refused_by_name_and_place() {
 }
 
 #[test]
-fn a_hostile_expression_does_not_reach_the_end_of_the_stack() {
+fn deep_nesting_does_not_overflow_the_stack() {
     for text in [
         "(".repeat(100_000),
         "NOT ".repeat(100_000),
@@ -245,21 +308,47 @@ fn a_hostile_expression_does_not_reach_the_end_of_the_stack() {
 }
 
 #[test]
-fn a_select_has_its_parts() {
-    let statement = parse_select(
-        "SELECT DISTINCT region, SUM(total) AS revenue, c.* FROM orders o LEFT JOIN customers AS c \
-         ON o.customer = c.id WHERE o.status <> 'x' GROUP BY region HAVING revenue > 1 QUALIFY \
-         ROW_NUMBER() OVER (PARTITION BY region ORDER BY revenue DESC) < 3 UNION ALL \
-         SELECT a, b, c FROM more ORDER BY revenue DESC, region LIMIT 3;",
+fn nesting_that_repeats_operands_is_bounded() {
+    let nested = |levels: usize, around: [&str; 2]| {
+        (0..levels).fold("n".to_string(), |inner, _| around.join(&inner))
+    };
+    let message = "more than 10000 values and operators repeated by BETWEEN, CASE and IN at byte ";
+    for around in [
+        ["(", " BETWEEN 0 AND 1)"],
+        ["CASE ", " WHEN 0 THEN 1 WHEN 1 THEN 0 END"],
+        ["SUM(", " BETWEEN 0 AND 1)"],
+    ] {
+        assert!(parse_expr(&nested(8, around)).is_ok(), "{around:?}");
+        let error = parse_expr(&nested(20, around)).map(drop).unwrap_err().to_string();
+        assert!(error.starts_with(message), "{around:?}: {error}");
+    }
+    let select = |levels| {
+        let filter = nested(levels, ["(", " IN (SELECT id FROM w))"]);
+        parse_select(&format!("SELECT id FROM v WHERE {filter}")).map(drop)
+    };
+    assert!(select(8).is_ok());
+    assert!(select(60).unwrap_err().to_string().starts_with(message));
+    let arms = " WHEN 'a' THEN 1".repeat(5_000);
+    assert_eq!(eval(&format!("CASE n{arms} ELSE 2 END")), "2");
+}
+
+#[test]
+fn all_clauses_of_a_select_are_parsed() {
+    let selects = parse_select(
+        "SELECT DISTINCT region, t total, c.* FROM orders o LEFT JOIN customers AS c \
+         ON o.customer = c.id WHERE o.status <> 'x' UNION ALL SELECT SUM(a), b, c FROM more \
+         GROUP BY b, c HAVING b > 1 QUALIFY ROW_NUMBER() OVER (PARTITION BY b ORDER BY c DESC) < 3 \
+         ORDER BY total DESC, 1 LIMIT 3 OFFSET 2;",
     )
     .unwrap();
+    let [Inner { statement, .. }] = selects.as_slice() else { panic!("one statement") };
     let [select, more] = statement.selects.as_slice() else { panic!("two SELECTs") };
-    assert_eq!((select.from.view.as_str(), select.from.qualifier.as_str()), ("orders", "o"));
-    assert_eq!((select.items.len(), select.group.len(), statement.limit), (3, 1, Some(3)));
-    assert!(select.is_distinct && select.filter.is_some() && select.having.is_some());
-    assert!(select.joins[0].is_left && select.joins[0].source.view == "customers");
-    assert_eq!(select.qualify.as_ref().map(|qualify| qualify.limit), Some(2));
-    assert_eq!(more.from.view, "more");
+    assert!(matches!(&select.from.reads, Reads::View(view) if view == "orders"));
+    assert_eq!((select.from.qualifier.as_str(), select.items.len()), ("o", 3));
+    assert_eq!((statement.limit, statement.skipped), (Some(3), 2));
+    assert!(select.is_distinct && select.filter.is_some() && select.joins[0].is_left);
+    assert!(more.having.is_some() && more.group.len() == 2);
+    assert_eq!(more.qualify.as_ref().map(|qualify| qualify.limit), Some(2));
     let downwards: alloc::vec::Vec<_> =
         statement.order.iter().map(|term| term.is_downwards).collect();
     assert_eq!(downwards, [true, false]);
@@ -268,29 +357,51 @@ fn a_select_has_its_parts() {
 #[test]
 fn a_select_outside_the_subset_is_refused_by_name_and_place() {
     for (text, message) in [
-        ("SELECT a FROM v RIGHT JOIN w ON a = b", "RIGHT is not supported at byte 16"),
-        ("SELECT a FROM v CROSS JOIN w", "CROSS is not supported at byte 16"),
-        ("SELECT a FROM v JOIN w USING (a)", "USING is not supported at byte 23"),
-        ("SELECT a FROM v, w", "a list of views in FROM is not supported at byte 15"),
-        ("SELECT a FROM (SELECT 1)", "a subquery is not supported at byte 14"),
-        ("SELECT a FROM v UNION SELECT a FROM w", "UNION without ALL is not supported at byte 16"),
-        ("SELECT a FROM v EXCEPT SELECT a FROM w", "EXCEPT is not supported at byte 16"),
-        ("SELECT a FROM v LIMIT 1 OFFSET 2", "OFFSET is not supported at byte 24"),
-        ("SELECT a FROM v LIMIT 1, 2", "LIMIT with an offset is not supported at byte 23"),
-        ("SELECT a FROM v ORDER BY 1", "a constant in ORDER BY is not supported at byte 25"),
-        ("SELECT a FROM v ORDER BY a NULLS LAST", "NULLS is not supported at byte 27"),
-        ("SELECT MEDIAN(a) FROM v", "the function `MEDIAN` is not supported at byte 7"),
-        ("SELECT SUM(a) OVER () FROM v", "OVER is not supported at byte 14"),
         (
-            "SELECT a FROM v QUALIFY RANK() OVER (ORDER BY a) = 1",
-            "QUALIFY by anything but ROW_NUMBER() OVER (…) <= number is not supported at byte 24",
+            "SELECT a FROM v RIGHT JOIN w ON a = b",
+            "RIGHT is not supported at byte 16; write LEFT JOIN with the two views exchanged",
         ),
-        ("SELECT COUNT(*) FILTER (WHERE a > 1) FROM v", "FILTER is not supported at byte 16"),
+        (
+            "SELECT a FROM v EXCEPT SELECT a FROM w",
+            "EXCEPT is not supported at byte 16; write WHERE NOT EXISTS (SELECT …)",
+        ),
+        ("SELECT a FROM v ORDER BY 1.5", "a constant in ORDER BY is not supported at byte 25"),
+        ("SELECT MEDIAN(a) FROM v", "the function `MEDIAN` is not supported at byte 7"),
+        (
+            "SELECT a FROM v WHERE a > now()",
+            "the function `now` is not supported at byte 26; \
+             views follow from events alone, so write the `time` of an event",
+        ),
+        (
+            "SELECT a FROM v JOIN w ON a IN (SELECT b FROM v)",
+            "a SELECT in ON is not supported at byte 32; write it in WHERE",
+        ),
+        (
+            "SELECT a FROM v WHERE EXISTS (SELECT 1 FROM w WHERE w.b < v.a)",
+            "a SELECT that names columns of the one around it, but for equalities joined by AND in \
+             its WHERE is not supported at byte 30; write a JOIN",
+        ),
+        (
+            "WITH RECURSIVE x AS (SELECT 1) SELECT 1",
+            "RECURSIVE is not supported at byte 5; a view cannot read itself",
+        ),
         ("SELECT a FROM v /* of", "expected a closing `*/`, found the end at byte 16"),
-        ("WITH x AS (SELECT 1) SELECT 1", "WITH is not supported at byte 0"),
         ("SELECT a FROM v LIMIT x", "expected a whole number, found `x` at byte 22"),
+        (
+            "SELECT a FROM v WHERE RANK() OVER (ORDER BY a) < 3",
+            "a window function outside of the columns is not supported at byte 22; name it there, and \
+             use the name in an outer SELECT",
+        ),
+        (
+            "SELECT SUM(a) OVER (ORDER BY b ROWS 2 FOLLOWING) FROM v",
+            "expected PRECEDING, found `FOLLOWING` at byte 38",
+        ),
+        ("SELECT RANK() FROM v", "expected OVER, found `FROM` at byte 14"),
+        ("SELECT a b c FROM v", "expected FROM, found `c` at byte 11"),
         ("INSERT INTO v", "expected SELECT, found `INSERT` at byte 0"),
     ] {
         assert_eq!(parse_select(text).unwrap_err().to_string(), message, "{text}");
     }
+    let deep = "SELECT a FROM (".repeat(1_000);
+    assert!(parse_select(&deep).unwrap_err().to_string().contains("nested deeper than 8"));
 }

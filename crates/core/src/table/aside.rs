@@ -7,11 +7,11 @@ use hashbrown::HashMap;
 
 use crate::Position;
 
-/// The keys of a view for which an event was refused, each with that event: the later ones of the
-/// key wait behind it.
+/// The keys of a view for which an event was refused, each with that event. Later events of the key
+/// wait behind it.
 ///
-/// A key is known by the slot of its row or, in a view that does not tell its keys, by the log's
-/// number of the stream.
+/// A key is identified by the slot of its row. In a view that does not tell the keys of its events,
+/// the number of the stream in the log takes its place.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Aside {
     first: HashMap<u32, Position, FixedState>,
@@ -19,20 +19,20 @@ pub(crate) struct Aside {
 }
 
 impl Aside {
-    /// The event that those of the key wait behind.
+    /// Returns the event behind which the events of a key wait.
     #[inline]
     pub(crate) fn behind(&self, key: u32) -> Option<Position> {
         if self.order.is_empty() { None } else { self.first.get(&key).copied() }
     }
 
-    /// Sets the events of a key aside from the one at `position` on, if they are not yet.
+    /// Sets the events of a key aside from the one at `position` on, unless they already are.
     pub(crate) fn add(&mut self, key: u32, position: Position) {
         if self.first.try_insert(key, position).is_ok() {
             self.order.push((position, key));
         }
     }
 
-    /// Forgets what was set aside after a position.
+    /// Drops the keys that were set aside after a position.
     pub(crate) fn truncate(&mut self, last: Position) {
         let kept = self.order.partition_point(|(position, _)| *position <= last);
         for (_, key) in self.order.drain(kept..) {
@@ -40,7 +40,7 @@ impl Aside {
         }
     }
 
-    /// Each key with its first event, in the order of the events.
+    /// Returns each key after its first refused event, in the order of the events.
     pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = (Position, u32)> {
         self.order.iter().copied()
     }

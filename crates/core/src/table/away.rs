@@ -1,7 +1,7 @@
-//! Blocks of a history that are spilled.
+//! The spilled blocks of a history.
 //!
-//! They are always the first ones, and lie in the storage by the run, since one is small. A way through
-//! them is fetched as a whole before anybody sets out: of all views, or of none.
+//! These are always the first blocks. They are stored in runs, because a single block is small.
+//! Before a view moves through them, all runs on the way are fetched: for all views, or for none.
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
@@ -9,34 +9,33 @@ use core::ops::Deref;
 
 use crate::cold::{ColdStorage, Extent};
 
-/// How many blocks lie together.
+/// The number of blocks in a run.
 const RUN: usize = 32;
 
-/// Blocks that are spilled.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Away {
-    runs: Vec<Run>,
-    /// Those that somebody is on the way through, by their numbers.
+    runs: Vec<BlockRun>,
+    /// The runs that were fetched for the move that is under way, by number.
     fetched: Vec<(usize, Rc<Blocks>)>,
 }
 
 #[derive(Debug, Clone)]
-struct Run {
-    /// The events of its first change and its last.
+struct BlockRun {
+    /// The event of its first change, and that of its last.
     first: u32,
     last: u32,
     extent: Rc<Extent>,
 }
 
-/// A run that was read back: how long each block is, and their bytes.
+/// A run that was read back: the lengths of the blocks, and then their bytes.
 #[derive(Debug)]
 pub(super) struct Blocks(Vec<u8>);
 
-/// A block, wherever it lies.
+/// A block, in memory or read back.
 #[derive(Debug)]
 pub(super) enum AnyBlock<'a> {
     Here(&'a [u8]),
-    /// With its number in the run.
+    /// The run, and the number of the block in it.
     Read(Rc<Blocks>, usize),
 }
 
@@ -74,12 +73,11 @@ impl Blocks {
 }
 
 impl Away {
-    /// How many blocks are spilled.
     pub(super) fn len(&self) -> usize {
         self.runs.len() * RUN
     }
 
-    /// A block of those that are; none if it cannot be read back.
+    /// Returns a spilled block, or none if it cannot be read back.
     pub(super) fn block(&self, number: usize) -> Option<AnyBlock<'static>> {
         Some(AnyBlock::Read(self.run(number / RUN)?, number % RUN))
     }
@@ -91,22 +89,22 @@ impl Away {
         self.runs.get(number)?.extent.load(Blocks)
     }
 
-    /// Whether a block is spilled and has only changes of events up to this one.
+    /// Returns true if a block is spilled and all its changes are of this event or earlier ones.
     pub(super) fn is_before(&self, block: usize, event: u32) -> bool {
         self.runs.get(block / RUN).is_some_and(|run| run.last <= event)
     }
 
-    /// Whether a block is spilled and has only changes of later events.
+    /// Returns true if a block is spilled and all its changes are of later events.
     pub(super) fn is_after(&self, block: usize, event: u32) -> bool {
         self.runs.get(block / RUN).is_some_and(|run| event < run.first)
     }
 
-    /// Reads the runs between so many blocks and an event. Whether all can be read.
-    pub(super) fn fetch(&mut self, blocks: usize, event: u32) -> bool {
+    /// Reads the runs between a block and an event. Returns false if one cannot be read.
+    pub(super) fn fetch(&mut self, block: usize, event: u32) -> bool {
         if self.runs.is_empty() {
             return true;
         }
-        let (here, count) = (blocks / RUN, self.runs.len());
+        let (here, count) = (block / RUN, self.runs.len());
         let first = self.runs.partition_point(|run| run.last <= event).min(here);
         let end = self.runs.partition_point(|run| run.first <= event).max(here + 1).min(count);
         let fetched = (first..end).map(|number| Some((number, self.run(number)?))).collect();
@@ -115,14 +113,14 @@ impl Away {
         true
     }
 
-    /// Lets go of what was fetched.
-    pub(super) fn let_go(&mut self) {
+    /// Releases the runs that were fetched.
+    pub(super) fn release(&mut self) {
         self.fetched.clear();
     }
 
-    /// Spills the older half of some blocks, as far as they make whole runs. Whether any do, and the
-    /// storage took them. `ends` tells the events of the first change of a block and of its last, by
-    /// the block's number among all.
+    /// Spills the older half of some blocks, in whole runs. Returns true if any was spilled. `ends`
+    /// returns the events of a block's first and last change. It gets the block's number in the
+    /// history.
     pub(super) fn spill(
         &mut self,
         blocks: &mut Vec<Rc<[u8]>>,
@@ -134,7 +132,7 @@ impl Away {
             let extent = storage.put(&Blocks::pack(blocks))?;
             let last = number + RUN - 1;
             let (first, last) = (ends(number, &blocks[0]).0, ends(last, &blocks[RUN - 1]).1);
-            Some(Run { first, last, extent })
+            Some(BlockRun { first, last, extent })
         };
         let before = self.runs.len();
         let numbers = (self.len()..).step_by(RUN);
@@ -144,15 +142,15 @@ impl Away {
         spilled > 0
     }
 
-    /// Puts blocks back before those that are in memory, so that a block is among them. Whether they
-    /// can be read.
+    /// Puts spilled blocks back into memory, so that `block` is there. Returns false if they cannot
+    /// be read.
     pub(super) fn bring_back(&mut self, block: usize, blocks: &mut Vec<Rc<[u8]>>) -> bool {
         if self.len() <= block {
             return true;
         }
         let number = block / RUN;
         let Some(run) = self.run(number) else { return false };
-        // Those behind the run are not needed: they are about to be forgotten.
+        // Blocks after this run are not needed: the caller is about to drop them.
         *blocks = (0..RUN).map(|number| run.get(number).into()).collect();
         self.fetched.clear();
         self.runs.truncate(number);
@@ -160,6 +158,6 @@ impl Away {
     }
 
     pub(super) fn memory(&self) -> usize {
-        self.runs.capacity() * size_of::<Run>()
+        self.runs.capacity() * size_of::<BlockRun>()
     }
 }

@@ -1,15 +1,14 @@
-//! What events did to the rows of a table, so that it can be undone and done again.
+//! The changes of a table's rows by events, to undo them and to do them again.
 //!
-//! A change holds, of each cell that it touched, the difference between what the cell is after it and
-//! what it was before. So the same bytes lead back and forth, and nothing of a history changes when
-//! somebody goes through it.
+//! A change holds, for each changed cell, the difference between its new and its old value. So the
+//! same bytes lead forwards and backwards, and moving through a history does not modify it.
 //!
-//! A change also says how many blocks lie between it and the one before of its row, so whoever asks
-//! for the history of a row looks only into blocks that have some of it.
+//! A change also holds the distance to the previous change of its row, in blocks. So the history of
+//! a row reads only the blocks that contain some of it.
 //!
-//! Where a block ends follows from the changes in it, and their events are counted from the first. So
-//! when an event is left out or put in, the blocks some way behind it come out as they were, and are
-//! shared.
+//! The changes in a block determine where it ends, and their events are counted from the first one.
+//! So after an event is removed or inserted, the blocks some way behind it are the same as before,
+//! and can be shared.
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
@@ -24,38 +23,37 @@ use crate::cold::ColdStorage;
 use crate::list::List;
 use crate::pack::{self, Unpacker};
 
-/// How many changes are packed together, at least and at most. Whoever wants one of them unpacks those
-/// before it.
+/// The least and the most changes in a block. To read one of them, the changes before it have to be
+/// unpacked.
 const LEAST: usize = 64;
 const MOST: usize = 192;
 
-/// A block that has enough ends with one in so many changes.
+/// On average, one in this many changes ends a block that has enough of them.
 const ENDS: u32 = 64;
 
 /// The changes to a table, in order.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct History {
-    /// The first of the blocks, as far as they are spilled.
+    /// The spilled blocks, which come first.
     away: Away,
-    /// The blocks after them that are full.
+    /// The full blocks after them.
     blocks: Vec<Rc<[u8]>>,
-    /// The one that is being filled.
+    /// The block that is being filled.
     open: Vec<u8>,
-    /// The event and slot of the last change in it.
+    /// The event and slot of the last change in the open block.
     last: (u32, Slot),
-    /// Of all blocks, that one too if it has any changes.
+    /// The first change of each block, and of the open one if it has any.
     starts: Vec<Start>,
-    /// How many changes there are.
     len: usize,
     /// The event of the last change of all.
     end: u32,
-    /// How many changes the table shows.
+    /// The number of changes that the table includes.
     applied: usize,
-    /// Of each slot, the block of its last change, counted from 1; 0 is none.
+    /// For each slot, the block of its last change, counted from 1; 0 is none.
     latest: List<u32>,
-    /// What was unpacked last: whoever goes step by step stays in a block for a while.
+    /// The block that was unpacked last. Moving step by step, a view stays in a block for a while.
     unpacked: Unpacked,
-    /// Whether nothing is added, to measure what it costs.
+    /// True if nothing is added, to measure what the history costs.
     #[cfg(feature = "measure")]
     pub(crate) is_off: bool,
 }
@@ -63,24 +61,24 @@ pub(crate) struct History {
 /// The first change of a block.
 #[derive(Debug, Clone, Copy)]
 struct Start {
-    /// Its number.
+    /// Its number in the history.
     change: usize,
     event: u32,
 }
 
 /// A cell that an event changed.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Change {
+pub(crate) struct CellChange {
     pub(crate) slot: Slot,
-    /// The number of the cell in its row.
+    /// The index of the cell in its row.
     pub(crate) index: usize,
     pub(crate) before: Cell,
     pub(crate) after: Cell,
 }
 
-/// What one event made of a row, or of none.
+/// The cells of a row before and after an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct RowChange {
+pub(crate) struct RowUpdate {
     pub(crate) event: u32,
     pub(crate) before: Vec<Cell>,
     pub(crate) after: Vec<Cell>,
@@ -89,29 +87,29 @@ pub(crate) struct RowChange {
 /// A block that was unpacked.
 #[derive(Debug, Clone, Default)]
 struct Unpacked {
-    /// Its number, if it is one.
+    /// Its number, if there is one.
     block: Option<usize>,
-    /// The event of each change, its slot, and where its cells end.
+    /// For each change, its event, its slot, and where its cells end.
     changes: Vec<(u32, Slot, usize)>,
-    /// Number and difference of each cell.
+    /// For each cell, its index in the row and the difference.
     cells: Vec<(usize, i64)>,
 }
 
 impl History {
-    /// How many blocks are full.
+    /// Returns the number of full blocks.
     fn full(&self) -> usize {
         self.away.len() + self.blocks.len()
     }
 
-    /// The block that a change is in, and its number there.
+    /// Returns the block that has a change, and the change's place there.
     #[inline]
     fn place(&self, change: usize) -> (usize, usize) {
         let block = self.starts.partition_point(|start| start.change <= change).saturating_sub(1);
         (block, self.starts.get(block).map_or(0, |start| change - start.change))
     }
 
-    /// Adds what an event did, when every change before it is applied.
-    pub(crate) fn push(&mut self, event: u32, changes: &[Change]) {
+    /// Adds the changes of an event. All earlier changes must be applied.
+    pub(crate) fn push(&mut self, event: u32, changes: &[CellChange]) {
         #[cfg(feature = "measure")]
         if self.is_off {
             return;
@@ -156,8 +154,8 @@ impl History {
         self.applied = self.len;
     }
 
-    /// Notes that a slot has a change in the block that is being filled; how many blocks ago the one
-    /// before was. Without one, that is the number of all blocks.
+    /// Notes that a slot has a change in the open block. Returns the distance to its previous
+    /// change in blocks or, if there is none, the number of all blocks.
     fn link(&mut self, slot: Slot) -> u32 {
         let index = slot as usize;
         self.latest.cover(index + 1);
@@ -165,23 +163,22 @@ impl History {
         here - core::mem::replace(&mut self.latest[index], here)
     }
 
-    /// How many changes the table shows.
     pub(crate) const fn applied(&self) -> usize {
         self.applied
     }
 
-    /// Says that the table shows so many changes.
     pub(crate) fn go_on_from(&mut self, applied: usize) {
         self.applied = applied;
     }
 
-    /// Has in memory what the way to where the table is after `event` needs. Whether it has.
+    /// Reads back the blocks on the way to the table's state after `event`. Returns false if one
+    /// cannot be read.
     pub(crate) fn fetch(&mut self, event: u32) -> bool {
         self.away.fetch(self.place(self.applied).0, event)
     }
 
-    /// Takes a table to where it is after `event`: `change` adds a difference to a cell. What is needed
-    /// was fetched.
+    /// Moves a table to its state after `event`. `change` adds a difference to a cell. The blocks
+    /// on the way must have been fetched.
     pub(crate) fn cross(&mut self, event: u32, mut change: impl FnMut(Slot, usize, i64)) {
         if self.applied == self.len && self.end <= event {
             return;
@@ -228,15 +225,15 @@ impl History {
             }
         }
         self.unpacked = unpacked;
-        self.away.let_go();
+        self.away.release();
     }
 
-    /// What events made of a row up to the one that the table shows, the latest first. `cells` are
-    /// those of the row as it is. It takes time for the events of the row alone.
-    pub(crate) fn of_row(&self, slot: Slot, cells: &[Cell]) -> impl Iterator<Item = RowChange> {
+    /// Returns the changes of a row by events, up to the table's current state and the latest
+    /// first. `cells` are the row's current ones. It takes time for the events of this row only.
+    pub(crate) fn of_row(&self, slot: Slot, cells: &[Cell]) -> impl Iterator<Item = RowUpdate> {
         let mut cells = cells.to_vec();
         let mut block = self.latest.get(slot as usize).unwrap_or(0);
-        let mut found: Vec<RowChange> = Vec::new();
+        let mut found: Vec<RowUpdate> = Vec::new();
         let next = move || {
             // An event may have changed the row more than once, and in two blocks.
             while block > 0 && found.iter().all(|other| other.event == found[0].event) {
@@ -253,12 +250,13 @@ impl History {
         core::iter::from_fn(next).filter(|change| change.before != change.after)
     }
 
-    /// The changes to a row in a block that the table shows, in order, and the block of those before.
-    /// `cells` are the row's after them and become those before.
-    fn of_row_in(&self, block: u32, slot: Slot, cells: &mut [Cell]) -> (Vec<RowChange>, u32) {
+    /// Returns the changes of a row in a block that the table includes, in order, and the block
+    /// with the previous change. `cells` are the row's cells after these changes, and become those
+    /// before.
+    fn of_row_in(&self, block: u32, slot: Slot, cells: &mut [Cell]) -> (Vec<RowUpdate>, u32) {
         let number = block as usize - 1;
         let Some((bytes, first, count)) = self.block(number) else { return (Vec::new(), 0) };
-        let mut reading = Reading::new(&bytes, first.event);
+        let mut reading = BlockReader::new(&bytes, first.event);
         let (mut differences, mut starts, mut before) = (Vec::new(), Vec::new(), None);
         for at in 0..count {
             let start = differences.len();
@@ -278,13 +276,14 @@ impl History {
             for (index, by) in differences.drain(start..) {
                 cells[index] = cells[index].plus(i64::wrapping_neg(by));
             }
-            changes.push(RowChange { event, before: cells.to_vec(), after });
+            changes.push(RowUpdate { event, before: cells.to_vec(), after });
         }
         changes.reverse();
         (changes, before.unwrap_or(0))
     }
 
-    /// Forgets the changes that are not applied. Whether all that takes could be read.
+    /// Drops the changes that are not applied. Returns false if a block that is needed for it
+    /// cannot be read.
     pub(crate) fn truncate(&mut self) -> bool {
         if self.applied == self.len {
             return true;
@@ -299,7 +298,7 @@ impl History {
             self.open = self.blocks[here].to_vec();
             self.blocks.truncate(here);
         }
-        let mut reading = Reading::new(&self.open, self.starts[block].event);
+        let mut reading = BlockReader::new(&self.open, self.starts[block].event);
         for _ in 0..kept {
             reading.change(&mut |_, _| {});
         }
@@ -321,12 +320,12 @@ impl History {
         can_tell
     }
 
-    /// Forgets the blocks of the changes that are not applied, which are in `first` and those after.
-    /// Whether they could be read.
+    /// Sets [`History::latest`] back to the changes that are applied. The others are in the block
+    /// `first` and later ones. Returns false if one of these cannot be read.
     fn unlink(&mut self, first: usize) -> bool {
         for block in (first..self.starts.len()).rev() {
             let Some((bytes, start, count)) = self.block(block) else { return false };
-            let mut reading = Reading::new(&bytes, start.event);
+            let mut reading = BlockReader::new(&bytes, start.event);
             let mut links = Vec::new();
             for at in 0..count {
                 let (_, slot) = reading.change(&mut |_, _| {});
@@ -341,13 +340,13 @@ impl History {
         true
     }
 
-    /// Spills the older half of the full blocks that are in memory. Whether there were enough of them,
-    /// and the storage took them.
+    /// Spills the older half of the full blocks that are in memory. Returns true if any was
+    /// spilled.
     pub(crate) fn spill(&mut self, storage: &ColdStorage) -> bool {
         let starts = &self.starts;
         let ends = |number: usize, block: &[u8]| {
             let start = starts[number];
-            let mut reading = Reading::new(block, start.event);
+            let mut reading = BlockReader::new(block, start.event);
             for _ in start.change..starts.get(number + 1).map_or(self.len, |next| next.change) {
                 reading.change(&mut |_, _| {});
             }
@@ -356,7 +355,6 @@ impl History {
         self.away.spill(&mut self.blocks, storage, ends)
     }
 
-    /// The bytes of memory it takes.
     pub(crate) fn memory(&self) -> usize {
         self.latest.memory()
             + self.blocks.iter().map(|block| block.len()).sum::<usize>()
@@ -366,7 +364,7 @@ impl History {
             + self.open.capacity()
     }
 
-    /// Shares with another history the blocks that are the same.
+    /// Shares equal blocks with another history.
     pub(crate) fn share(&mut self, other: &Self) {
         self.latest.share(&other.latest);
         let is_shared = |(mine, theirs): &(&Rc<[u8]>, &Rc<[u8]>)| Rc::ptr_eq(mine, theirs);
@@ -379,7 +377,8 @@ impl History {
         }
     }
 
-    /// The bytes of a block, its first change and how many it has; none if it cannot be read back.
+    /// Returns the bytes of a block, its first change and their number. Returns none if it cannot
+    /// be read back.
     fn block(&self, block: usize) -> Option<(AnyBlock<'_>, Start, usize)> {
         let start = *self.starts.get(block)?;
         let bytes = match block.checked_sub(self.away.len()) {
@@ -390,7 +389,7 @@ impl History {
         Some((bytes, start, end - start.change))
     }
 
-    /// Unpacks a block. Whether it can be read.
+    /// Unpacks a block. Returns false if it cannot be read.
     fn unpack(&self, block: usize, into: &mut Unpacked) -> bool {
         if into.block == Some(block) {
             return true;
@@ -400,7 +399,7 @@ impl History {
         into.block = Some(block);
         into.changes.clear();
         into.cells.clear();
-        let mut reading = Reading::new(&bytes, start.event);
+        let mut reading = BlockReader::new(&bytes, start.event);
         for _ in 0..count {
             let cells = &mut into.cells;
             let (event, slot) =
@@ -411,12 +410,12 @@ impl History {
     }
 }
 
-/// What a block is called where 0 is none. Blocks in memory are fewer than 2^32.
+/// Returns the number of a block counted from 1. There are fewer than 2^32 blocks.
 fn block_name(block: usize) -> u32 {
     u32::try_from(block + 1).unwrap_or(u32::MAX)
 }
 
-/// Whether a block that has enough ends with a change of this content.
+/// Returns true if a block with enough changes ends with a change of this content.
 fn is_end(content: i64) -> bool {
     let mixed = content.cast_unsigned().wrapping_mul(0x9e37_79b9_7f4a_7c15);
     (mixed >> 32) as u32 <= u32::MAX / ENDS
@@ -430,22 +429,22 @@ impl Unpacked {
     }
 }
 
-/// Reads along the changes of a block.
-struct Reading<'a> {
+/// Reads the changes of a block one after the other.
+struct BlockReader<'a> {
     unpacker: Unpacker<'a>,
     /// The event and slot of the last change.
     last: (u32, Slot),
-    /// How many blocks before it the one before it of its slot is.
+    /// The distance from the last change to the previous one of its slot, in blocks.
     link: u32,
 }
 
-impl<'a> Reading<'a> {
-    /// Of a block whose first change is of this event.
+impl<'a> BlockReader<'a> {
+    /// Creates a reader for a block whose first change is of this event.
     fn new(bytes: &'a [u8], event: u32) -> Self {
         Self { unpacker: Unpacker::new(bytes, 0), last: (event, 0), link: 0 }
     }
 
-    /// The event and slot of the next change, whose cells are told one by one.
+    /// Reads the next change. Returns its event and slot, and calls `cell` for each of its cells.
     fn change(&mut self, cell: &mut impl FnMut(usize, i64)) -> (u32, Slot) {
         let number = |number: u64| u32::try_from(number).unwrap_or(u32::MAX);
         let event = self.last.0.wrapping_add(number(self.unpacker.number()));

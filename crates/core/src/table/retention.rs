@@ -1,51 +1,52 @@
-//! Rows that leave by themselves.
+//! Retention: rows that are removed automatically.
 //!
-//! Every row that an event changes goes to the end of a line, and the row at its front leaves when
-//! there are too many rows or its time is up. The line only grows, and each entry knows the one
-//! before it of the same row: so it can be cut at any position, and what left is back.
+//! Each row that an event changes goes to the end of a queue. The row at the front is removed when
+//! there are too many rows or its time is up. Entries are only ever appended, and each knows the
+//! previous one of its row. So the queue can be cut at any position, and the rows that were removed
+//! after it are back.
 
 use alloc::vec::Vec;
 
 use super::Slot;
 use crate::{Position, Retain, Timestamp};
 
-/// The line of a view's rows.
+/// The queue of a view's rows.
 #[derive(Debug, Clone)]
 pub(crate) struct Retention {
-    /// How much time a row has, in microseconds.
+    /// The time that a row stays without a change, in microseconds.
     micros: Option<i64>,
     rows: Option<u64>,
-    line: Vec<Entry>,
-    /// Entries before this one do not count any more.
+    line: Vec<RetentionEntry>,
+    /// The first entry that still counts.
     front: u32,
-    /// Of each row, the number of its last entry, from 1; 0 is none.
+    /// For each row, the number of its last entry, counted from 1; 0 is none.
     last: Vec<u32>,
-    /// How many rows are there.
+    /// The number of existing rows.
     present: u64,
-    /// When the event happens that is being folded.
+    /// The moment of the event that is being folded.
     now: Moment,
 }
 
-/// A row that was changed, or left.
+/// A change or removal of a row.
 #[derive(Debug, Clone, Copy)]
-struct Entry {
+struct RetentionEntry {
     moment: Moment,
     slot: Slot,
     is_there: bool,
-    /// The number of the row's entry before this one.
+    /// The number of the row's previous entry.
     previous: u32,
-    /// The front of the line when this was put at its end.
+    /// The front of the queue when this entry was added.
     front: u32,
 }
 
-/// Where in the log, and what the clock said there.
+/// A position in the log, and the clock there.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Moment {
     pub(crate) position: Position,
     pub(crate) clock: Clock,
 }
 
-/// The latest time of all events so far; before the first one, 1970.
+/// The latest time of all events so far. Before the first event, that is 1970.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Clock {
     micros: i64,
@@ -69,7 +70,7 @@ impl Clock {
 }
 
 impl Retention {
-    /// The line of a view that retains so much, if it lets anything go at all.
+    /// Creates the queue of a view, if the view removes any rows.
     pub(crate) fn new(retain: Retain) -> Option<Self> {
         let Retain { time, rows } = retain;
         if time.is_none() && rows.is_none() {
@@ -80,36 +81,42 @@ impl Retention {
         Some(Self { micros, rows, line, front: 0, last, present: 0, now: Moment::default() })
     }
 
-    /// What it was made of: microseconds and rows.
+    /// Returns the limits: microseconds and rows.
     pub(crate) const fn limits(&self) -> (Option<i64>, Option<u64>) {
         (self.micros, self.rows)
     }
 
-    /// Says when the next rows are touched.
+    /// Sets the moment of the next changes.
     pub(crate) fn begin(&mut self, now: Moment) {
         self.now = now;
     }
 
-    /// Notes that an event touched a row, or that the row left.
+    /// Notes that an event changed a row, or that the row was removed.
     pub(crate) fn touch(&mut self, slot: Slot, is_there: bool) {
         let index = slot as usize;
         if self.last.len() <= index {
             self.last.resize(index + 1, 0);
         }
-        // Entries in memory are fewer than 2^32.
+        // There are fewer than 2^32 entries in memory.
         let number = u32::try_from(self.line.len() + 1).unwrap_or(u32::MAX);
         let previous = core::mem::replace(&mut self.last[index], number);
         self.present = self.present - self.presence(previous) + u64::from(is_there);
-        self.line.push(Entry { moment: self.now, slot, is_there, previous, front: self.front });
+        self.line.push(RetentionEntry {
+            moment: self.now,
+            slot,
+            is_there,
+            previous,
+            front: self.front,
+        });
     }
 
-    /// How many rows an entry stands for: one or none.
+    /// Returns 1 if the row existed after an entry, otherwise 0.
     fn presence(&self, number: u32) -> u64 {
         let entry = number.checked_sub(1).map(|index| self.line[index as usize]);
         entry.map_or(0, |entry| u64::from(entry.is_there))
     }
 
-    /// The next row that has to leave now.
+    /// Returns the next row that has to be removed now.
     pub(crate) fn due(&mut self) -> Option<Slot> {
         while let Some(entry) = self.line.get(self.front as usize) {
             if entry.is_there && self.last[entry.slot as usize] == self.front + 1 {
@@ -124,7 +131,6 @@ impl Retention {
         None
     }
 
-    /// Forgets what happened after a position.
     pub(crate) fn truncate(&mut self, last: Position) {
         while let Some(entry) = self.line.pop_if(|entry| entry.moment.position > last) {
             self.last[entry.slot as usize] = entry.previous;
@@ -133,20 +139,18 @@ impl Retention {
         }
     }
 
-    /// When a row was last touched.
     pub(crate) fn latest(&self) -> Option<Moment> {
         self.line.last().map(|entry| entry.moment)
     }
 
-    /// How many rows are there.
     pub(crate) const fn present(&self) -> u64 {
         self.present
     }
 
-    /// The rows that are there, in the order in which they would leave.
+    /// Returns the existing rows, in the order in which they would be removed.
     pub(crate) fn waiting(&self) -> impl Iterator<Item = (Slot, Moment)> {
         let numbered = (1..).zip(&self.line);
-        let is_last = |(number, entry): &(u32, &Entry)| {
+        let is_last = |(number, entry): &(u32, &RetentionEntry)| {
             entry.is_there && self.last[entry.slot as usize] == *number
         };
         numbered.filter(is_last).map(|(_, entry)| (entry.slot, entry.moment))

@@ -1,4 +1,4 @@
-//! Which slot a key has.
+//! The slots of keys.
 
 use core::hash::BuildHasher as _;
 
@@ -9,21 +9,20 @@ use super::Slot;
 use crate::cell::Cell;
 use crate::list::List;
 
-/// The slots of the keys of a table.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Slots {
-    /// Of each text, by its code, the slot of the key that is this text alone, plus 1; 0 is none. There
-    /// are only few more codes here than slots.
+    /// For each text, by its code, the slot of the key that consists of this text alone, plus 1; 0
+    /// is none. Keys with very high codes are not here, so that the list stays short.
     by_text: List<u32>,
-    /// Those of all other keys.
+    /// The slots of all other keys.
     others: HashTable<Slot>,
 }
 
-/// By so many there may be more codes than twice the slots.
+/// The number by which a code may exceed twice the number of slots.
 const ROOM: usize = 64;
 
 impl Slots {
-    /// The slot of a key, if it has one. `key` gives the key of a slot.
+    /// Returns the slot of a key, if it has one. `key` returns the key of a slot.
     #[inline]
     pub(super) fn find<'k>(
         &self,
@@ -38,7 +37,7 @@ impl Slots {
         known.or_else(among_others)
     }
 
-    /// Adds a key that has no slot yet, which gets the next one.
+    /// Adds a key that has no slot yet. It gets the slot `next`.
     pub(super) fn add<'k>(&mut self, cells: &[Cell], next: Slot, key: impl Fn(Slot) -> &'k [Cell]) {
         let code = text_code(cells).filter(|code| *code < next as usize * 2 + ROOM);
         let Some(code) = code else {
@@ -49,13 +48,12 @@ impl Slots {
         self.by_text[code] = next + 1;
     }
 
-    /// The bytes of memory it takes.
     pub(super) fn memory(&self) -> usize {
         self.by_text.memory() + self.others.allocation_size()
     }
 }
 
-/// The code of the text that is the whole of a key.
+/// Returns the code of the text that a key consists of, if it is a single text.
 #[inline]
 fn text_code(cells: &[Cell]) -> Option<usize> {
     match cells {
@@ -80,7 +78,7 @@ mod tests {
         let mut dictionary = Dictionary::default();
         let texts: Vec<Cell> =
             (0..9_000).map(|number| dictionary.text(&alloc::format!("text {number}"))).collect();
-        // The codes of the first are too high, and then are not.
+        // The codes of the first keys are too high at that time. Later they would not be.
         let mut cells = [texts[8_999], texts[5_000], texts[0]].to_vec();
         cells.extend((0..100).map(Cell::of_count));
         cells.extend(texts[1..8_000].iter().filter(|text| **text != texts[5_000]));

@@ -1,11 +1,12 @@
-//! Checking that the versions of events lead from one to the next.
+//! Checks that the versions of events lead from one to the next.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 
-use super::{Lift, Unusable, UpcasterProblem, wrong};
+use super::{Lift, Unusable, wrong};
+use crate::UpcasterProblem;
 
-/// The name and the number of a version such as `OrderPlaced.v1`.
+/// Returns the name and the number of a version such as `OrderPlaced.v1`.
 pub(super) fn numbered(version: &str) -> Option<(&str, u64)> {
     let (name, number) = version.rsplit_once(".v")?;
     let is_written_so = number == "0" || !number.starts_with('0');
@@ -27,7 +28,7 @@ pub(super) fn check(steps: &[Lift]) -> Result<(), Unusable> {
     check_gaps(steps)
 }
 
-/// Follows a version to its end.
+/// Checks that the upcasters from a version come to an end.
 fn check_end(first: &str, next: &BTreeMap<&str, &str>) -> Result<(), Unusable> {
     let mut at = first;
     let mut passed = BTreeSet::new();
@@ -41,7 +42,7 @@ fn check_end(first: &str, next: &BTreeMap<&str, &str>) -> Result<(), Unusable> {
     Ok(())
 }
 
-/// From the first of an event's numbered versions to the last one, an upcaster begins at each.
+/// Checks that an upcaster starts from every numbered version of an event but the last.
 fn check_gaps(steps: &[Lift]) -> Result<(), Unusable> {
     let mut begun: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
     let mut known: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();

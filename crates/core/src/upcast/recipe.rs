@@ -1,4 +1,4 @@
-//! What a declared upcaster does to an event's data.
+//! Converts the data of an event with a declared upcaster.
 
 use alloc::borrow::Cow;
 use alloc::collections::BTreeSet;
@@ -6,19 +6,19 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::{EventScope, Source, UpcastProblem, UpcasterProblem, Wrong, compile, part, wrong};
+use super::{Lookup, UpcastProblem, UpcastScope, Wrong, compile, part, wrong};
 use crate::cell::Dictionary;
 use crate::json::{Json, quote};
 use crate::sql::Expr;
-use crate::{Event, Split, Upcaster, Value};
+use crate::{Event, Split, Upcaster, UpcasterProblem, Value};
 
-/// A declared upcaster, ready. Its expressions all see the event as it was before.
+/// A compiled declared upcaster. All its expressions see the event as it was before.
 #[derive(Debug, Clone)]
 pub(super) struct Recipe {
     rename: Vec<(String, String)>,
     split: Vec<(String, Split)>,
-    default: Vec<(String, Expr<Source>)>,
-    compute: Vec<(String, Expr<Source>)>,
+    default: Vec<(String, Expr<Lookup>)>,
+    compute: Vec<(String, Expr<Lookup>)>,
     remove: Vec<String>,
 }
 
@@ -48,7 +48,7 @@ impl Recipe {
         })
     }
 
-    /// The data of the next version.
+    /// Returns the data in the next version.
     pub(super) fn apply(
         &self,
         event: &Event<'_>,
@@ -58,8 +58,8 @@ impl Recipe {
         if !data.is_null() && !data.text().starts_with('{') {
             return Err(UpcastProblem::NotObject);
         }
-        let mut scope = EventScope { event, dictionary };
-        let mut fields = Fields::default();
+        let mut scope = UpcastScope { event, dictionary };
+        let mut fields = ObjectFields::default();
         for (name, value) in data.members() {
             fields.put(&name, value.text().into());
         }
@@ -91,7 +91,7 @@ fn split_text<'e>(
     value: Option<Json<'e>>,
     field: &str,
     split: &Split,
-    fields: &mut Fields<'e>,
+    fields: &mut ObjectFields<'e>,
 ) -> Result<(), UpcastProblem> {
     let text = match value.filter(|value| !value.is_null()) {
         None => None,
@@ -112,15 +112,15 @@ fn split_text<'e>(
     Ok(())
 }
 
-/// The value of an expression as JSON. A part of the event that is only passed on stays as it is,
-/// whatever it holds.
+/// Returns the value of an expression as JSON. A part of the event that is only copied stays as it
+/// is, whatever it holds.
 fn json<'e>(
     verb: &str,
     field: &str,
-    expr: &Expr<Source>,
-    scope: &mut EventScope<'e>,
+    expr: &Expr<Lookup>,
+    scope: &mut UpcastScope<'e>,
 ) -> Result<Cow<'e, str>, UpcastProblem> {
-    if let Expr::Leaf(Source::Data(name)) = expr {
+    if let Expr::Leaf(Lookup::Data(name)) = expr {
         return Ok(part(scope.event, name).map_or("null", Json::text).into());
     }
     let cell = expr
@@ -139,11 +139,11 @@ fn json<'e>(
 
 /// The fields of an object in their order, with their values as JSON.
 #[derive(Default)]
-struct Fields<'e> {
+struct ObjectFields<'e> {
     all: Vec<(String, Cow<'e, str>)>,
 }
 
-impl<'e> Fields<'e> {
+impl<'e> ObjectFields<'e> {
     fn get(&self, name: &str) -> Option<&Cow<'e, str>> {
         self.all.iter().find(|(known, _)| known == name).map(|(_, value)| value)
     }

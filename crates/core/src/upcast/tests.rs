@@ -21,7 +21,7 @@ fn compile(upcasters: &[(&str, Upcaster)]) -> Result<Upcasters, String> {
     })
 }
 
-/// What becomes of an event: its type and its data, or why it cannot be lifted.
+/// Returns the type and data of an event after its conversion, or the error.
 fn lift(upcasters: &mut Upcasters, event_type: &str, data: &str) -> String {
     let event = NewEvent {
         id: "1".into(),
@@ -72,7 +72,7 @@ fn an_event_goes_through_every_version_to_the_last() {
 }
 
 #[test]
-fn a_version_may_stand_in_the_event() {
+fn the_version_may_be_a_field_of_the_event() {
     let version = |number: u64, next: &str| {
         let version = Some("data.version".into());
         let compute = pairs(&[("version", "data.version + 1")]);
@@ -88,7 +88,7 @@ fn a_version_may_stand_in_the_event() {
 }
 
 #[test]
-fn a_gap_or_a_circle_is_refused_with_both_versions() {
+fn a_gap_or_a_cycle_is_refused_with_both_versions() {
     let refused = |upcasters: &[(&str, &str)]| {
         let upcasters: Vec<_> = upcasters.iter().map(|(from, next)| (*from, to(next))).collect();
         compile(&upcasters).unwrap_err()
@@ -101,16 +101,13 @@ fn a_gap_or_a_circle_is_refused_with_both_versions() {
         refused(&[("A.v1", "A.v3")]),
         "A.v1: expected an upcaster from `A.v2` towards `A.v3`, found none"
     );
-    assert_eq!(
-        refused(&[("A", "B"), ("B", "A")]),
-        "A: `A` is lifted to `B`, which is lifted to `A` again"
-    );
-    assert_eq!(refused(&[("A", "A")]), "A: `A` is lifted to `A`, which is lifted to `A` again");
+    assert_eq!(refused(&[("A", "B"), ("B", "A")]), "A: `A` leads to `B`, which leads to `A` again");
+    assert_eq!(refused(&[("A", "A")]), "A: `A` leads to `A`, which leads to `A` again");
     assert_eq!(refused(&[("A", "B"), ("A", "C")]), "A: a second upcaster from this version");
 }
 
 #[test]
-fn expressions_name_what_is_beside_the_data() {
+fn expressions_can_use_the_fields_beside_the_data() {
     let all = "id || source || subject || type || ifnull(time, '-') || position || epoch || stream_version";
     let named = Upcaster { compute: pairs(&[("all", all)]), ..to("B") };
     let mut upcasters = compile(&[("A", named)]).unwrap();
@@ -118,7 +115,7 @@ fn expressions_name_what_is_beside_the_data() {
 }
 
 #[test]
-fn what_makes_no_sense_is_refused_by_name_and_place() {
+fn invalid_upcasters_are_refused_by_name_and_place() {
     let refused = |upcaster: Upcaster| compile(&[("A", upcaster)]).unwrap_err();
     assert_eq!(
         refused(Upcaster { compute: pairs(&[("x", "total + 1")]), ..to("B") }),
@@ -135,7 +132,7 @@ fn what_makes_no_sense_is_refused_by_name_and_place() {
             compute: pairs(&[("x", "1")]),
             ..to("B")
         }),
-        "A: the field `x` is made twice"
+        "A: the field `x` is set twice"
     );
     assert_eq!(
         refused(Upcaster { version: Some("data.v".into()), ..to("B") }),
@@ -144,7 +141,7 @@ fn what_makes_no_sense_is_refused_by_name_and_place() {
 }
 
 #[test]
-fn an_event_that_cannot_be_lifted_says_why() {
+fn an_event_that_cannot_be_converted_is_refused_with_the_reason() {
     let upcaster = Upcaster {
         split: alloc::vec![(
             "name".into(),

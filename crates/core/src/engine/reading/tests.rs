@@ -87,7 +87,7 @@ fn read(view: &str, filter: &str, order: &str) -> Read {
     Read { view: view.into(), filter: some(filter), order: some(order), ..Read::default() }
 }
 
-/// The first column of the answer's rows, and how they were found.
+/// Returns the first column of the answer's rows, and how they were found.
 fn found(engine: &mut Engine, read: &Read) -> (String, String) {
     let answer = engine.query(read, None).unwrap();
     let first: Vec<String> = answer.rows.iter().map(|row| row[0].to_string()).collect();
@@ -222,7 +222,7 @@ fn an_index_with_a_limit_looks_at_as_many_rows_as_it_needs() {
 }
 
 #[test]
-fn an_answer_says_what_it_is_true_at_and_how_old_that_is() {
+fn an_answer_tells_its_position_and_age() {
     let mut engine = shop();
     engine.seek(Position::new(2));
     let now: Timestamp = "2026-01-01T00:00:03.500Z".parse().unwrap();
@@ -270,7 +270,7 @@ fn rows_that_the_condition_has_no_value_for_are_left_out_and_named() {
 }
 
 #[test]
-fn what_only_queries_name_is_forgotten() {
+fn texts_that_only_queries_contain_are_forgotten() {
     let mut engine = shop();
     let mark = format!("{:?}", engine.views.dictionary.mark());
     for number in 0..50 {
@@ -357,7 +357,7 @@ fn aggregates_are_those_of_a_derived_view_over_the_rows_that_were_found() {
     assert_eq!(error.to_string(), "`/` by zero");
 }
 
-/// All pages of a query, with what `between` does after each.
+/// Returns all pages of a query. Calls `between` after each but the last.
 fn pages(engine: &mut Engine, read: &Read, mut between: impl FnMut(&mut Engine)) -> Vec<Answer> {
     let mut read = read.clone();
     let mut pages = Vec::new();
@@ -379,7 +379,7 @@ fn a_page_goes_on_after_the_last_one_whatever_came_and_went_before() {
     let mut round = 0;
     let pages = pages(&mut engine, &by_total, |engine| {
         round += 1;
-        // A row before the cursor comes, and the row that the cursor stands at goes.
+        // Adds a row before the cursor, and removes the row that the cursor stands at.
         place(engine, &format!("new{round}"), r#"{"total":100}"#);
         happen(engine, "Gone", if round == 1 { "b" } else { "d" }, "{}");
     });
@@ -415,7 +415,7 @@ fn a_foreign_or_damaged_cursor_is_refused_by_name() {
     );
     let refused = engine.subscribe(&with(first)).unwrap_err();
     assert_eq!(refused, ReadError::SubscribeAfter);
-    // What the view sorts by is in no row, so there is nothing to go on after.
+    // The view sorts by a value that is in no row, so there is no cursor.
     let odd = Read { limit: Some(1), ..read("odd", "", "") };
     assert_eq!(engine.query(&odd, None).unwrap().next, None);
 }

@@ -1,4 +1,4 @@
-//! Writing and reading a snapshot's parts, and a capsule's.
+//! Writes and reads the parts of snapshots and capsules.
 
 use alloc::vec::Vec;
 use core::marker::PhantomData;
@@ -6,7 +6,7 @@ use core::marker::PhantomData;
 use super::packed::Flaw;
 use crate::{Decimal, Value};
 
-/// Appends parts.
+/// Writes values in the format of snapshots.
 #[derive(Debug, Default)]
 pub(in crate::engine) struct Writer {
     out: Vec<u8>,
@@ -35,7 +35,7 @@ impl Writer {
         self.bytes(text.as_bytes());
     }
 
-    /// A list: its length, then what `write` writes of each.
+    /// Writes a list: its length, and then each item with `write`.
     pub(in crate::engine) fn list<T>(
         &mut self,
         items: impl Iterator<Item = T>,
@@ -62,7 +62,7 @@ impl Writer {
             Value::Decimal(number) => {
                 self.bytes(&[3]);
                 self.bytes(&number.mantissa().to_le_bytes());
-                self.number(u64::from(number.scale()));
+                self.signed(number.places().into());
             }
             Value::Text(text) => {
                 self.bytes(&[4]);
@@ -76,7 +76,8 @@ impl Writer {
     }
 }
 
-/// Reads parts, and never past the end. `E` says what is wrong in the words of who reads.
+/// Reads values in the format of snapshots, and never past the end. `E` is the error type of the
+/// caller.
 #[derive(Debug)]
 pub(in crate::engine) struct Blob<'a, E> {
     bytes: &'a [u8],
@@ -120,7 +121,7 @@ impl<'a, E: From<Flaw>> Blob<'a, E> {
         Ok((is_some != 0).then_some(number))
     }
 
-    /// Bytes with their number before them.
+    /// Reads bytes that come after their number.
     pub(in crate::engine) fn sized(&mut self) -> Result<&'a [u8], E> {
         let length = usize::try_from(self.number()?).unwrap_or(usize::MAX);
         self.take(length)
@@ -136,7 +137,8 @@ impl<'a, E: From<Flaw>> Blob<'a, E> {
         mut read: impl FnMut(&mut Self) -> Result<T, E>,
     ) -> Result<Vec<T>, E> {
         let count = self.number()?;
-        // No room is made ahead: the count may lie, and the bytes run out before memory does.
+        // No memory is reserved for the count, which may be wrong. The bytes run out before the
+        // memory does.
         let mut list = Vec::new();
         for _ in 0..count {
             list.push(read(self)?);
@@ -152,8 +154,8 @@ impl<'a, E: From<Flaw>> Blob<'a, E> {
             2 => Value::Int(i64::from_le_bytes(self.array()?)),
             3 => {
                 let mantissa = i128::from_le_bytes(self.array()?);
-                let scale = u32::try_from(self.number()?).unwrap_or(u32::MAX);
-                let number = Decimal::new(mantissa, scale);
+                let places = i32::try_from(self.signed()?).unwrap_or(i32::MAX);
+                let number = Decimal::with_places(mantissa, places);
                 Value::Decimal(number.ok_or_else(|| self.damaged("a decimal out of range"))?)
             }
             4 => Value::text(self.text()?),

@@ -1,23 +1,24 @@
 //! Compressed bytes with a checksum.
 //!
-//! After the magic and the version comes the number of bytes, and then blocks of
-//! [`BLOCK_BYTES`] of them, the last one shorter, each compressed by itself with its compressed
-//! length before it. The last 16 bytes are the digest of all before them.
+//! The magic and the version are followed by the number of unpacked bytes, and then by the blocks.
+//! A block holds [`BLOCK_BYTES`] unpacked bytes, the last one fewer. Each is compressed by itself
+//! and comes after its compressed length. The last 16 bytes are the digest of everything before
+//! them.
 //!
-//! No room is made for what the length says, only for blocks that were there; and a block of LZ4
-//! gives at most 255 times its own bytes.
+//! Memory is never reserved for what a length announces, only for blocks that are there. A block of
+//! LZ4 unpacks to at most 255 times its size.
 
 use alloc::vec::Vec;
+use core::ops::RangeInclusive;
 
 use crate::Digest;
 
-/// How many bytes a block stands for.
+/// The size of an unpacked block.
 const BLOCK_BYTES: usize = 1 << 20;
 
-/// The bytes of the checksum.
 const CHECKSUM_BYTES: usize = 16;
 
-/// What is wrong with bytes that cannot be read.
+/// The reason why bytes cannot be unpacked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::engine) enum Flaw {
     Foreign,
@@ -26,7 +27,6 @@ pub(in crate::engine) enum Flaw {
     TooLarge { limit: u64, found: u64 },
 }
 
-/// Wraps bytes.
 pub(in crate::engine) fn pack(magic: &[u8], version: u64, content: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(content.len() / 2 + 64);
     out.extend_from_slice(magic);
@@ -34,7 +34,7 @@ pub(in crate::engine) fn pack(magic: &[u8], version: u64, content: &[u8]) -> Vec
     out.extend_from_slice(&(content.len() as u64).to_le_bytes());
     for block in content.chunks(BLOCK_BYTES) {
         let packed = lz4_flex::block::compress(block);
-        // A packed block is hardly longer than a block.
+        // A packed block is hardly longer than an unpacked one, so its length fits.
         let length = u32::try_from(packed.len()).unwrap_or(u32::MAX);
         out.extend_from_slice(&length.to_le_bytes());
         out.extend_from_slice(&packed);
@@ -44,23 +44,23 @@ pub(in crate::engine) fn pack(magic: &[u8], version: u64, content: &[u8]) -> Vec
     out
 }
 
-/// Checks who wrote the bytes, in which layout, and that none of them have changed, and unwraps what
-/// they hold.
+/// Checks the magic, the version and the checksum, and unpacks the content. Returns it after its
+/// version.
 pub(in crate::engine) fn unpack(
     bytes: &[u8],
     magic: &[u8],
-    version: u64,
+    versions: RangeInclusive<u64>,
     limit: u64,
-) -> Result<Vec<u8>, Flaw> {
+) -> Result<(u64, Vec<u8>), Flaw> {
     let rest = bytes.strip_prefix(magic).ok_or(Flaw::Foreign)?;
     let damaged = |rest: &[u8], detail| Flaw::Damaged {
         offset: bytes.len() - CHECKSUM_BYTES.min(bytes.len()) - rest.len(),
         detail,
     };
     let cut = Flaw::Damaged { offset: bytes.len(), detail: "the end" };
-    let (found, _) = number(rest).ok_or(cut)?;
-    if found != version {
-        return Err(Flaw::Version { found });
+    let (version, _) = number(rest).ok_or(cut)?;
+    if !versions.contains(&version) {
+        return Err(Flaw::Version { found: version });
     }
     let (content, checksum) = bytes.split_last_chunk().ok_or(cut)?;
     if Digest::of(content).to_u128() != u128::from_le_bytes(*checksum) {
@@ -86,7 +86,7 @@ pub(in crate::engine) fn unpack(
         }
         rest = after;
     }
-    if rest.is_empty() { Ok(out) } else { Err(damaged(rest, "bytes after the end")) }
+    if rest.is_empty() { Ok((version, out)) } else { Err(damaged(rest, "bytes after the end")) }
 }
 
 fn number(bytes: &[u8]) -> Option<(u64, &[u8])> {
@@ -108,7 +108,7 @@ mod tests {
         (0..length).map(|index| (index / 7 % 251).to_le_bytes()[0]).collect()
     }
 
-    /// With a right checksum, as somebody would write it who means harm.
+    /// Adds a correct checksum, as an attacker would.
     fn signed(mut bytes: Vec<u8>) -> Vec<u8> {
         let checksum = Digest::of(&bytes).to_u128();
         bytes.extend_from_slice(&checksum.to_le_bytes());
@@ -116,11 +116,11 @@ mod tests {
     }
 
     #[test]
-    fn what_was_packed_comes_back() {
+    fn packed_bytes_come_back() {
         for length in [0, 1, 1_000, BLOCK_BYTES, BLOCK_BYTES + 1, 3 * BLOCK_BYTES - 1] {
             let packed = pack(MAGIC, 2, &content(length));
             assert!(packed.len() < length / 2 + 1_000);
-            assert_eq!(unpack(&packed, MAGIC, 2, u64::MAX), Ok(content(length)));
+            assert_eq!(unpack(&packed, MAGIC, 1..=2, u64::MAX), Ok((2, content(length))));
         }
     }
 
@@ -135,20 +135,20 @@ mod tests {
             [length(0), vec![0; 3]].concat(),
         ];
         for case in cases {
-            let refused = unpack(&signed(case), MAGIC, 2, u64::MAX);
+            let refused = unpack(&signed(case), MAGIC, 2..=2, u64::MAX);
             assert!(matches!(refused, Err(Flaw::Damaged { .. })), "{refused:?}");
         }
-        let large = unpack(&signed(length(1 << 40)), MAGIC, 2, 1 << 30);
+        let large = unpack(&signed(length(1 << 40)), MAGIC, 2..=2, 1 << 30);
         assert_eq!(large, Err(Flaw::TooLarge { limit: 1 << 30, found: 1 << 40 }));
     }
 
     #[test]
     fn a_block_gives_no_more_than_it_may() {
-        // A thousand bytes that stand for a million zeros, where five were announced.
+        // A thousand bytes that unpack to a million zeros, where five were announced.
         let bomb = lz4_flex::block::compress(&vec![0; BLOCK_BYTES]);
         let length = u32::try_from(bomb.len()).unwrap().to_le_bytes();
         let bytes = [MAGIC, &2_u64.to_le_bytes(), &5_u64.to_le_bytes(), &length, &bomb].concat();
-        let refused = unpack(&signed(bytes), MAGIC, 2, u64::MAX);
+        let refused = unpack(&signed(bytes), MAGIC, 2..=2, u64::MAX);
         assert!(matches!(refused, Err(Flaw::Damaged { .. })), "{refused:?}");
     }
 }

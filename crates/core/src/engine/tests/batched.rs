@@ -14,7 +14,7 @@ use crate::{
     RestoreError, Row, RowChange, Rows, Value,
 };
 
-/// Accounts between which amounts are moved, and one to which all is added that is moved.
+/// Transfers between accounts. A further account, `all`, sums up the amounts.
 const MOVES: [(&str, &str, &str); 9] = [
     ("Moved", "x", r#"{"from":"a","to":"b","amount":5}"#),
     ("Moved", "y", r#"{"from":"b","to":"c","amount":1}"#),
@@ -34,7 +34,7 @@ fn amount(row: Option<&Row>) -> i64 {
     }
 }
 
-/// What one event does, given the rows before it.
+/// Returns the changes of one event. `row` returns the rows before it.
 fn account(
     event: &Event<'_>,
     row: &dyn Fn(&[Value]) -> Option<Row>,
@@ -65,9 +65,9 @@ fn account(
 const TYPES: &[&str] = &["Moved", "Closed", "Wide"];
 
 #[derive(Debug)]
-struct Batched;
+struct BatchedAccounts;
 
-impl BatchProjector for Batched {
+impl BatchProjector for BatchedAccounts {
     fn key(&self) -> Vec<String> {
         vec!["name".into()]
     }
@@ -162,11 +162,11 @@ fn events() -> Vec<(&'static str, &'static str, &'static str)> {
     MOVES.iter().chain(&EVENTS).copied().collect()
 }
 
-/// An engine in whose views the events came a batch at a time.
+/// An engine whose view takes the events in batches.
 fn batched(events: &[(&str, &str, &str)]) -> Engine {
     let mut engine = Engine::default();
     feed(&mut engine, events);
-    engine.register_batched("accounts", Batched).unwrap();
+    engine.register_batched("accounts", BatchedAccounts).unwrap();
     engine.define(&views()).unwrap();
     engine
 }
@@ -255,7 +255,7 @@ fn views_of_a_program_go_on_after_a_snapshot() {
 }
 
 #[test]
-fn who_follows_a_view_hears_what_a_snapshot_has_otherwise() {
+fn a_follower_gets_the_changes_that_a_snapshot_brings() {
     let events = events();
     let (mut engine, mut ahead) = (batched(&events[..2]), batched(&events[..5]));
     engine
@@ -315,7 +315,10 @@ fn an_event_without_an_answer_is_refused_and_the_others_are_asked_for_again() {
     feed(&mut engine, &[("A", "x", "1"), ("A", "y", "2"), ("A", "z", "3"), ("A", "y", "4")]);
     engine.register_batched("ids", Lazy).unwrap();
     assert_eq!(rows(&engine, "ids"), ["1", "3"]);
-    let refused = ["ids #2: there is no answer to it", "ids #4: it waits behind the event at #2"];
+    let refused = [
+        "ids #2: the projector returned no result for it",
+        "ids #4: it waits behind the event at #2",
+    ];
     assert_eq!(quarantine(&engine), refused);
     let error = engine.register_batched("ids", Lazy).unwrap_err();
     assert_eq!(error.to_string(), "view `ids`, name: a second view of this name");

@@ -1,4 +1,4 @@
-//! Views that are built beside others.
+//! Views that are built while others answer.
 
 use alloc::format;
 use alloc::string::ToString as _;
@@ -53,7 +53,7 @@ fn a_rewind_reaches_the_views_that_are_being_built() {
 }
 
 #[test]
-fn what_cannot_be_defined_or_is_given_up_leaves_the_views_alone() {
+fn a_refused_or_cancelled_definition_leaves_the_views_alone() {
     let mut engine = engine(&shop(), &EVENTS);
     let before = engine.digest();
     let wrong = definitions(&[("v", query("SELECT x FROM nothing"))]);
@@ -68,7 +68,7 @@ fn what_cannot_be_defined_or_is_given_up_leaves_the_views_alone() {
 }
 
 #[test]
-fn a_rehearsal_says_what_a_mended_definition_takes_in_and_changes_nothing() {
+fn a_rehearsal_tells_which_events_a_mended_definition_accepts_and_changes_nothing() {
     let view = |share: &str| {
         definitions(&[("shares", table("subject", &[("Shared", &[share, "add n = 1"])]))])
     };
@@ -96,7 +96,7 @@ fn a_rehearsal_says_what_a_mended_definition_takes_in_and_changes_nothing() {
     assert_eq!(engine.quarantine().count(), 1);
 }
 
-/// [`shop`] with another derived view in the place of `revenue`.
+/// [`shop`] with another definition of `revenue`.
 fn shop_by_sum() -> Definitions {
     let mut changed = shop();
     let by_sum = "SELECT region, SUM(total) AS revenue FROM orders GROUP BY region";
@@ -138,7 +138,7 @@ fn derived_views_can_be_defined_anew_without_the_events() {
 }
 
 #[test]
-fn who_goes_back_folds_only_what_came_since() {
+fn going_back_to_the_old_definitions_folds_only_later_events() {
     let old = definitions(&[("orders", table("subject", &[("Placed", &["set n = 1"])]))]);
     let mut engine = engine(&old, &EVENTS[..4]);
     engine.define(&shop()).unwrap();
@@ -155,7 +155,7 @@ fn who_goes_back_folds_only_what_came_since() {
 }
 
 #[test]
-fn who_follows_a_view_hears_the_difference_between_its_definitions() {
+fn a_follower_gets_the_difference_between_two_definitions() {
     let mut engine = engine(&shop(), &EVENTS);
     let read =
         Read { view: "revenue".into(), filter: Some("region = 'south'".into()), ..Read::default() };
@@ -176,7 +176,7 @@ fn who_follows_a_view_hears_the_difference_between_its_definitions() {
 }
 
 #[test]
-fn what_other_upcasters_lift_is_folded_again() {
+fn events_with_a_changed_upcaster_are_folded_again() {
     let views = |more: &str| Definitions {
         upcasters: alloc::vec![(
             "Placed.v1".into(),

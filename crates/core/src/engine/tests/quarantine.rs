@@ -1,4 +1,4 @@
-//! Keys that are set aside.
+//! Keys whose events are set aside.
 
 use super::{EVENTS, definitions, engine, feed, rows, shop, table};
 use alloc::format;
@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use crate::{Definitions, Engine, Epoch, Limits, NewEvent, Position, Upcaster};
 
-/// A view that divides by what an event says.
+/// A view that divides by a field of the event.
 fn shares() -> Definitions {
     definitions(&[(
         "shares",
@@ -86,7 +86,7 @@ fn waiting_events_do_not_keep_refusals_from_being_shown() {
 }
 
 #[test]
-fn what_is_set_aside_stays_so_across_a_snapshot() {
+fn events_that_were_set_aside_stay_so_across_a_snapshot() {
     let mut first = engine(&shares(), &SHARED[..4]);
     let mut second = Engine::restore(&first.snapshot(), &shares(), Limits::default()).unwrap();
     assert_eq!(quarantine(&second), quarantine(&first));
@@ -98,7 +98,7 @@ fn what_is_set_aside_stays_so_across_a_snapshot() {
 }
 
 #[test]
-fn events_of_old_versions_are_lifted_before_views_see_them() {
+fn events_of_old_versions_are_upcast_before_views_see_them() {
     let mut views = shop();
     views.upcasters.push((
         "Placed.v1".into(),
@@ -129,7 +129,7 @@ fn events_of_old_versions_are_lifted_before_views_see_them() {
         .push(("Placed".into(), Upcaster { to: "Placed.v1".into(), ..Upcaster::default() }));
     assert_eq!(
         refused.define(&views).unwrap_err().to_string(),
-        "upcasters.Placed: `Placed` is lifted to `Placed.v1`, which is lifted to `Placed` again"
+        "upcasters.Placed: `Placed` leads to `Placed.v1`, which leads to `Placed` again"
     );
 }
 

@@ -1,4 +1,4 @@
-//! Rows that leave by themselves.
+//! Rows that are removed automatically.
 
 use core::time::Duration;
 
@@ -23,10 +23,10 @@ fn seen(retain: Retain) -> Definitions {
     ])
 }
 
-/// An event with its type, subject and seconds since 1970, if it has a time.
-type Given = (&'static str, &'static str, Option<i64>);
+/// An event's type, its subject, and its time in seconds since 1970, if it has one.
+type TimedEvent = (&'static str, &'static str, Option<i64>);
 
-fn append(engine: &mut Engine, events: &[Given]) {
+fn append(engine: &mut Engine, events: &[TimedEvent]) {
     for (event_type, subject, seconds) in events {
         let event = NewEvent {
             id: format!("{}", engine.head().next().get()),
@@ -40,15 +40,15 @@ fn append(engine: &mut Engine, events: &[Given]) {
     }
 }
 
-fn engine(retain: Retain, events: &[Given]) -> Engine {
+fn engine(retain: Retain, events: &[TimedEvent]) -> Engine {
     let mut engine = Engine::default();
     engine.define(&seen(retain)).unwrap();
     append(&mut engine, events);
     engine
 }
 
-/// At every position, by every way there, the rows are those of a fold up to it.
-fn require_law(retain: Retain, events: &[Given]) {
+/// Requires that at every position the rows are those of a fold up to it, whichever way led there.
+fn require_law(retain: Retain, events: &[TimedEvent]) {
     let whole = engine(retain, events);
     let mut wandering = whole.clone();
     for position in (0..=events.len()).rev() {
@@ -74,7 +74,7 @@ fn require_law(retain: Retain, events: &[Given]) {
 #[test]
 fn beyond_the_count_the_row_that_was_touched_longest_ago_leaves() {
     let retain = Retain { rows: Some(2), time: None };
-    let events: Vec<Given> =
+    let events: Vec<TimedEvent> =
         ["a", "b", "a", "c", "b", "d", "d", "a"].map(|subject| ("Seen", subject, None)).into();
     assert_eq!(rows(&engine(retain, &events[..3]), "seen"), ["a 2", "b 1"]);
     assert_eq!(rows(&engine(retain, &events[..4]), "seen"), ["a 2", "c 1"]);

@@ -6,63 +6,47 @@ use alloc::vec::Vec;
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-use super::{Place, Run};
+use super::{EventRun, SegmentLocation};
+use crate::cold::tests::MemoryFile;
 use crate::log::segment::SEGMENT_EVENTS;
 use crate::log::{AppendError, Log};
-use crate::{ColdFile, ColdStorage, Epoch, NewEvent, Position};
+use crate::{ColdStorage, Epoch, NewEvent, Position};
 
-#[derive(Default)]
-struct Bytes(Vec<u8>);
-
-impl ColdFile for Bytes {
-    fn write(&mut self, at: u64, bytes: &[u8]) -> Result<(), String> {
-        let at = usize::try_from(at).unwrap();
-        self.0.resize(self.0.len().max(at + bytes.len()), 0);
-        self.0[at..at + bytes.len()].copy_from_slice(bytes);
-        Ok(())
-    }
-
-    fn read(&mut self, at: u64, into: &mut [u8]) -> Result<(), String> {
-        let at = usize::try_from(at).unwrap();
-        into.copy_from_slice(&self.0[at..at + into.len()]);
-        Ok(())
-    }
-}
-
-/// Id, stream and epoch of each event.
+/// The id, stream and epoch of each event.
 type Events = Vec<(u64, u64, u64)>;
 
-/// A log and what should be in it.
+/// A log, and the events that should be in it.
 #[derive(Clone)]
-struct Told {
+struct ModelledLog {
     log: Log,
     events: Events,
 }
 
 #[derive(Debug, Clone)]
-enum Step {
+enum LogStep {
     Append(Vec<u64>, u64),
-    /// Leaves out some events after a place, and puts in others.
+    /// Removes some events after a position and inserts others.
     Splice(Index, usize, Vec<u64>),
     Truncate(Index),
     Spill,
-    /// Goes on with a copy, and with the other one later.
+    /// Keeps a copy of the log.
     Copy,
+    /// Goes on with the copy, and keeps the log instead.
     Change,
 }
 
-fn step() -> impl Strategy<Value = Step> {
+fn step() -> impl Strategy<Value = LogStep> {
     let streams = || prop::collection::vec(0..5_u64, 0..3 * SEGMENT_EVENTS);
     prop_oneof![
-        3 => (streams(), 0..3_u64).prop_map(|(streams, epoch)| Step::Append(streams, epoch)),
+        3 => (streams(), 0..3_u64).prop_map(|(streams, epoch)| LogStep::Append(streams, epoch)),
         6 => (any::<Index>(), 0..2 * SEGMENT_EVENTS, streams())
-            .prop_map(|(place, dropped, streams)| Step::Splice(place, dropped, streams)),
+            .prop_map(|(place, dropped, streams)| LogStep::Splice(place, dropped, streams)),
         4 => (any::<Index>(), 0..2_usize, prop::collection::vec(0..5_u64, 0..2))
-            .prop_map(|(place, dropped, streams)| Step::Splice(place, dropped, streams)),
-        1 => any::<Index>().prop_map(Step::Truncate),
-        2 => Just(Step::Spill),
-        1 => Just(Step::Copy),
-        2 => Just(Step::Change),
+            .prop_map(|(place, dropped, streams)| LogStep::Splice(place, dropped, streams)),
+        1 => any::<Index>().prop_map(LogStep::Truncate),
+        2 => Just(LogStep::Spill),
+        1 => Just(LogStep::Copy),
+        2 => Just(LogStep::Change),
     ]
 }
 
@@ -79,11 +63,17 @@ fn event(id: u64, stream: u64) -> NewEvent {
         time: Some(crate::Timestamp::from_millis(
             1_770_000_000_000 + (id * 7_919 % 100_000).cast_signed(),
         )),
-        data: format!("{{\"id\":{id}}}"),
+        data: data(id),
     }
 }
 
-impl Told {
+/// Some stretches of events are so long that fewer of them fill a segment.
+fn data(id: u64) -> String {
+    let is_long = id / 40 % 2 == 1 && id % 4 == 3;
+    format!("{{\"id\":{id},\"text\":\"{}\"}}", "x".repeat(if is_long { 1_500 } else { 0 }))
+}
+
+impl ModelledLog {
     fn epoch(&self) -> u64 {
         self.events.last().map_or(0, |(.., epoch)| *epoch)
     }
@@ -108,7 +98,7 @@ impl Told {
             event.2 = epoch;
         }
         self.events.splice(after..after + dropped, inserted);
-        let run = |after: usize, count: usize, epoch: Option<u64>| Run {
+        let run = |after: usize, count: usize, epoch: Option<u64>| EventRun {
             after: position(after),
             count: count as u64,
             epoch: epoch.map(Epoch::new),
@@ -127,7 +117,7 @@ impl Told {
         });
         let expected: Vec<_> = expected.collect();
         let found = |event: crate::Event<'_>| {
-            assert_eq!(event.data, format!("{{\"id\":{}}}", event.id));
+            assert_eq!(event.data, data(event.id.parse().unwrap()));
             (event.id.to_string(), event.subject.to_string(), event.version, event.epoch.get())
         };
         assert_eq!(self.log.after(Position::START).map(found).collect::<Vec<_>>(), expected);
@@ -162,68 +152,68 @@ proptest! {
     fn a_log_that_is_edited_has_what_was_put_into_it(
         steps in prop::collection::vec(step(), 1..12),
     ) {
-        let storage = ColdStorage::new(Bytes::default());
+        let storage = ColdStorage::new(MemoryFile::default());
         let mut log = Log::new();
         log.set_storage(&storage);
-        let mut told = Told { log, events: Events::new() };
-        let mut other = told.clone();
+        let mut edited = ModelledLog { log, events: Events::new() };
+        let mut other = edited.clone();
         let mut next = 0;
         for step in steps {
-            let place = |place: &Index| place.index(told.events.len() + 1);
+            let place = |place: &Index| place.index(edited.events.len() + 1);
             match &step {
-                Step::Append(streams, epoch) => {
-                    let epoch = told.epoch() + epoch;
-                    told.append(streams, epoch, &mut next);
+                LogStep::Append(streams, epoch) => {
+                    let epoch = edited.epoch() + epoch;
+                    edited.append(streams, epoch, &mut next);
                 }
-                Step::Splice(at, dropped, streams) => {
+                LogStep::Splice(at, dropped, streams) => {
                     let after = place(at);
-                    told.splice(after, *dropped, streams, &mut next);
+                    edited.splice(after, *dropped, streams, &mut next);
                 }
-                Step::Truncate(at) => {
+                LogStep::Truncate(at) => {
                     let kept = place(at);
-                    told.log.truncate(position(kept));
-                    told.events.truncate(kept);
+                    edited.log.truncate(position(kept));
+                    edited.events.truncate(kept);
                 }
-                Step::Spill => drop(told.log.spill()),
-                Step::Copy => other = told.clone(),
-                Step::Change => core::mem::swap(&mut told, &mut other),
+                LogStep::Spill => drop(edited.log.spill()),
+                LogStep::Copy => other = edited.clone(),
+                LogStep::Change => core::mem::swap(&mut edited, &mut other),
             }
-            told.require_whole();
+            edited.require_whole();
             other.require_whole();
-            let alike = told.events.iter().zip(&other.events).take_while(|(one, two)| one == two);
-            prop_assert_eq!(told.log.parting(&other.log), Some(position(alike.count())));
-            if let Some((id, stream, epoch)) = told.events.first() {
-                let newest = Epoch::new(told.epoch().max(*epoch));
-                let again = told.log.append(newest, &event(*id, *stream));
+            let alike = edited.events.iter().zip(&other.events).take_while(|(one, two)| one == two);
+            prop_assert_eq!(edited.log.parting(&other.log), Some(position(alike.count())));
+            if let Some((id, stream, epoch)) = edited.events.first() {
+                let newest = Epoch::new(edited.epoch().max(*epoch));
+                let again = edited.log.append(newest, &event(*id, *stream));
                 let is_refused = matches!(again, Err(AppendError::Duplicate { .. }));
                 prop_assert!(is_refused, "{:?}", again);
             }
         }
-        told.require_stored();
+        edited.require_stored();
     }
 }
 
 #[test]
 fn segments_behind_an_edit_are_shared_and_so_are_the_bytes_of_those_that_change() {
-    let mut told = Told { log: Log::new(), events: Events::new() };
+    let mut edited = ModelledLog { log: Log::new(), events: Events::new() };
     let mut next = 0;
     let total = SEGMENT_EVENTS as u64 * 20;
-    // Stream 0 is in every segment, any other one in two neighbours at most.
+    // Stream 0 is in every segment, any other stream in at most two neighbouring ones.
     for number in 0..total {
         let stream = if number % 16 == 0 { 0 } else { 1 + number / 24 };
-        told.append(&[stream], 1, &mut next);
+        edited.append(&[stream], 1, &mut next);
     }
     let segments = |log: &Log| -> Vec<_> {
         log.parts
             .iter()
             .map(|part| match &part.place {
-                Place::Here(segment) => alloc::rc::Rc::clone(segment),
-                Place::Away(_) => unreachable!("nothing is spilled"),
+                SegmentLocation::Here(segment) => alloc::rc::Rc::clone(segment),
+                SegmentLocation::Away(_) => unreachable!("nothing is spilled"),
             })
             .collect()
     };
-    let unshared = |told: &Told, other: &Told| {
-        let (mine, theirs) = (segments(&told.log), segments(&other.log));
+    let unshared = |edited: &ModelledLog, other: &ModelledLog| {
+        let (mine, theirs) = (segments(&edited.log), segments(&other.log));
         let count = |is_same: &dyn Fn(usize, usize) -> bool| {
             let is_there = |at: &usize| (0..theirs.len()).any(|other| is_same(*at, other));
             (0..mine.len()).filter(|at| !is_there(at)).count()
@@ -234,14 +224,14 @@ fn segments_behind_an_edit_are_shared_and_so_are_the_bytes_of_those_that_change(
         (whole, bytes)
     };
     let place = SEGMENT_EVENTS * 10 + 3;
-    let mut without = told.clone();
+    let mut without = edited.clone();
     without.splice(place, 1, &[], &mut next);
     without.require_whole();
-    let (whole, bytes) = unshared(&without, &told);
+    let (whole, bytes) = unshared(&without, &edited);
     assert!(whole <= 3 && bytes <= 2, "{whole} segments and the bytes of {bytes}");
-    let mut counted_on = told.clone();
+    let mut counted_on = edited.clone();
     counted_on.splice(place, 0, &[0], &mut next);
     counted_on.require_whole();
-    let (whole, bytes) = unshared(&counted_on, &told);
+    let (whole, bytes) = unshared(&counted_on, &edited);
     assert!(bytes <= 3, "{whole} segments and the bytes of {bytes}");
 }

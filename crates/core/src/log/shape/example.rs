@@ -1,4 +1,4 @@
-//! Shapes told by an example each, so that they can be learned elsewhere.
+//! Stores shapes as example records, from which they are learned again.
 
 use alloc::string::String;
 
@@ -7,7 +7,7 @@ use crate::json::Json;
 use crate::log::Record;
 
 impl Shape {
-    /// A record of this shape.
+    /// Returns a record of this shape.
     pub(in crate::log) fn example(&self) -> String {
         let mut raw = String::new();
         self.fill(&mut raw, |hole, raw| match self.holes[hole].kind {
@@ -20,24 +20,30 @@ impl Shape {
 }
 
 impl Shapes {
-    /// The shapes in the order of their numbers, each with the number of its kind.
+    /// Returns the shapes in the order of their numbers, each with the index of its kind.
     pub(in crate::log) fn iter(&self) -> impl ExactSizeIterator<Item = (usize, &Shape)> {
         self.homes.iter().map(|kind| kind.0).zip(&self.all)
     }
 
-    /// The kind of the records that a shape was learned from.
+    /// Returns the paths and the input of the records from which a shape was learned.
     pub(in crate::log) fn home(&self, number: usize) -> Option<(&EnvelopePaths, &str)> {
-        let kind = &self.kinds[self.homes.get(number)?.0];
-        Some((&kind.paths, &kind.input))
+        self.homes.get(number).map(|kind| self.kind_of(kind.0))
     }
 
-    /// The kinds in the order of their numbers: their paths and input.
+    /// Returns the paths and the input of a kind.
+    pub(in crate::log) fn kind_of(&self, number: usize) -> (&EnvelopePaths, &str) {
+        let kind = &self.kinds[number];
+        (&kind.paths, &kind.input)
+    }
+
+    /// Returns the paths and the input of each kind, in the order of their indexes.
     pub(in crate::log) fn kinds(&self) -> impl ExactSizeIterator<Item = (&EnvelopePaths, &str)> {
         self.kinds.iter().map(|kind| (&kind.paths, &*kind.input))
     }
 
-    /// Learns the shape of an example, which is JSON; its number, if it is a new one and its type and
-    /// source are these.
+    /// Learns the shape of an example, which must be JSON. Returns its number, or `None` if its
+    /// type or source differs from these. The number is always new, because two kinds may have
+    /// equal shapes with a number each.
     pub(in crate::log) fn learn_example(
         &mut self,
         kind: KindCode,
@@ -50,7 +56,7 @@ impl Shapes {
             let path = paths[role as usize].as_ref()?;
             Some(path.iter().try_fold(json, |json, name| json.get(name)))
         };
-        let says = |role: Role, default: &str, name: &str| match find(role) {
+        let has_name = |role: Role, default: &str, name: &str| match find(role) {
             None => default == name,
             Some(None) => false,
             Some(Some(json)) => match json.as_str() {
@@ -58,9 +64,9 @@ impl Shapes {
                 None => json.text() == name,
             },
         };
-        let input = &*self.kinds[kind.0].input;
-        if !says(Role::Type, crate::input::DEFAULT_TYPE, event_type.1)
-            || !says(Role::Source, input, source.1)
+        let (input, times) = self.kinds[kind.0].input();
+        if !has_name(Role::Type, crate::input::DEFAULT_TYPE, event_type.1)
+            || !has_name(Role::Source, input, source.1)
         {
             return None;
         }
@@ -82,8 +88,7 @@ impl Shapes {
             raw: example,
             data,
         };
-        let shape = learn::shape(&record, paths, (event_type.0, source.0))?;
-        let before = self.all.len();
-        self.add(kind, shape).filter(|number| *number == before)
+        let shape = learn::shape(&record, (paths, times), (event_type.0, source.0))?;
+        self.add(kind, shape, self.all.len())
     }
 }

@@ -1,30 +1,31 @@
-//! From a record to its shape.
+//! Learns the shape of a record.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::{EnvelopePaths, Field, Hole, HoleKind, Mark, Role, Shape};
+use super::{EnvelopePaths, Field, Hole, HoleKind, Role, Shape, ShapeOffset};
+use crate::TimeFormat;
 use crate::json::Json;
 use crate::log::Record;
 
-/// Records of more holes, deeper or longer than this are stored as they are.
+/// Records with more holes, deeper nesting or more bytes have no shape.
 const MOST_HOLES: usize = 64;
-const DEEPEST: usize = 8;
+pub(super) const DEEPEST: usize = 8;
 const LONGEST: usize = 1 << 14;
 
-/// A value that was found on the way through a record.
-struct Place {
+/// A value in a record.
+struct ValuePlace {
     path: Vec<String>,
     start: usize,
     end: usize,
-    /// None where records of the shape have the same value.
+    /// The kind of its hole, or `None` if all records of the shape share the value.
     kind: Option<HoleKind>,
 }
 
-/// The shape of a record that was checked; nothing if it has none.
+/// Returns the shape of a checked record, if it can have one.
 pub(super) fn shape(
     record: &Record<'_>,
-    paths: &EnvelopePaths,
+    (paths, times): (&EnvelopePaths, TimeFormat),
     (event_type, source): (u32, u32),
 ) -> Option<Shape> {
     if record.raw.len() > LONGEST {
@@ -38,9 +39,9 @@ pub(super) fn shape(
     let mut places = Vec::new();
     visit(record.raw, Json::from_checked(record.raw), &mut Vec::new(), &is_constant, &mut places)?;
 
-    let holes: Vec<&Place> = places.iter().filter(|place| place.kind.is_some()).collect();
+    let holes: Vec<&ValuePlace> = places.iter().filter(|place| place.kind.is_some()).collect();
     let hole_of = |role: Role| holes.iter().position(|place| path(role) == Some(&*place.path));
-    // What the envelope reads must vary by itself, or not be there at all.
+    // Each field of the envelope must have its own hole or be absent.
     let is_apart = |role: Role| {
         path(role).is_none_or(|path| hole_of(role).is_some() || is_absent(record, path))
     };
@@ -49,19 +50,20 @@ pub(super) fn shape(
     }
     let mut shape = Shape {
         text: String::new(),
-        // What stands in a hole is within a line always.
-        is_line: !record.raw.contains('\n'),
+        is_line: false,
         holes: Vec::new(),
         event_type,
         source,
         id: hole_of(Role::Id),
         subject: hole_of(Role::Subject),
         time: hole_of(Role::Time),
+        times,
         sequence: hole_of(Role::Sequence),
+        closed: closed(&holes, path(Role::Data)),
         data: None,
         fields: fields(&places, record, path(Role::Data).unwrap_or_default()),
     };
-    let mut marks = (Mark::default(), Mark::default());
+    let mut marks = (ShapeOffset::default(), ShapeOffset::default());
     let mut at = 0;
     for (index, place) in holes.iter().enumerate() {
         mark(&mut marks, record, (at, place.start), &shape);
@@ -77,14 +79,22 @@ pub(super) fn shape(
     }
     mark(&mut marks, record, (at, record.raw.len()), &shape);
     shape.text.push_str(&record.raw[at..]);
+    // Values in holes never contain a line break.
+    shape.is_line = !shape.text.contains('\n');
     shape.data = (!record.data.is_empty()).then_some(marks);
     Some(shape)
 }
 
-/// Notes where the data begins and ends, if it does in the piece of text from the one place to the
-/// other, which comes next in the shape.
-fn mark(marks: &mut (Mark, Mark), record: &Record<'_>, (from, to): (usize, usize), shape: &Shape) {
-    let here = |at: usize| Mark { holes: shape.holes.len(), text: shape.text.len() + at - from };
+/// Sets the start or the end of the data if it lies in the next piece of text, which has this range
+/// in the record.
+fn mark(
+    marks: &mut (ShapeOffset, ShapeOffset),
+    record: &Record<'_>,
+    (from, to): (usize, usize),
+    shape: &Shape,
+) {
+    let here =
+        |at: usize| ShapeOffset { holes: shape.holes.len(), text: shape.text.len() + at - from };
     let piece = from..=to;
     if piece.contains(&record.data.start) {
         marks.0 = here(record.data.start);
@@ -94,13 +104,27 @@ fn mark(marks: &mut (Mark, Mark), record: &Record<'_>, (from, to): (usize, usize
     }
 }
 
+/// Returns the hole of a string that holds the data. In `CloudEvents` that can be `data_base64`.
+fn closed(holes: &[&ValuePlace], data: Option<&[String]>) -> Option<usize> {
+    let data = data?;
+    let is_closed = |place: &&ValuePlace| {
+        place.kind == Some(HoleKind::Text)
+            && (place.path == data || data == ["data"] && place.path == ["data_base64"])
+    };
+    holes.iter().position(is_closed)
+}
+
 fn is_absent(record: &Record<'_>, path: &[String]) -> bool {
     let value = path.iter().try_fold(Json::from_checked(record.raw), |json, name| json.get(name));
     value.is_none()
 }
 
-/// The values within the data, with their paths in it.
-fn fields(places: &[Place], record: &Record<'_>, data: &[String]) -> Vec<(Vec<String>, Field)> {
+/// Returns the values in the data, with their paths there.
+fn fields(
+    places: &[ValuePlace],
+    record: &Record<'_>,
+    data: &[String],
+) -> Vec<(Vec<String>, Field)> {
     let mut holes = 0;
     let mut fields = Vec::new();
     for place in places {
@@ -117,13 +141,14 @@ fn fields(places: &[Place], record: &Record<'_>, data: &[String]) -> Vec<(Vec<St
     fields
 }
 
-/// Finds the values in an object, in the order in which they stand.
+/// Collects the values in an object, in their order. Returns `None` if the record cannot have a
+/// shape.
 fn visit(
     raw: &str,
     object: Json<'_>,
     path: &mut Vec<String>,
     is_constant: &impl Fn(&[String]) -> bool,
-    places: &mut Vec<Place>,
+    places: &mut Vec<ValuePlace>,
 ) -> Option<()> {
     if path.len() == DEEPEST {
         return None;
@@ -132,7 +157,8 @@ fn visit(
     let mut members = object.members();
     while let Some((name, value)) = members.next_as_written() {
         let name = name.text().strip_prefix('"')?.strip_suffix('"')?;
-        // The last of two fields of one name counts, and an escaped name may be another's equal.
+        // Of two fields with one name, the last one counts. A name with escapes may equal another
+        // one.
         if names.contains(&name) || name.contains('\\') {
             return None;
         }
@@ -147,14 +173,14 @@ fn visit(
                 path.pop();
                 continue;
             }
-            // An empty object is what it is in every record of the shape.
+            // An empty object is the same in all records of the shape.
             b'{' => (start, end, None),
             _ if is_constant(path) => (start, end, None),
             b'"' => (start + 1, end - 1, Some(HoleKind::Text)),
             b'[' => (start, end, Some(HoleKind::Array)),
             _ => (start, end, Some(HoleKind::Scalar)),
         };
-        places.push(Place { path: path.clone(), start, end, kind });
+        places.push(ValuePlace { path: path.clone(), start, end, kind });
         if places.len() > MOST_HOLES {
             return None;
         }

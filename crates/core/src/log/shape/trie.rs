@@ -1,32 +1,32 @@
-//! Finding out which shape a record has, in one pass over its bytes.
+//! Finds the shape of a record in one pass over its bytes.
 
 use alloc::vec::Vec;
 
 use super::HoleKind;
-use crate::json::{Scanner, is_inside_of_string, plain_text, starts_with};
+use super::learn::DEEPEST;
+use crate::json::{MAX_DEPTH, Scanner, is_inside_of_string, plain_text, starts_with};
 
-/// Shapes by the pieces of their texts, with what they share at the front kept once.
+/// Shapes by the pieces of their text. Common beginnings are stored once.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Trie {
-    nodes: Vec<Node>,
+    nodes: Vec<TrieNode>,
     first: Vec<u32>,
-    /// The pieces of text, one after the other.
     text: Vec<u8>,
     shapes: usize,
 }
 
 /// A piece of text and what follows it.
 #[derive(Debug, Clone)]
-struct Node {
+struct TrieNode {
     start: u32,
     end: u32,
-    after: After,
+    after: PieceEnd,
     next: Vec<u32>,
 }
 
-/// What follows a piece of text.
+/// The part of a record after a piece of text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum After {
+enum PieceEnd {
     /// More text.
     Text,
     Hole(HoleKind),
@@ -34,16 +34,16 @@ enum After {
     End(u32),
 }
 
-/// What stands in a hole.
+/// The value in a hole, by its offsets in the record.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Span {
+pub(crate) struct HoleSpan {
     pub(crate) start: u32,
     pub(crate) end: u32,
-    /// Whether it has escapes.
+    /// True if it has escapes.
     pub(crate) escaped: bool,
 }
 
-impl Span {
+impl HoleSpan {
     pub(crate) fn of(self, bytes: &[u8]) -> &[u8] {
         &bytes[self.start as usize..self.end as usize]
     }
@@ -51,13 +51,13 @@ impl Span {
 
 /// A record that has a known shape.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Found {
+pub(crate) struct FoundShape {
     pub(crate) shape: usize,
-    /// The bytes of the record.
+    /// The length of the record in bytes.
     pub(crate) len: usize,
 }
 
-/// More shapes than this are no shapes, but a stream of records that have little in common.
+/// A stream with more shapes than this has records with little in common. Shapes do not help there.
 const MOST_SHAPES: usize = 256;
 const MOST_TEXT: usize = 1 << 20;
 
@@ -66,16 +66,16 @@ impl Trie {
         self.shapes == MOST_SHAPES || self.text.len() >= MOST_TEXT
     }
 
-    /// Adds a shape by its pieces, each with the hole behind it; whether it was not there yet.
+    /// Adds a shape by its pieces, each with the hole after it. Returns true if the shape is new.
     pub(super) fn add<'a>(
         &mut self,
         pieces: impl Iterator<Item = (&'a [u8], Option<HoleKind>)>,
         shape: usize,
     ) -> bool {
-        let end = After::End(narrow(shape));
+        let end = PieceEnd::End(narrow(shape));
         let (mut at, before) = (None, self.nodes.len());
         for (piece, hole) in pieces {
-            at = Some(self.step(at, piece, hole.map_or(end, After::Hole)));
+            at = Some(self.step(at, piece, hole.map_or(end, PieceEnd::Hole)));
         }
         let is_new = self.nodes.len() > before;
         self.shapes += usize::from(is_new);
@@ -89,8 +89,8 @@ impl Trie {
         }
     }
 
-    /// The node of a piece that comes behind another, and of what follows it.
-    fn step(&mut self, mut from: Option<u32>, piece: &[u8], after: After) -> u32 {
+    /// Returns the node of a piece that comes after `from`. Adds it if there is none.
+    fn step(&mut self, mut from: Option<u32>, piece: &[u8], after: PieceEnd) -> u32 {
         let mut rest = piece;
         loop {
             let siblings = self.next_of(from).clone();
@@ -106,7 +106,7 @@ impl Trie {
             };
             match siblings.iter().map(|node| common(*node)).max_by_key(|(common, _)| *common) {
                 Some((common, node)) if common > 0 => {
-                    let is_text = self.nodes[node as usize].after == After::Text;
+                    let is_text = self.nodes[node as usize].after == PieceEnd::Text;
                     if common < self.text(node).len() || !is_text {
                         self.split(node, common);
                     }
@@ -119,37 +119,37 @@ impl Trie {
     }
 
     fn text(&self, node: u32) -> &[u8] {
-        let Node { start, end, .. } = self.nodes[node as usize];
+        let TrieNode { start, end, .. } = self.nodes[node as usize];
         &self.text[start as usize..end as usize]
     }
 
-    /// Cuts a node in two behind so many bytes, the second following the first.
+    /// Splits a node after `common` bytes. The second part follows the first.
     fn split(&mut self, node: u32, common: usize) {
         let tail = narrow(self.nodes.len());
         let head = &mut self.nodes[node as usize];
         let cut = head.start + narrow(common);
         let next = core::mem::replace(&mut head.next, [tail].into());
-        let after = core::mem::replace(&mut head.after, After::Text);
+        let after = core::mem::replace(&mut head.after, PieceEnd::Text);
         let end = core::mem::replace(&mut head.end, cut);
-        self.nodes.push(Node { start: cut, end, after, next });
+        self.nodes.push(TrieNode { start: cut, end, after, next });
     }
 
-    fn add_node(&mut self, from: Option<u32>, piece: &[u8], after: After) -> u32 {
+    fn add_node(&mut self, from: Option<u32>, piece: &[u8], after: PieceEnd) -> u32 {
         let start = narrow(self.text.len());
         self.text.extend_from_slice(piece);
         let node = narrow(self.nodes.len());
-        self.nodes.push(Node { start, end: narrow(self.text.len()), after, next: Vec::new() });
+        self.nodes.push(TrieNode { start, end: narrow(self.text.len()), after, next: Vec::new() });
         let next = self.next_of(from);
-        // An empty piece suits everything, so it is tried last.
+        // An empty piece matches everything, so it is tried last.
         let place = if piece.is_empty() { next.len() } else { 0 };
         next.insert(place, node);
         node
     }
 
-    /// The shape of the record that some bytes begin with. What stands in its holes is added to
+    /// Returns the shape of the record at the start of `bytes`. Adds the values in its holes to
     /// `spans`.
     #[inline]
-    pub(super) fn find(&self, bytes: &[u8], spans: &mut Vec<Span>) -> Option<Found> {
+    pub(super) fn find(&self, bytes: &[u8], spans: &mut Vec<HoleSpan>) -> Option<FoundShape> {
         let mut next = &self.first;
         let mut at = 0;
         'pieces: loop {
@@ -161,11 +161,11 @@ impl Trie {
                 }
                 let end = at + piece.len();
                 match node.after {
-                    After::End(shape) => {
-                        return Some(Found { shape: shape as usize, len: end });
+                    PieceEnd::End(shape) => {
+                        return Some(FoundShape { shape: shape as usize, len: end });
                     }
-                    After::Text => at = end,
-                    After::Hole(kind) => {
+                    PieceEnd::Text => at = end,
+                    PieceEnd::Hole(kind) => {
                         let Some(span) = fill(kind, bytes, end) else { continue };
                         at = span.end as usize;
                         spans.push(span);
@@ -179,26 +179,30 @@ impl Trie {
     }
 }
 
-/// Pieces of text are far smaller than 4 GiB, and records too.
+/// The pieces are far smaller than 4 GiB, and there are far fewer of them.
 fn narrow(size: usize) -> u32 {
     u32::try_from(size).unwrap_or(u32::MAX)
 }
 
-/// What fills a hole, if it is what should be there.
+/// Returns the value at `start`, if it fits the hole.
 #[inline]
-fn fill(kind: HoleKind, bytes: &[u8], start: usize) -> Option<Span> {
+fn fill(kind: HoleKind, bytes: &[u8], start: usize) -> Option<HoleSpan> {
     let rest = &bytes[start..];
     let (len, escaped) = match kind {
         HoleKind::Text | HoleKind::Time => text(rest)?,
         HoleKind::Subject => text(rest).filter(|(_, escaped)| !escaped)?,
         HoleKind::Scalar => (scalar(rest)?, false),
+        // An object may have fields that the envelope reads. Space before a value is part of the
+        // shape.
+        HoleKind::Array if matches!(rest.first()?, b'{' | b' ' | b'\t' | b'\r') => return None,
         HoleKind::Array => (checked(rest)?, false),
     };
-    let start = narrow(start);
-    Some(Span { start, end: start + narrow(len), escaped })
+    // A record that goes on after 4 GiB is read the slow way.
+    let end = u32::try_from(start + len).ok()?;
+    Some(HoleSpan { start: narrow(start), end, escaped })
 }
 
-/// The length of the inside of a string, and whether it has escapes.
+/// Returns the length of a string's inside, and whether it has escapes.
 #[inline]
 fn text(bytes: &[u8]) -> Option<(usize, bool)> {
     let (len, is_ascii) = plain_text(bytes);
@@ -223,7 +227,7 @@ fn unusual_text(bytes: &[u8], plain: usize) -> Option<(usize, bool)> {
     (!escaped || is_inside_of_string(text)).then_some((len, escaped))
 }
 
-/// The length of a number or word.
+/// Returns the length of a number or literal.
 #[inline]
 fn scalar(bytes: &[u8]) -> Option<usize> {
     let digits = bytes.iter().take_while(|byte| byte.is_ascii_digit()).count();
@@ -240,10 +244,11 @@ fn scalar(bytes: &[u8]) -> Option<usize> {
     }
 }
 
-/// The length of the JSON value that some bytes begin with, within the line.
+/// Returns the length of the JSON value at the start of `bytes`, which ends within the line.
+/// Returns none if the value could make the record nested too deep.
 fn checked(bytes: &[u8]) -> Option<usize> {
     let line = memchr::memchr(b'\n', bytes).unwrap_or(bytes.len());
     let mut scanner = Scanner::new(core::str::from_utf8(&bytes[..line]).ok()?);
-    scanner.value().ok()?;
+    scanner.value_within(MAX_DEPTH - DEEPEST).ok()?;
     Some(scanner.position())
 }

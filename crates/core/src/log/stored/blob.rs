@@ -1,31 +1,31 @@
-//! Reading the parts of stored events, and never past the end.
+//! Reads the parts of stored events, and never past the end.
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use super::{CHECKSUM_BYTES, HEAD_BYTES, MAGIC, StoredError, VERSION};
+use super::{CHECKSUM_BYTES, FIRST_VERSION, HEAD_BYTES, MAGIC, StoredError, VERSION};
 use crate::Digest;
 use crate::pack::Unpacker;
 
-/// Where reading has come to.
+/// A reader of stored events.
 #[derive(Debug)]
-pub(super) struct Blob<'a> {
-    /// Without the checksum.
+pub(super) struct StoredReader<'a> {
+    /// The content without the checksum.
     bytes: &'a [u8],
     unpacker: Unpacker<'a>,
 }
 
-impl<'a> Blob<'a> {
-    /// Checks who wrote the bytes, in which layout, and that none have changed.
+impl<'a> StoredReader<'a> {
+    /// Checks the magic, the version and the checksum.
     pub(super) fn open(bytes: &'a [u8], limit: u64) -> Result<Self, StoredError> {
         if bytes.len() as u64 > limit {
             return Err(StoredError::TooLarge { limit, found: bytes.len() as u64 });
         }
         let rest = bytes.strip_prefix(MAGIC).ok_or(StoredError::Foreign)?;
         let cut = StoredError::Damaged { offset: bytes.len(), detail: "the end" };
-        let version = rest.first_chunk().ok_or(cut.clone())?;
-        if *version != VERSION.to_le_bytes() {
-            return Err(StoredError::Version { found: u64::from_le_bytes(*version) });
+        let version = u64::from_le_bytes(*rest.first_chunk().ok_or(cut.clone())?);
+        if !(FIRST_VERSION..=VERSION).contains(&version) {
+            return Err(StoredError::Version { found: version });
         }
         let (content, checksum) = bytes
             .split_last_chunk::<CHECKSUM_BYTES>()
@@ -42,7 +42,7 @@ impl<'a> Blob<'a> {
         StoredError::Damaged { offset: self.unpacker.position(), detail }
     }
 
-    /// That something is so.
+    /// Returns an error with this detail unless `is_so` is true.
     pub(super) fn require(&self, is_so: bool, detail: &'static str) -> Result<(), StoredError> {
         if is_so { Ok(()) } else { Err(self.damaged(detail)) }
     }
@@ -61,26 +61,26 @@ impl<'a> Blob<'a> {
         index.ok_or_else(|| self.damaged("a number that is too large"))
     }
 
-    /// How many bytes are left.
+    /// Returns the number of bytes that are left.
     pub(super) fn left(&self) -> usize {
         self.bytes.len() - self.unpacker.position()
     }
 
-    /// A count of what takes at least a byte each.
+    /// Reads the count of items that take at least a byte each.
     pub(super) fn count(&mut self) -> Result<usize, StoredError> {
         let count = self.number()?;
         let count = usize::try_from(count).ok().filter(|count| *count <= self.left());
         count.ok_or_else(|| self.damaged("a count of more than there is"))
     }
 
-    /// A number below another.
+    /// Reads a number below `count`.
     pub(super) fn code(&mut self, count: usize) -> Result<u32, StoredError> {
         let code = self.number()?;
         self.require(code < count as u64, "a number of nothing")?;
         u32::try_from(code).map_err(|_| self.damaged("a number of nothing"))
     }
 
-    /// Bytes with their number before them, and where they begin.
+    /// Reads bytes that come after their number. Also returns their offset.
     pub(super) fn bytes(&mut self) -> Result<(&'a [u8], usize), StoredError> {
         let count = self.count()?;
         let start = self.unpacker.position();

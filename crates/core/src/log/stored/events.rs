@@ -1,63 +1,67 @@
-//! Checking events that come from outside, so that whoever reads them later need not.
+//! Checks events that come from outside, so that later readers need not.
 
 use alloc::vec::Vec;
 
-use crate::json::{Json, Scanner, is_inside_of_string};
-use crate::log::segment::Entry;
+use crate::json::{MAX_DEPTH, Scanner, is_inside_of_string};
+use crate::log::segment::{Entry, SEGMENT_BYTES};
 use crate::log::shape::{HoleKind, Shape, Shapes};
 use crate::pack::Unpacker;
 
-/// What has to be in the bytes of the events of each shape.
+/// Checks the events of each shape.
 #[derive(Debug)]
 pub(super) struct Checks<'a> {
     shapes: Vec<ShapeCheck<'a>>,
     types: usize,
     sources: usize,
-    /// The names of the events that are of no shape.
+    /// The type and source of each event without a shape.
     whole: Vec<(u32, u32)>,
 }
 
 #[derive(Debug)]
 struct ShapeCheck<'a> {
     shape: &'a Shape,
-    /// What may stand in the holes that are kept with the event.
+    /// The kinds of the holes that are stored with the event.
     holes: Vec<HoleKind>,
     has_id: bool,
-    /// Whether the name of the stream stands in a string as it is.
+    /// True if a hole has the name of the stream, which then stands in a string.
     has_subject: bool,
     count: u64,
 }
 
-/// What does not hold.
+/// The description of a problem.
 type Problem = &'static str;
 
 const CUT: Problem = "the end of an event";
 
 impl<'a> Checks<'a> {
-    /// For events of these shapes, with so many types and sources.
+    /// Checks events of these shapes. `types` and `sources` are the numbers of known names.
     pub(super) fn new(shapes: &'a Shapes, (types, sources): (usize, usize)) -> Self {
         let shapes = shapes.iter().map(|(_, shape)| ShapeCheck::new(shape)).collect();
         Self { shapes, types, sources, whole: Vec::new() }
     }
 
-    /// Checks that some bytes are just these events, and notes where each begins; what is wrong and
-    /// where. `plain` tells of each stream whether its name may stand in a string as it is.
+    /// Checks that some bytes begin with these events, or with as many of them as a segment takes,
+    /// and sets the offset of each. Returns how many those are and where they end, or where the
+    /// problem is. `plain` tells for each stream if its name may stand in a string as it is.
     pub(super) fn events(
         &mut self,
         bytes: &[u8],
         entries: &mut [Entry],
         plain: &[bool],
-    ) -> Result<(), (usize, Problem)> {
+    ) -> Result<(usize, usize), (usize, Problem)> {
         let mut unpacker = Unpacker::new(bytes, 0);
-        for entry in entries {
-            // A segment of 4 GiB would have been too large as a whole.
-            entry.start = u32::try_from(unpacker.position()).unwrap_or(u32::MAX);
+        let count = entries.len();
+        for (number, entry) in entries.iter_mut().enumerate() {
+            let start = unpacker.position();
+            if start >= SEGMENT_BYTES {
+                return Ok((number, start));
+            }
+            entry.start = u32::try_from(start).unwrap_or(u32::MAX);
             let is_plain = plain.get(entry.subject as usize) == Some(&true);
             self.event(&mut unpacker, bytes, is_plain)
                 .map_err(|problem| (unpacker.position(), problem))?;
         }
-        let end = unpacker.position();
-        if end == bytes.len() { Ok(()) } else { Err((end, "bytes after the last event")) }
+        Ok((count, unpacker.position()))
     }
 
     #[inline]
@@ -91,8 +95,12 @@ impl<'a> Checks<'a> {
                     HoleKind::Text | HoleKind::Time | HoleKind::Subject => {
                         is_plain_at(bytes, start, content)
                     }
-                    HoleKind::Scalar => is_json(content, |first| !b"\"[{".contains(&first)),
-                    HoleKind::Array => is_json(content, |first| first == b'['),
+                    HoleKind::Scalar => {
+                        begins(content, |first| !b"\"[{".contains(&first)) && is_value(content)
+                    }
+                    // Any other value may take the place of an array. The first release also stored
+                    // the space before it.
+                    HoleKind::Array => is_value(content),
                 };
                 if !is_right {
                     return Err("what does not fit the shape");
@@ -106,7 +114,7 @@ impl<'a> Checks<'a> {
         Ok(())
     }
 
-    /// Checks a record that is kept as it is.
+    /// Checks an event without a shape.
     #[cold]
     fn whole_event(&mut self, unpacker: &mut Unpacker<'_>) -> Result<(), Problem> {
         fn number(unpacker: &mut Unpacker<'_>) -> Result<u64, Problem> {
@@ -126,7 +134,7 @@ impl<'a> Checks<'a> {
         text(take(unpacker, id_len)?)?;
         let raw_len = number(unpacker)? >> 1;
         let raw = text(take(unpacker, raw_len)?)?;
-        let is_whole = |text: &str| Json::parse(text).is_ok_and(|json| json.text() == text);
+        let is_whole = |text: &str| begins(text.as_bytes(), |_| true) && is_value(text.as_bytes());
         let (Ok(start), Ok(end)) = (start, end) else { return Err("data outside of the record") };
         let data = raw.get(start..end).ok_or("data outside of the record")?;
         if !is_whole(raw) || !(data.is_empty() || is_whole(data)) {
@@ -136,12 +144,12 @@ impl<'a> Checks<'a> {
         Ok(())
     }
 
-    /// The shapes with the numbers of their events.
+    /// Returns each shape with the number of its events.
     pub(super) fn counts(&self) -> impl Iterator<Item = (&'a Shape, u64)> {
         self.shapes.iter().map(|check| (check.shape, check.count))
     }
 
-    /// The types and sources of the events that are of no shape.
+    /// Returns the type and source of each event without a shape.
     pub(super) fn whole(&self) -> &[(u32, u32)] {
         &self.whole
     }
@@ -173,7 +181,8 @@ fn text(bytes: &[u8]) -> Result<&str, Problem> {
 const ONES: u64 = 0x0101_0101_0101_0101;
 const HIGHS: u64 = 0x8080_8080_8080_8080;
 
-/// Whether none of eight bytes is a quote, a backslash, a control character or part of another.
+/// Returns true if all of eight bytes are ASCII, and none is a quote, a backslash or a control
+/// character.
 #[inline]
 const fn is_plain_word(word: u64) -> bool {
     const fn below(word: u64, limit: u64) -> u64 {
@@ -183,7 +192,7 @@ const fn is_plain_word(word: u64) -> bool {
     (marks | word) & HIGHS == 0
 }
 
-/// Whether bytes may stand within a string as they are; `content` begins at `start` of `bytes`.
+/// Returns true if `content` may stand in a string as it is. It begins at `start` of `bytes`.
 #[inline]
 fn is_plain_at(bytes: &[u8], start: usize, content: &[u8]) -> bool {
     let mut at = start;
@@ -191,7 +200,7 @@ fn is_plain_at(bytes: &[u8], start: usize, content: &[u8]) -> bool {
     while let Some(eight) = bytes.get(at..).and_then(|rest| rest.first_chunk::<8>()) {
         let word = u64::from_le_bytes(*eight);
         if at + 8 >= end {
-            // What lies behind the end is taken for spaces.
+            // The bytes behind the end count as spaces.
             let behind = u32::try_from(8 * (at + 8 - end)).unwrap_or(64);
             let keep = u64::MAX.checked_shr(behind).unwrap_or(0);
             let last = word & keep | (ONES * 0x20) & !keep;
@@ -205,7 +214,7 @@ fn is_plain_at(bytes: &[u8], start: usize, content: &[u8]) -> bool {
     is_plain(content)
 }
 
-/// Whether bytes may stand within a string as they are.
+/// Returns true if bytes may stand in a string as they are.
 #[cold]
 pub(super) fn is_plain(bytes: &[u8]) -> bool {
     let is_special = |byte: &u8| *byte < 0x20 || *byte == b'"' || *byte == b'\\';
@@ -216,11 +225,15 @@ fn is_escaped(bytes: &[u8]) -> bool {
     core::str::from_utf8(bytes).is_ok_and(is_inside_of_string)
 }
 
-/// Whether bytes are one JSON value, whose first byte is right.
-fn is_json(bytes: &[u8], is_first: impl Fn(u8) -> bool) -> bool {
+/// Returns true if the first byte is no space and `is_right` accepts it.
+fn begins(bytes: &[u8], is_right: impl Fn(u8) -> bool) -> bool {
+    bytes.first().is_some_and(|first| *first > b' ' && is_right(*first))
+}
+
+/// Returns true if bytes are one JSON value, which may have space before it. The record around data
+/// of the greatest depth is deeper than [`MAX_DEPTH`].
+fn is_value(bytes: &[u8]) -> bool {
     let Ok(text) = core::str::from_utf8(bytes) else { return false };
     let mut scanner = Scanner::new(text);
-    bytes.first().is_some_and(|first| is_first(*first) && *first > b' ')
-        && scanner.value().is_ok()
-        && scanner.position() == bytes.len()
+    scanner.value_within(2 * MAX_DEPTH).is_ok() && scanner.position() == bytes.len()
 }

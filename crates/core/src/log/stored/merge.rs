@@ -1,35 +1,43 @@
-//! Stored events into a log.
+//! Adds stored events to a log.
 
 use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::{StoredError, Taken};
-use crate::log::parts::{Part, Place};
+use crate::log::parts::{LogPart, SegmentLocation};
 use crate::log::read::EventText;
 use crate::log::segment::Entry;
-use crate::log::{AppendError, Gap, Key, Log, Names, Recognition, Record, Seen};
+use crate::log::{
+    AppendError, EventKey, Gap, Log, NameTable, Recognition, Record, Seen, Unnamed, sequence_after,
+};
 use crate::{Event, Position};
 
 impl Log {
-    /// Appends stored events but for those that are there already. It takes the segments as they
-    /// are where they fit, and one event after the other where they do not.
+    /// Appends stored events, except those that the log already has. Segments are adopted as they
+    /// are if they fit. Otherwise the events are appended one by one.
     ///
     /// # Errors
     ///
-    /// Why they are not taken; the log is as it was.
+    /// Returns an error if the events are not accepted. The log is then unchanged.
     pub(crate) fn read_stored(&mut self, bytes: &[u8], limit: u64) -> Result<Taken, StoredError> {
-        let stored = Self::from_stored(bytes, limit)?;
+        self.take_stored(Self::from_stored(bytes, limit)?)
+    }
+
+    pub(in crate::log) fn take_stored(&mut self, stored: Self) -> Result<Taken, StoredError> {
         let accepted = stored.len as u64;
         if self.is_untouched() {
             let (seen, origin) = (core::mem::take(&mut self.seen), Rc::clone(&self.origin));
-            *self = Self { origin, seen, storage: self.storage.take(), ..stored };
+            let (storage, receipts) = (self.storage.take(), Rc::clone(&self.receipts));
+            *self = Self { origin, storage, seen, receipts, ..stored };
+            self.chronology.is_broken = true;
             return Ok(Taken { accepted, gaps: self.stored_gaps(), ..Taken::default() });
         }
         self.recognise();
         self.check()?;
         if self.fits(&stored) && self.learn_from(&stored) && self.recognise_all(&stored) {
             self.adopt(stored);
+            self.chronology.is_broken = true;
             return Ok(Taken { accepted, ..Taken::default() });
         }
         self.merge(&stored)
@@ -42,26 +50,27 @@ impl Log {
             && self.shapes.iter().len() == 0
     }
 
-    /// The numbers that sources left out, where all events were stored together.
+    /// Returns the gaps in the sequence numbers of a log whose events were all stored together.
     fn stored_gaps(&self) -> Vec<Gap> {
         let mut gaps = Vec::new();
         let mut latest = self.sequences.clone();
         for (index, source, before) in self.sequenced.iter().rev() {
             let found = core::mem::replace(&mut latest[*source as usize], *before);
             let (Some(found), Some(before)) = (found, before) else { continue };
-            if found > before + 1 {
+            let expected = sequence_after(*before);
+            if found > expected {
                 let source = self.source_name(*source).to_string();
                 let position = Position::new(*index as u64 + 1);
-                gaps.push(Gap { position, source, expected: before + 1, found });
+                gaps.push(Gap { position, source, expected, found });
             }
         }
         gaps.reverse();
         gaps
     }
 
-    /// Whether stored segments can follow as they are, as far as their events are new.
+    /// Returns true if stored segments can follow as they are, provided that their events are new.
     fn fits(&self, stored: &Self) -> bool {
-        let same_code = |mine: &Names, theirs: &Names| {
+        let same_code = |mine: &NameTable, theirs: &NameTable| {
             let is_same = |(code, (name, _)): (usize, (&str, u64))| match mine.code(name) {
                 Some(known) => known as usize == code,
                 None => code >= mine.len(),
@@ -69,6 +78,7 @@ impl Log {
             theirs.iter().enumerate().all(is_same)
         };
         self.room() == 0
+            && self.check_room(stored.len).is_ok()
             && stored.sequenced.is_empty()
             && stored.epoch_of(0) >= self.epoch()
             && same_code(&self.types, &stored.types)
@@ -76,7 +86,8 @@ impl Log {
             && self.shapes.iter().zip(stored.shapes.iter()).all(|(mine, their)| mine.1 == their.1)
     }
 
-    /// Learns names and shapes; whether they have the same numbers here.
+    /// Learns the names and shapes of a stored log. Returns true if the shapes get the same numbers
+    /// here.
     fn learn_from(&mut self, stored: &Self) -> bool {
         for (name, _) in stored.types.iter() {
             self.types.add(name, 0);
@@ -96,7 +107,7 @@ impl Log {
         })
     }
 
-    /// Enters by what events are recognised; whether they are all new. If not, nothing is entered.
+    /// Adds the keys of the stored events, if all of them are new. Returns true if they are.
     fn recognise_all(&mut self, stored: &Self) -> bool {
         self.recognise();
         let keys: Vec<_> = stored.keys(0).collect();
@@ -109,7 +120,7 @@ impl Log {
         is_new
     }
 
-    /// Enters by what the events are recognised that were stored with others that differ.
+    /// Adds the keys of the log's own events, if they are still missing.
     #[cold]
     pub(crate) fn recognise(&mut self) {
         if core::mem::take(&mut self.recognition) != Recognition::Done {
@@ -120,11 +131,12 @@ impl Log {
         }
     }
 
-    /// A copy that shares the events, and whose own are recognised only when need be.
+    /// Returns a copy that shares the events. The keys of its events are computed only when they
+    /// are needed.
     pub(crate) fn fork(&mut self) -> Self {
         self.subjects.share();
         if self.base > Position::START {
-            // What came before is recognised by nothing else.
+            // The keys of the events before `base` cannot be computed again.
             return self.clone();
         }
         let seen = core::mem::take(&mut self.seen);
@@ -134,7 +146,8 @@ impl Log {
         Self { seen: Seen::new(window), recognition: Recognition::Later, ..fork }
     }
 
-    /// Appends events of which it is known that they are new.
+    /// Calls `append` for events that the caller knows to be new. They are not compared with
+    /// earlier ones.
     pub(crate) fn vouch<T>(&mut self, append: impl FnOnce(&mut Self) -> T) -> T {
         let is_later = self.recognition == Recognition::Later;
         if is_later {
@@ -147,18 +160,30 @@ impl Log {
         result
     }
 
-    /// The position of an event that would be recognised if it came again; what came before the log
-    /// is at [`Log::base`].
+    /// Returns the position of the event with this source and id. For an event from before the log,
+    /// returns [`Log::base`].
     pub(crate) fn recognised(&mut self, source: &str, id: &str) -> Option<Position> {
         self.recognise();
-        let code = self.sources.code(source)?;
-        let key = Seen::key(self.seeds[code as usize], id.as_bytes());
-        let back = self.seen.back(key)? as u64;
-        Some(Position::new(self.head().get().saturating_sub(back).max(self.base.get())))
+        self.find_event(source, id)
     }
 
-    /// By what the events from an index on are recognised.
-    pub(in crate::log) fn keys(&self, first: usize) -> impl Iterator<Item = Key> {
+    /// Returns the position of an event like [`Log::recognised`], but does not store missing keys.
+    /// In that case it reads the whole log.
+    pub(crate) fn find_event(&self, source: &str, id: &str) -> Option<Position> {
+        let code = self.sources.code(source)?;
+        let key = Seen::key(self.seeds[code as usize], id.as_bytes());
+        let back = match self.recognition {
+            Recognition::Done => self.seen.back(key)?,
+            Recognition::Later | Recognition::Vouched => {
+                self.len - 1 - self.keys(0).position(|known| known == key)?
+            }
+        };
+        let position = self.head().get().saturating_sub(back as u64);
+        Some(Position::new(position.max(self.base.get())))
+    }
+
+    /// Returns the keys of the events from an index on.
+    pub(in crate::log) fn keys(&self, first: usize) -> impl Iterator<Item = EventKey> {
         let mut id = String::new();
         (first..self.len).map(move |index| {
             let source = self.identity(index, &mut id).unwrap_or_default();
@@ -166,7 +191,8 @@ impl Log {
         })
     }
 
-    /// Takes over the segments of another log whose names and shapes have the same numbers.
+    /// Takes over the segments of another log. Its names and shapes must have the same numbers
+    /// here.
     fn adopt(&mut self, stored: Self) {
         let begin = self.len;
         let mut subjects = Vec::with_capacity(stored.subjects.len());
@@ -179,9 +205,9 @@ impl Log {
                 let start = entry.start;
                 *entry = Entry { start, ..self.next_of(subjects[entry.subject as usize]) };
             }
-            self.parts.push(Part {
+            self.parts.push(LogPart {
                 first: self.len - segment.entries.len(),
-                place: Place::Here(segment),
+                place: SegmentLocation::Here(segment),
             });
         }
         for (code, (_, count)) in (0..).zip(stored.types.iter()) {
@@ -197,7 +223,7 @@ impl Log {
         }
     }
 
-    /// Appends the events of another log, one after the other.
+    /// Appends the events of another log one by one.
     fn merge(&mut self, stored: &Self) -> Result<Taken, StoredError> {
         self.recognise();
         let head = self.head();
@@ -240,15 +266,15 @@ impl Log {
         if let Some(kind) = kind
             && let Some(found) = self.find(kind, event.raw.as_bytes())
             && found.len == event.raw.len()
-            && self.says(found.shape, &event)
+            && self.fits_shape(found.shape, &event)
         {
-            let number = event.id.parse().unwrap_or_default();
+            let unnamed = Unnamed { prefix: &event.id, number: None };
             let bytes = event.raw.as_bytes();
-            if let Some(result) = self.append_found(event.epoch, &found, (bytes, number)) {
+            if let Some(result) = self.append_found(event.epoch, &found, (bytes, unnamed)) {
                 return result;
             }
         }
-        // What is outside of the record is the data of one that has none.
+        // If the data is not a part of the record, the record has none.
         let start = event.data.as_ptr().addr().wrapping_sub(event.raw.as_ptr().addr());
         let data = if start < event.raw.len() { start..start + event.data.len() } else { 0..0 };
         let record = Record {
@@ -264,13 +290,11 @@ impl Log {
         self.append_record(event.epoch, kind, &record)
     }
 
-    /// Whether an event of this shape is one that says the same of itself.
-    fn says(&self, shape: usize, event: &Event<'_>) -> bool {
+    /// Returns true if the shape has the type and the source of the event.
+    fn fits_shape(&self, shape: usize, event: &Event<'_>) -> bool {
         self.shape(shape).is_some_and(|shape| {
             self.types.name(shape.event_type) == event.event_type
                 && self.sources.name(shape.source) == event.source
-                && (shape.id.is_some()
-                    || event.id.parse().is_ok_and(|number: u64| number.to_string() == event.id))
         })
     }
 }

@@ -1,25 +1,22 @@
-//! Bytes as a log of their own.
+//! Reads stored events into a log of their own.
 
 use alloc::vec::Vec;
 
 use super::StoredError;
-use super::blob::Blob;
+use super::blob::StoredReader;
 use super::events::{Checks, is_plain};
-use crate::Epoch;
 use crate::json::Json;
-use crate::log::names::Names;
+use crate::log::names::NameTable;
 use crate::log::segment::{SEGMENT_EVENTS, Segment};
 use crate::log::shape::{EnvelopePaths, MOST_SHAPES};
-use crate::log::{Log, Recognition};
-
-/// Events in memory are fewer than this.
-const MOST_EVENTS: u64 = u32::MAX as u64;
+use crate::log::{Log, MOST_EVENTS, Recognition, sequence_after};
+use crate::{Epoch, Timestamp};
 
 impl Log {
-    /// The log that stored events make by themselves. What repeated events would be recognised by
-    /// is not filled in yet.
-    pub(super) fn from_stored(bytes: &[u8], limit: u64) -> Result<Self, StoredError> {
-        let mut blob = Blob::open(bytes, limit)?;
+    /// Returns a log with these stored events alone. It does not recognise repeated events yet.
+    pub(in crate::log) fn from_stored(bytes: &[u8], limit: u64) -> Result<Self, StoredError> {
+        // Version 2 has the same layout. Only the names of inputs say more.
+        let mut blob = StoredReader::open(bytes, limit)?;
         let mut log = Self { recognition: Recognition::Later, ..Self::default() };
         read_names(&mut blob, &mut log.types)?;
         let sources = blob.count()?;
@@ -43,13 +40,14 @@ impl Log {
         for (index, source, number) in sequences {
             blob.require(index < log.len, "a sequence number without an event")?;
             let before = log.sequences[source as usize].replace(number);
-            blob.require(before.is_none_or(|before| before < number), "a source that counts back")?;
+            let counts_on = before.is_none_or(|before| sequence_after(before) <= number);
+            blob.require(counts_on, "a source that counts back")?;
             log.sequenced.push((index, source, before));
         }
         Ok(log)
     }
 
-    fn read_shapes(&mut self, blob: &mut Blob<'_>) -> Result<(), StoredError> {
+    fn read_shapes(&mut self, blob: &mut StoredReader<'_>) -> Result<(), StoredError> {
         let sources = self.sources.len();
         let kinds = blob.count()?;
         blob.require(kinds <= MOST_SHAPES, "more kinds of records than there may be")?;
@@ -79,9 +77,13 @@ impl Log {
         Ok(())
     }
 
-    fn read_events(&mut self, blob: &mut Blob<'_>, plain: &[bool]) -> Result<(), StoredError> {
+    fn read_events(
+        &mut self,
+        blob: &mut StoredReader<'_>,
+        plain: &[bool],
+    ) -> Result<(), StoredError> {
         let total = blob.number()?;
-        blob.require(total < MOST_EVENTS, "more events than a log may have")?;
+        blob.require(total <= MOST_EVENTS as u64, "more events than a log may have")?;
         let mut left = usize::try_from(total).unwrap_or(usize::MAX);
         let shapes = core::mem::take(&mut self.shapes);
         let mut checks = Checks::new(&shapes, (self.types.len(), self.sources.len()));
@@ -89,8 +91,7 @@ impl Log {
         while left > 0 {
             let count = left.min(SEGMENT_EVENTS);
             left -= count;
-            let segment = self.read_segment(blob, count, &mut next, (&mut checks, plain))?;
-            self.push_segment(segment);
+            self.read_block(blob, count, &mut next, (&mut checks, plain))?;
         }
         for (shape, count) in checks.counts() {
             self.types.add_count(shape.event_type, count);
@@ -104,21 +105,24 @@ impl Log {
         Ok(())
     }
 
-    /// Reads so many events. `next` is the code of the first stream that had none yet.
+    /// Reads `count` events, into one segment or as many as their bytes need. `next` is the number
+    /// of the first stream that had no events yet.
     ///
-    /// It is a function of its own, and called: in WebAssembly, a loop runs to its end in the slow
-    /// code that it began in, and only calls find the quick code that was made meanwhile.
+    /// It must not be inlined. In WebAssembly, a loop runs to its end in the slow code that it
+    /// began in, and only new calls use the fast code that was compiled meanwhile.
     #[inline(never)]
-    fn read_segment(
+    fn read_block(
         &mut self,
-        blob: &mut Blob<'_>,
+        blob: &mut StoredReader<'_>,
         count: usize,
         next: &mut u32,
         (checks, plain): (&mut Checks<'_>, &[bool]),
-    ) -> Result<Segment, StoredError> {
+    ) -> Result<(), StoredError> {
+        let mut first = self.len;
         let base = blob.signed()?;
-        let mut segment =
-            Segment { base, entries: Vec::with_capacity(count), ..Segment::default() };
+        let is_moment = Timestamp::from_millis(base).millis() == base;
+        blob.require(is_moment, "a moment out of range")?;
+        let mut entries = Vec::with_capacity(count);
         for _ in 0..count {
             let before = blob.number()?;
             let subject = u64::from(*next).checked_sub(before);
@@ -126,21 +130,34 @@ impl Log {
             let known = subject.filter(|subject| (*subject as usize) < plain.len());
             let subject = known.ok_or_else(|| blob.damaged("a stream without a name"))?;
             *next += u32::from(before == 0);
-            segment.entries.push(self.next_of(subject));
+            entries.push(self.next_of(subject));
         }
-        let (bytes, at) = blob.bytes()?;
-        checks
-            .events(bytes, &mut segment.entries, plain)
-            .map_err(|(offset, detail)| StoredError::Damaged { offset: at + offset, detail })?;
-        segment.bytes = bytes.to_vec().into();
-        Ok(segment)
+        let (mut bytes, mut at) = blob.bytes()?;
+        let damaged = |offset, detail| StoredError::Damaged { offset, detail };
+        while !entries.is_empty() {
+            let (count, end) = checks
+                .events(bytes, &mut entries, plain)
+                .map_err(|(offset, detail)| damaged(at + offset, detail))?;
+            let later = entries.split_off(count);
+            let (of_these, rest) = bytes.split_at(end);
+            let bytes_of = of_these.to_vec().into();
+            self.push_segment(
+                first,
+                Segment { bytes: bytes_of, entries, base, ..Segment::default() },
+            );
+            (entries, bytes, at, first) = (later, rest, at + end, first + count);
+        }
+        if bytes.is_empty() { Ok(()) } else { Err(damaged(at, "bytes after the last event")) }
     }
 }
 
-/// Reads names that are all different; whether each may stand in a string as it is.
-fn read_names(blob: &mut Blob<'_>, names: &mut Names) -> Result<Vec<bool>, StoredError> {
+/// Reads names that must all be different. Returns for each if it may stand in a string as it is.
+fn read_names(
+    blob: &mut StoredReader<'_>,
+    names: &mut NameTable,
+) -> Result<Vec<bool>, StoredError> {
     let count = blob.count()?;
-    // Room for no more than there can be of usual length, whatever the count says.
+    // Reserve no more than the bytes left have room for, whatever the count says.
     names.reserve(count.min(blob.left() / 8));
     let mut plain = Vec::with_capacity(count);
     while plain.len() < count {
@@ -150,11 +167,11 @@ fn read_names(blob: &mut Blob<'_>, names: &mut Names) -> Result<Vec<bool>, Store
     Ok(plain)
 }
 
-/// Reads names up to a count, in a function of its own as [`Log::read_segment`] is.
+/// Reads names up to a count. Like [`Log::read_block`], it must not be inlined.
 #[inline(never)]
 fn read_some_names(
-    blob: &mut Blob<'_>,
-    names: &mut Names,
+    blob: &mut StoredReader<'_>,
+    names: &mut NameTable,
     plain: &mut Vec<bool>,
     count: usize,
 ) -> Result<(), StoredError> {
@@ -166,7 +183,7 @@ fn read_some_names(
     Ok(())
 }
 
-fn read_epochs(blob: &mut Blob<'_>) -> Result<Vec<(usize, Epoch)>, StoredError> {
+fn read_epochs(blob: &mut StoredReader<'_>) -> Result<Vec<(usize, Epoch)>, StoredError> {
     let mut epochs: Vec<(usize, Epoch)> = Vec::new();
     for _ in 0..blob.count()? {
         let (index, epoch) = (blob.index()?, Epoch::new(blob.number()?));
@@ -177,9 +194,9 @@ fn read_epochs(blob: &mut Blob<'_>) -> Result<Vec<(usize, Epoch)>, StoredError> 
     Ok(epochs)
 }
 
-/// The sequence numbers: the event's index, its source and the number.
+/// Reads the sequence numbers: the event's index, its source and the number.
 fn read_sequences(
-    blob: &mut Blob<'_>,
+    blob: &mut StoredReader<'_>,
     sources: usize,
 ) -> Result<Vec<(usize, u32, u64)>, StoredError> {
     let mut sequences: Vec<(usize, u32, u64)> = Vec::new();

@@ -6,8 +6,10 @@ use alloc::vec::Vec;
 use proptest::prelude::*;
 
 use super::StoredError;
+use crate::json::MAX_DEPTH;
 use crate::log::Log;
 use crate::log::segment::SEGMENT_EVENTS;
+use crate::log::shape::{EnvelopePaths, MOST_SHAPES};
 use crate::{
     AppendError, Digest, Engine, Epoch, Format, Limits, Mapping, NewEvent, Position, Reader,
     Timestamp,
@@ -26,7 +28,7 @@ fn event(id: u64, subject: &str, data: &str) -> NewEvent {
     }
 }
 
-/// All that a log knows.
+/// Returns everything that a log knows, as text.
 fn seen(log: &Log) -> String {
     let events: Vec<_> = log.after(Position::START).collect();
     let types: Vec<_> = log.types().collect();
@@ -43,7 +45,7 @@ fn read_back(pieces: &[Vec<u8>]) -> Log {
     log
 }
 
-/// Records by several mappings, with everything that varies.
+/// Records for several mappings, with all kinds of values.
 fn lines() -> impl Strategy<Value = (usize, String)> {
     let text = prop_oneof![
         4 => "[a-z]{0,20}",
@@ -105,7 +107,7 @@ fn engine_of(lines: &[(usize, String)]) -> Engine {
 
 proptest! {
     #[test]
-    fn what_was_stored_in_any_pieces_comes_back(
+    fn events_stored_in_any_pieces_come_back(
         lines in prop::collection::vec(lines(), 1..60),
         cuts in prop::collection::vec(0_u64..60, 0..4),
         tail in lines(),
@@ -126,7 +128,7 @@ proptest! {
         prop_assert_eq!(seen(back.log()), seen(engine.log()));
         prop_assert_eq!(back.intake().gap_count, engine.intake().gap_count);
 
-        // What comes next is judged alike.
+        // The next record is treated alike.
         let mut readers = [(); 2].map(|()| {
             Reader::new(Format::Ndjson, &mappings()[tail.0], "/tail", Limits::default()).unwrap()
         });
@@ -185,7 +187,7 @@ fn a_damaged_piece_is_refused_and_nothing_changes() {
 }
 
 #[test]
-fn a_piece_that_lies_under_a_right_checksum_breaks_nothing() {
+fn changed_bytes_with_a_correct_checksum_break_nothing() {
     let mut log = Log::new();
     for id in 1..6 {
         log.append(Epoch::new(1), &event(id, "a", "{\"x\":[1],\"y\":2.5,\"t\":\"u\"}")).unwrap();
@@ -249,4 +251,39 @@ fn stored_events_of_a_deposed_leader_are_refused_as_a_whole() {
         "event 2 of those stored: expected an event of e2 or later, found one of e1: fenced"
     );
     assert_eq!(other.head(), Position::new(1));
+}
+
+#[test]
+fn data_as_deep_as_it_may_be_comes_back() {
+    let mut log = Log::new();
+    let deep = ["[".repeat(MAX_DEPTH), "1".into(), "]".repeat(MAX_DEPTH)].concat();
+    for (id, data) in (1..).zip(["[1]", &deep, "[2]", &deep]) {
+        log.append(Epoch::new(1), &event(id, "a", data)).unwrap();
+    }
+    let back = read_back(&[log.store(Position::START)]);
+    assert_eq!(seen(&back), seen(&log));
+}
+
+#[test]
+fn a_source_that_has_come_to_the_last_number_is_read_back() {
+    let lines = (1..4).map(|id| {
+        let last = u64::MAX;
+        format!("{{\"id\":\"{id}\",\"source\":\"/s\",\"type\":\"T\",\"sequence\":\"{last}\"}}")
+    });
+    let engine = engine_of(&lines.map(|line| (0, line)).collect::<Vec<_>>());
+    assert_eq!(engine.head(), Position::new(3));
+    let back = read_back(&[engine.store(Position::START)]);
+    assert_eq!(seen(&back), seen(engine.log()));
+}
+
+#[test]
+fn a_log_that_read_very_many_inputs_is_read_back() {
+    let mut log = Log::new();
+    for number in 0..=MOST_SHAPES {
+        log.kind(&EnvelopePaths::default(), &format!("/{number}"));
+    }
+    log.append(Epoch::new(1), &event(1, "a", "{}")).unwrap();
+    log.append(Epoch::new(1), &event(2, "a", "{}")).unwrap();
+    let back = read_back(&[log.store(Position::START)]);
+    assert_eq!(seen(&back), seen(&log));
 }

@@ -1,28 +1,32 @@
-//! Events of a log as bytes.
+//! Writes events of a log as bytes.
 
 use alloc::vec::Vec;
 
-use super::{MAGIC, VERSION};
+use super::{FIRST_VERSION, MAGIC, VERSION};
 use crate::log::Log;
 use crate::log::segment::{SEGMENT_EVENTS, Segment};
 use crate::pack::{put, put_signed};
 use crate::{Digest, Position};
 
 impl Log {
-    /// The events after a position in Everview's own form, to be read by
-    /// [`crate::Engine::read_stored`]. Pieces fit together best when they begin after a multiple
-    /// of 4,096 events. Empty, which is no stored events at all, if a part of the log cannot be read
-    /// back ([`Log::failure`]).
+    /// Returns the events after a position in Everview's own format, to be read by
+    /// [`crate::Engine::read_stored`]. Pieces fit together best when they begin after a multiple of
+    /// 4,096 events. The result is empty, and thus no stored events at all, if a part of the log
+    /// cannot be read back ([`Log::failure`]).
     pub fn store(&self, after: Position) -> Vec<u8> {
         let first = self.index(after.max(self.base).next()).unwrap_or(self.len);
-        let mut out = Vec::with_capacity(self.memory() / 2 + 64);
+        let mut out = Vec::new();
         out.extend_from_slice(MAGIC);
-        out.extend_from_slice(&VERSION.to_le_bytes());
+        let version = if self.shapes.have_time_formats() { VERSION } else { FIRST_VERSION };
+        out.extend_from_slice(&version.to_le_bytes());
         for names in [&self.types, &self.sources] {
             list(&mut out, names.iter(), |out, (name, _)| put_text(out, name));
         }
         self.store_shapes(&mut out);
         let (subjects, codes) = self.subjects_after(first);
+        // A growing list would need three times the memory for a moment.
+        let names = subjects.iter().map(|code| self.subjects.name(*code));
+        out.reserve(bytes_of(names) + self.event_bytes(first));
         list(&mut out, subjects.iter(), |out, code| put_text(out, self.subjects.name(*code)));
         let epochs: Vec<_> = self.epochs_after(first);
         list(&mut out, epochs.into_iter(), |out, (index, epoch)| {
@@ -39,7 +43,8 @@ impl Log {
         let mut next = 0;
         self.blocks_after(first, |segment| {
             put_signed(&mut out, segment.base);
-            // A stream that is new is told by 0, any other by how long before that it came first.
+            // A new stream is 0. Any other is given by the number of streams that were new since
+            // then, itself included.
             for entry in &segment.entries {
                 let code = codes[entry.subject as usize];
                 put(&mut out, u64::from(next - code));
@@ -56,8 +61,22 @@ impl Log {
         out
     }
 
-    /// The events from an index on, in segments that are full but for the last.
-    fn blocks_after(&self, first: usize, mut tell: impl FnMut(&Segment)) {
+    /// Returns about how many bytes [`Log::store`] makes of all events, and hardly ever fewer.
+    pub fn stored_bytes(&self) -> usize {
+        bytes_of(self.subjects.iter().map(|(name, _)| name)) + self.event_bytes(0)
+    }
+
+    fn event_bytes(&self, first: usize) -> usize {
+        let begin = self.locate(first).map_or(self.parts.len(), |(number, _)| number);
+        let parts = self.parts.get(begin..).unwrap_or_default();
+        let bytes = parts.iter().map(|part| part.place.bytes()).sum::<usize>();
+        // Each event also has the number of its stream.
+        bytes + (self.len - first) * 4
+    }
+
+    /// Calls `write` with the events from an index on, in segments that are full except for the
+    /// last.
+    fn blocks_after(&self, first: usize, mut write: impl FnMut(&Segment)) {
         let mut block = Segment::default();
         let mut index = first;
         while index < self.len {
@@ -67,25 +86,30 @@ impl Log {
             if block.entries.is_empty()
                 && (count == SEGMENT_EVENTS || index == self.len && within == 0)
             {
-                tell(&from);
+                write(&from);
                 continue;
             }
             for (within, place) in from.entries.iter().enumerate().skip(within) {
                 block.copy((&from, within), *place, |shape| self.shapes.get(shape));
                 if block.entries.len() == SEGMENT_EVENTS {
-                    tell(&block);
+                    write(&block);
                     block = Segment::default();
                 }
             }
         }
         if !block.entries.is_empty() {
-            tell(&block);
+            write(&block);
         }
     }
 
-    /// The kinds of records, and the shapes with an example each.
+    /// Writes the kinds of records, and each shape with an example.
     fn store_shapes(&self, out: &mut Vec<u8>) {
-        list(out, self.shapes.kinds(), |out, (paths, input)| {
+        // A log has a kind for each input that it ever read, and most kinds have no shapes.
+        let mut kinds: Vec<usize> = self.shapes.iter().map(|(kind, _)| kind).collect();
+        kinds.sort_unstable();
+        kinds.dedup();
+        list(out, kinds.iter(), |out, kind| {
+            let (paths, input) = self.shapes.kind_of(*kind);
             for path in paths {
                 put(out, path.as_ref().map_or(0, |path| path.len() as u64 + 1));
                 path.iter().flatten().for_each(|name| put_text(out, name));
@@ -93,15 +117,15 @@ impl Log {
             put_text(out, input);
         });
         list(out, self.shapes.iter(), |out, (kind, shape)| {
-            put(out, kind as u64);
+            put(out, kinds.partition_point(|other| *other < kind) as u64);
             put(out, shape.event_type.into());
             put(out, shape.source.into());
             put_text(out, &shape.example());
         });
     }
 
-    /// The streams of the events from an index on, in the order they first appear there, and of
-    /// each stream its place in that order.
+    /// Returns the streams of the events from an index on, in the order of their first appearance
+    /// there, and the place of each stream in that order.
     fn subjects_after(&self, first: usize) -> (Vec<u32>, Vec<u32>) {
         let mut subjects = Vec::new();
         let mut codes = Vec::new();
@@ -119,7 +143,7 @@ impl Log {
         (subjects, codes)
     }
 
-    /// Where each epoch begins among the events from an index on.
+    /// Returns the start of each epoch among the events from an index on.
     fn epochs_after(&self, first: usize) -> Vec<(u64, u64)> {
         let later = self.epochs.iter().filter(|(index, _)| *index > first);
         let begin = (first < self.len).then(|| (0, self.epoch_of(first).get()));
@@ -127,7 +151,8 @@ impl Log {
         begin.into_iter().chain(later).collect()
     }
 
-    /// The events from an index on that have sequence numbers: each with its source and number.
+    /// Returns the events from an index on that have sequence numbers, each with its source and
+    /// number.
     pub(in crate::log) fn sequences_after(&self, first: usize) -> Vec<(u64, u32, u64)> {
         let mut latest = self.sequences.clone();
         let mut sequences = Vec::new();
@@ -141,12 +166,17 @@ impl Log {
     }
 }
 
+/// Returns the size of names with their lengths.
+fn bytes_of<'a>(names: impl Iterator<Item = &'a str>) -> usize {
+    names.map(|name| name.len() + 2).sum()
+}
+
 fn put_text(out: &mut Vec<u8>, text: &str) {
     put(out, text.len() as u64);
     out.extend_from_slice(text.as_bytes());
 }
 
-/// A list: its length, then what `write` writes of each.
+/// Writes a list: its length, and then each item with `write`.
 fn list<T>(
     out: &mut Vec<u8>,
     items: impl ExactSizeIterator<Item = T>,

@@ -1,11 +1,12 @@
-//! What the values of a column are: checked where it is said, told from the clauses where not.
+//! The types of columns: checks values against declared types, and infers the types of other
+//! columns.
 
-use super::plan::{Action, Source};
+use super::plan::{Action, ClauseOperand};
 use crate::cell::{Cell, Dictionary};
 use crate::sql::{EvaluateError, Expr, Function, Operator};
 use crate::{ColumnType, Decimal, Value};
 
-/// The cell as a column of this type has it.
+/// Returns the cell as a column of this type stores it, or an error if it does not fit.
 #[inline]
 pub(super) fn admit(
     column_type: Option<ColumnType>,
@@ -50,18 +51,18 @@ fn admit_value(
     Err(EvaluateError::Type { operation: "type", expected, found: value.kind() })
 }
 
-/// What is known of the values of an expression or a column.
+/// The type of an expression or a column, as far as it is known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
-    /// They are all NULL, so they can be of any type.
+pub(super) enum InferredType {
+    /// All values are NULL, so they fit any type.
     Null,
-    /// Those that are not NULL are of this type.
+    /// All values that are not NULL have this type.
     Of(ColumnType),
     Unknown,
 }
 
-impl Kind {
-    /// What is known of values that are of the one or of the other.
+impl InferredType {
+    /// Returns the type of values that come from either of two expressions.
     pub(super) fn or(self, other: Self) -> Self {
         match (self, other) {
             (Self::Null, kind) | (kind, Self::Null) => kind,
@@ -87,16 +88,19 @@ impl Kind {
         })
     }
 
-    /// What an expression gives, as far as that does not depend on the event's data and the row.
-    pub(super) fn of(expr: &Expr<Source>, dictionary: &Dictionary) -> Self {
+    /// Returns the type of an expression, as far as it does not depend on the event's data or the
+    /// row.
+    pub(super) fn of(expr: &Expr<ClauseOperand>, dictionary: &Dictionary) -> Self {
         match expr {
             Expr::Leaf(source) => match source {
-                Source::Constant(cell) => Self::of_cell(*cell, dictionary),
-                Source::Event(field) => Self::Of(field.column_type()),
-                Source::ItemIndex => Self::Of(ColumnType::Integer),
-                Source::Data(_) | Source::Item(_) | Source::Column(_) | Source::Previous(_) => {
-                    Self::Unknown
-                }
+                ClauseOperand::Constant(cell) => Self::of_cell(*cell, dictionary),
+                ClauseOperand::Event(field) => Self::Of(field.column_type()),
+                ClauseOperand::ItemIndex => Self::Of(ColumnType::Integer),
+                ClauseOperand::Attribute(_)
+                | ClauseOperand::Data(_)
+                | ClauseOperand::Item(_)
+                | ClauseOperand::Column(_)
+                | ClauseOperand::Previous(_) => Self::Unknown,
             },
             Expr::Not(_) | Expr::IsNull(_) | Expr::In(_, _) => Self::Of(ColumnType::Boolean),
             Expr::Negate(inner) => match Self::of(inner, dictionary) {
@@ -120,7 +124,7 @@ impl Kind {
 
     fn of_function(
         function: Function,
-        arguments: &[Expr<Source>],
+        arguments: &[Expr<ClauseOperand>],
         dictionary: &Dictionary,
     ) -> Self {
         match function {
@@ -128,7 +132,8 @@ impl Kind {
                 .iter()
                 .fold(Self::Null, |kind, argument| kind.or(Self::of(argument, dictionary))),
             Function::Instr | Function::Length => Self::Of(ColumnType::Integer),
-            Function::Left
+            Function::Concat
+            | Function::Left
             | Function::Lower
             | Function::Replace
             | Function::Right
@@ -160,11 +165,12 @@ impl Kind {
         }
     }
 
-    /// What an action puts into a column that gets values of this kind.
+    /// Returns the type of a column after an action with values of this type.
     pub(super) fn after(self, action: Action) -> Self {
         match action {
             Action::Append(_) => Self::Of(ColumnType::Text),
-            // The first sum begins at the integer 0, and what is there before is not known here.
+            // The first sum starts at the integer 0, and the earlier values of the column are
+            // unknown here.
             Action::Add if self != Self::Of(ColumnType::Integer) => Self::Unknown,
             _ => self,
         }

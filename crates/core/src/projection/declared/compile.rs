@@ -1,4 +1,4 @@
-//! From a definition's texts to what runs.
+//! Compiles the definition of a table view.
 
 mod bind;
 mod columns;
@@ -7,18 +7,17 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::column::Kind;
-use super::plan::{Action, Change, Compute, Condition, Source, Step};
+use super::column::InferredType;
+use super::plan::{Action, ClauseOperand, ColumnStep, CompiledClause, Compute, Condition};
 use super::{Declared, Each, KeyPart};
 use crate::cell::Dictionary;
-use crate::engine::{DefineError, DefineProblem};
 use crate::projection::Paths;
 use crate::sql::{Expr, Leaf, Name, parse_expr};
-use crate::{Append, Clause, ColumnType, TableDefinition};
-use columns::Columns;
+use crate::{Append, Clause, ColumnType, DefineError, DefineProblem, TableDefinition};
+use columns::TableColumns;
 
 impl Declared {
-    /// Compiles the view `view`, whose paths into the data get their slots in `paths`.
+    /// Compiles the definition of `view`. Its paths into the event's data get slots in `paths`.
     pub(crate) fn compile(
         view: &str,
         definition: &TableDefinition,
@@ -40,13 +39,13 @@ impl Declared {
             .iter()
             .map(|text| compiler.parse("key", text))
             .collect::<Result<Vec<_>, _>>()?;
-        let mut columns = Columns::find(&compiler, definition, &parsed)?;
+        let mut columns = TableColumns::find(&compiler, definition, &parsed)?;
         columns.describe(&mut compiler, definition)?;
         let mut key = Vec::new();
         for (part, (expr, column)) in parsed.iter().zip(&columns.key).enumerate() {
             let expr = compiler.bind("key", expr, None)?;
             if let Some(column) = *column {
-                columns.kinds[column] = Kind::of(&expr, compiler.dictionary);
+                columns.kinds[column] = InferredType::of(&expr, compiler.dictionary);
             }
             let column_type = columns.key_type(part);
             key.push(KeyPart { value: Compute::of(expr), column_type, column: *column });
@@ -63,13 +62,13 @@ impl Declared {
             plan.splice(..0, any.iter().copied());
         }
         let types = columns.types();
-        let Columns { names, key_width: key_columns, defaults, .. } = columns;
+        let TableColumns { names, key_width: key_columns, defaults, .. } = columns;
         let each = slot.zip(compiler.item_paths).map(|(slot, paths)| Each { slot, paths });
         Ok(Self { key, each, columns: names, key_columns, types, defaults, changes, plans, any })
     }
 }
 
-/// The list that a type's changes are in.
+/// Returns the list of changes for an event type.
 fn plan_of<'p>(
     event_type: &str,
     plans: &'p mut Vec<(String, Vec<usize>)>,
@@ -86,7 +85,8 @@ fn plan_of<'p>(
     &mut plans[index].1
 }
 
-/// Where a clause stands: with its number among those of its types, if there are several.
+/// Returns the place of a clause in the definition. It has a number if there are several clauses
+/// for the same types.
 fn place(on: &[(String, Clause)], index: usize) -> String {
     let types = &on[index].0;
     let of_types =
@@ -97,7 +97,7 @@ fn place(on: &[(String, Clause)], index: usize) -> String {
     }
 }
 
-/// The columns that a clause changes, with the verb and the expression of each.
+/// Returns the columns that a clause changes, with the verb and the expression of each.
 fn assignments(clause: &Clause) -> impl Iterator<Item = (&'static str, Action, &str, &str)> {
     let pairs = [
         ("set", Action::Set, &clause.set),
@@ -121,7 +121,7 @@ struct Compiler<'a> {
     view: &'a str,
     paths: &'a mut Paths,
     dictionary: &'a mut Dictionary,
-    /// The paths into an element, if there is one.
+    /// The paths into an array element, if the definition has `each`.
     item_paths: Option<Vec<Name>>,
 }
 
@@ -134,7 +134,7 @@ impl Compiler<'_> {
         parse_expr(text).map_err(|error| self.error(place, error))
     }
 
-    /// The slot of the array that events are unnested by.
+    /// Returns the slot of the array in `each`.
     fn each(&mut self, text: &str) -> Result<usize, DefineError> {
         match self.parse("each", text)? {
             Expr::Leaf(Leaf::Name(name)) if bind::is_data(&name) => Ok(self.paths.json_slot(&name)),
@@ -142,7 +142,7 @@ impl Compiler<'_> {
         }
     }
 
-    /// The types of events that share a clause.
+    /// Returns the event types that share a clause.
     fn event_types<'t>(&self, place: &str, types: &'t str) -> Result<Vec<&'t str>, DefineError> {
         let names: Vec<&str> = types.split(',').map(str::trim).collect();
         for (index, name) in names.iter().enumerate() {
@@ -164,8 +164,8 @@ impl Compiler<'_> {
         &mut self,
         place: String,
         clause: &Clause,
-        columns: &mut Columns,
-    ) -> Result<Change, DefineError> {
+        columns: &mut TableColumns,
+    ) -> Result<CompiledClause, DefineError> {
         self.check_columns(&place, clause)?;
         let when = match &clause.when {
             None => None,
@@ -179,10 +179,11 @@ impl Compiler<'_> {
             let place = format!("{place}.{verb}.{column}");
             let expr = self.expr(&place, text, columns)?;
             expr.for_each_leaf(&mut |source| {
-                is_entangled |= matches!(source, Source::Column(read) if written.contains(read));
+                is_entangled |=
+                    matches!(source, ClauseOperand::Column(read) if written.contains(read));
             });
             let column = columns.index(column);
-            let kind = Kind::of(&expr, self.dictionary).after(action);
+            let kind = InferredType::of(&expr, self.dictionary).after(action);
             columns.kinds[column] = columns.kinds[column].or(kind);
             written.push(column);
             let column_type = columns.declared[column];
@@ -191,12 +192,12 @@ impl Compiler<'_> {
             {
                 return Err(self.error(&place, DefineProblem::ListType { found: other.name() }));
             }
-            steps.push(Step { place, column, action, value: Compute::of(expr), column_type });
+            steps.push(ColumnStep { place, column, action, value: Compute::of(expr), column_type });
         }
-        Ok(Change { place, when, steps, is_entangled, delete: clause.delete })
+        Ok(CompiledClause { place, when, steps, is_entangled, delete: clause.delete })
     }
 
-    /// Checks that no column is changed twice, and that what is said goes together.
+    /// Checks that no column is changed twice, and that the parts of the clause fit together.
     fn check_columns(&self, place: &str, clause: &Clause) -> Result<(), DefineError> {
         let mut seen: Vec<(&str, &'static str)> = Vec::new();
         for (second, _, column, _) in assignments(clause) {
@@ -222,8 +223,8 @@ impl Compiler<'_> {
         &mut self,
         place: &str,
         text: &str,
-        columns: &Columns,
-    ) -> Result<Expr<Source>, DefineError> {
+        columns: &TableColumns,
+    ) -> Result<Expr<ClauseOperand>, DefineError> {
         let parsed = self.parse(place, text)?;
         self.bind(place, &parsed, Some(&columns.names))
     }

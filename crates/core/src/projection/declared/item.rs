@@ -1,22 +1,22 @@
-//! Elements of an array that an event is unnested by.
+//! The elements of the array in `each`, for which an event is folded one by one.
 
 use crate::cell::{Cell, Dictionary};
 use crate::json::{Elements, Json};
 use crate::projection::field;
-use crate::sql::{EvaluateError, Name, Step};
+use crate::sql::{EvaluateError, Name, PathStep};
 
 /// The element that is being folded.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Item<'a> {
-    /// Its place in the array, from 0.
+pub(super) struct ArrayItem<'a> {
+    /// Its index in the array.
     pub(super) index: usize,
     pub(super) element: Json<'a>,
-    /// The paths into it, by their numbers. Their first step is `item`.
+    /// The paths into it, by number. Their first step is `item`.
     pub(super) paths: &'a [Name],
 }
 
-impl Item<'_> {
-    /// What the element has at a path: NULL if it has nothing.
+impl ArrayItem<'_> {
+    /// Returns the value at a path, or NULL if there is none.
     pub(super) fn value(
         &self,
         path: usize,
@@ -26,8 +26,8 @@ impl Item<'_> {
         let mut json = self.element;
         for step in &name.steps[1..] {
             let found = match step {
-                Step::Field(field) => json.get(field),
-                Step::Element(index) => json.elements().nth(*index),
+                PathStep::Field(field) => json.get(field),
+                PathStep::Element(index) => json.elements().nth(*index),
             };
             let Some(found) = found else { return Ok(Cell::NULL) };
             json = found;
@@ -36,7 +36,7 @@ impl Item<'_> {
     }
 }
 
-/// The elements of what should be an array. An event may have none.
+/// Returns the elements of an array, or none if the event has no array.
 pub(super) fn elements(json: Option<Json<'_>>) -> Result<Option<Elements<'_>>, EvaluateError> {
     let Some(json) = json.filter(|json| !json.is_null()) else { return Ok(None) };
     let found = match json.text().as_bytes().first() {

@@ -1,4 +1,4 @@
-//! Columns that are lists: the text of a JSON array.
+//! Columns that are lists. They hold the text of a JSON array.
 
 use alloc::string::{String, ToString as _};
 
@@ -7,8 +7,8 @@ use crate::cell::{Cell, Dictionary};
 use crate::json::{Json, quote};
 use crate::sql::EvaluateError;
 
-/// The list with one more element at its end, and without as many at its beginning as are beyond
-/// the limit. NULL is the empty list, and appending NULL changes nothing.
+/// Appends an element to a list, and removes as many from its start as exceed the limit. NULL is
+/// the empty list. Appending NULL changes nothing.
 pub(super) fn append(
     list: Cell,
     value: Cell,
@@ -34,7 +34,7 @@ pub(super) fn append(
     Ok(dictionary.text(&out))
 }
 
-/// The array that a value is.
+/// Returns the JSON array in a value, if it is one.
 fn inside(list: &Value) -> Option<Json<'_>> {
     match list {
         Value::Null => Some(Json::NULL),

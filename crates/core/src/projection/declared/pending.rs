@@ -1,4 +1,4 @@
-//! The rows that one event changes, until it has decided on all of them.
+//! The rows that one event changes, until all its changes are known.
 
 use alloc::vec::Vec;
 
@@ -10,15 +10,15 @@ use crate::table::Slot;
 
 /// Rows that are not in the table yet.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Pending {
+pub(super) struct PendingRows {
     rows: Vec<RowState>,
-    /// Their cells, one row after the other.
+    /// The cells of the rows, one row after the other.
     cells: Vec<Cell>,
-    /// Their numbers, for finding those that an event comes to again.
+    /// The index of each row, for events that come to a row again.
     by_slot: HashMap<Slot, usize, FixedState>,
 }
 
-/// What becomes of a row.
+/// The state of a row.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct RowState {
     slot: Slot,
@@ -33,7 +33,7 @@ impl RowState {
     }
 }
 
-impl Pending {
+impl PendingRows {
     #[inline]
     pub(super) fn clear(&mut self) {
         self.rows.clear();
@@ -43,8 +43,8 @@ impl Pending {
         }
     }
 
-    /// Adds a row and gives its number. One that is not there yet has no cells before it is asked
-    /// for by [`Pending::row`].
+    /// Adds a row and returns its index. A row that is not in the table gets its cells when
+    /// [`PendingRows::row`] is called.
     #[inline]
     pub(super) fn add(&mut self, slot: Slot, row: Option<&[Cell]>) -> usize {
         self.rows.push(RowState { slot, is_there: row.is_some(), is_changed: false });
@@ -52,7 +52,7 @@ impl Pending {
         self.rows.len() - 1
     }
 
-    /// The number of a row, and whether it was added just now.
+    /// Returns the index of a row, and true if the row was just added.
     pub(super) fn find_or_add(&mut self, slot: Slot, row: Option<&[Cell]>) -> (usize, bool) {
         if let Some(index) = self.by_slot.get(&slot) {
             return (*index, false);
@@ -62,7 +62,7 @@ impl Pending {
         (index, true)
     }
 
-    /// A row of so many columns.
+    /// Returns a row of `width` columns.
     #[inline]
     pub(super) fn row(&mut self, index: usize, width: usize) -> (&mut RowState, &mut [Cell]) {
         let end = (index + 1) * width;
@@ -72,7 +72,7 @@ impl Pending {
         (&mut self.rows[index], &mut self.cells[end - width..end])
     }
 
-    /// The rows that something was done to, in the order in which the event came to them.
+    /// Returns the changed rows, in the order in which the event came to them.
     #[inline]
     pub(super) fn changed(&self, width: usize) -> impl Iterator<Item = (Slot, Option<&[Cell]>)> {
         let cells = move |index: usize| &self.cells[index * width..(index + 1) * width];

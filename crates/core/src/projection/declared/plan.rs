@@ -1,11 +1,11 @@
-//! Clauses as what runs: the common ones flat, so that they read cells and write cells and do
-//! nothing else.
+//! The compiled clauses of table views. Common expressions are stored flat, so that they run
+//! without recursion.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::column::admit;
-use super::item::Item;
+use super::item::ArrayItem;
 use super::list;
 use crate::ColumnType;
 use crate::cell::{Cell, Dictionary};
@@ -13,55 +13,58 @@ use crate::event::{EventField, whole};
 use crate::projection::{EventScope, ProjectError};
 use crate::sql::{EvaluateError, Expr, Operator, Scope, binary};
 
-/// Where an expression of a table view takes a value from.
+/// The source of a value in an expression of a table view.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Source {
+pub(super) enum ClauseOperand {
     Event(EventField),
+    /// An attribute that not all events have, by its number.
+    Attribute(usize),
     /// A slot of the event's data.
     Data(usize),
-    /// A path into the element.
+    /// A path into the array element, by its number.
     Item(usize),
-    /// The element's place in its array.
+    /// The index of the element in its array.
     ItemIndex,
-    /// A column of the row as it is.
+    /// A column of the row in its current state.
     Column(usize),
-    /// A column of the row as it was before the event.
+    /// A column of the row before the event.
     Previous(usize),
     Constant(Cell),
 }
 
-/// What an expression of a clause finds.
-pub(super) struct RowScope<'s, 'a> {
+/// The values that the expressions of a clause can use.
+pub(super) struct ClauseScope<'s, 'a> {
     pub(super) event: &'s mut EventScope<'a>,
-    pub(super) item: Option<Item<'s>>,
-    /// The row as it is; one that is not there has its key and its defaults.
+    pub(super) item: Option<ArrayItem<'s>>,
+    /// The current row. A new row has its key and the defaults.
     pub(super) row: &'s mut [Cell],
-    /// The row before the event, if it was there.
+    /// The row before the event, if it existed.
     pub(super) previous: Option<&'s [Cell]>,
 }
 
-impl<'s, 'a> RowScope<'s, 'a> {
-    /// Before the row is known.
-    pub(super) fn new(event: &'s mut EventScope<'a>, item: Option<Item<'s>>) -> Self {
+impl<'s, 'a> ClauseScope<'s, 'a> {
+    /// Creates a scope without a row, for computing the key.
+    pub(super) fn new(event: &'s mut EventScope<'a>, item: Option<ArrayItem<'s>>) -> Self {
         Self { event, item, row: &mut [], previous: None }
     }
 }
 
-impl Scope<Source> for RowScope<'_, '_> {
+impl Scope<ClauseOperand> for ClauseScope<'_, '_> {
     #[inline]
-    fn leaf(&mut self, source: &Source) -> Result<Cell, EvaluateError> {
+    fn leaf(&mut self, source: &ClauseOperand) -> Result<Cell, EvaluateError> {
         let event = &mut *self.event;
         Ok(match *source {
-            Source::Constant(cell) => cell,
-            Source::Data(slot) => event.data(slot)?,
-            Source::Column(index) => self.row[index],
-            Source::Previous(index) => self.previous.map_or(Cell::NULL, |row| row[index]),
-            Source::Event(field) => event.field(field),
-            Source::Item(path) => match &self.item {
+            ClauseOperand::Constant(cell) => cell,
+            ClauseOperand::Data(slot) => event.data(slot)?,
+            ClauseOperand::Column(index) => self.row[index],
+            ClauseOperand::Previous(index) => self.previous.map_or(Cell::NULL, |row| row[index]),
+            ClauseOperand::Event(field) => event.field(field),
+            ClauseOperand::Attribute(number) => event.attribute(number)?,
+            ClauseOperand::Item(path) => match &self.item {
                 Some(item) => item.value(path, event.dictionary)?,
                 None => Cell::NULL,
             },
-            Source::ItemIndex => match &self.item {
+            ClauseOperand::ItemIndex => match &self.item {
                 Some(item) => event.dictionary.integer(whole(item.index as u64)),
                 None => Cell::NULL,
             },
@@ -73,16 +76,16 @@ impl Scope<Source> for RowScope<'_, '_> {
     }
 }
 
-/// How a value is computed. What is not a leaf or two of them is walked as a tree.
+/// A compiled expression. All but the simplest ones are trees.
 #[derive(Debug, Clone)]
 pub(super) enum Compute {
-    Leaf(Source),
-    Binary(Operator, Source, Source),
-    Tree(Expr<Source>),
+    Leaf(ClauseOperand),
+    Binary(Operator, ClauseOperand, ClauseOperand),
+    Tree(Expr<ClauseOperand>),
 }
 
 impl Compute {
-    pub(super) fn of(expr: Expr<Source>) -> Self {
+    pub(super) fn of(expr: Expr<ClauseOperand>) -> Self {
         match expr {
             Expr::Leaf(source) => Self::Leaf(source),
             Expr::Binary(operator, a, b) if !matches!(operator, Operator::And | Operator::Or) => {
@@ -96,7 +99,7 @@ impl Compute {
     }
 
     #[inline]
-    pub(super) fn compute(&self, scope: &mut RowScope<'_, '_>) -> Result<Cell, EvaluateError> {
+    pub(super) fn compute(&self, scope: &mut ClauseScope<'_, '_>) -> Result<Cell, EvaluateError> {
         match self {
             Self::Leaf(source) => scope.leaf(source),
             Self::Binary(operator, a, b) => {
@@ -108,16 +111,16 @@ impl Compute {
     }
 }
 
-/// When a clause applies.
+/// The condition of a clause.
 #[derive(Debug, Clone)]
 pub(super) enum Condition {
-    /// Two leaves compare so.
-    Compare(Operator, Source, Source),
-    Tree(Expr<Source>),
+    /// A comparison of two leaves.
+    Compare(Operator, ClauseOperand, ClauseOperand),
+    Tree(Expr<ClauseOperand>),
 }
 
 impl Condition {
-    pub(super) fn of(expr: Expr<Source>) -> Self {
+    pub(super) fn of(expr: Expr<ClauseOperand>) -> Self {
         match Compute::of(expr) {
             Compute::Binary(operator, a, b) if is_comparison(operator) => {
                 Self::Compare(operator, a, b)
@@ -131,15 +134,19 @@ impl Condition {
     }
 
     #[inline]
-    fn holds(&self, scope: &mut RowScope<'_, '_>) -> Result<bool, EvaluateError> {
+    fn holds(&self, scope: &mut ClauseScope<'_, '_>) -> Result<bool, EvaluateError> {
         match self {
             Self::Compare(operator, a, b) => {
                 let (a, b) = (scope.leaf(a)?, scope.leaf(b)?);
-                // One text has one cell.
+                let dictionary = &mut *scope.event.dictionary;
                 match operator {
-                    Operator::Equal if a.is_text() && b.is_text() => Ok(a == b),
-                    Operator::NotEqual if a.is_text() && b.is_text() => Ok(a != b),
-                    _ => Ok(binary(*operator, a, b, scope.event.dictionary)? == Cell::TRUE),
+                    Operator::Equal if a.is_text() && b.is_text() => {
+                        Ok(dictionary.is_same_text(a, b))
+                    }
+                    Operator::NotEqual if a.is_text() && b.is_text() => {
+                        Ok(!dictionary.is_same_text(a, b))
+                    }
+                    _ => Ok(binary(*operator, a, b, dictionary)? == Cell::TRUE),
                 }
             }
             Self::Tree(expr) => expr.is_true("when", scope),
@@ -159,19 +166,19 @@ fn is_comparison(operator: Operator) -> bool {
     )
 }
 
-/// What is done to a column.
+/// The effect of a clause on a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Action {
     Set,
     Add,
     Max,
     Min,
-    /// To a list of at most so many elements.
+    /// Appends to a list of at most this many elements.
     Append(usize),
 }
 
 impl Action {
-    /// What a column becomes.
+    /// Returns the new value of a column.
     #[inline]
     fn result(
         self,
@@ -191,11 +198,11 @@ impl Action {
     }
 }
 
-/// A sum in which a missing number counts as 0.
+/// Returns a sum in which NULL counts as 0.
 #[inline]
 fn sum(before: Cell, amount: Cell, dictionary: &mut Dictionary) -> Result<Cell, EvaluateError> {
     if let (Some(a), Some(b)) = (before.small_integer(), amount.small_integer()) {
-        // Two integers of 61 bits have a sum of 64.
+        // The sum of two integers of 61 bits fits 64 bits.
         return Ok(dictionary.integer(a + b));
     }
     let zero = dictionary.integer(0);
@@ -203,21 +210,21 @@ fn sum(before: Cell, amount: Cell, dictionary: &mut Dictionary) -> Result<Cell, 
     binary(Operator::Add, or_zero(before), or_zero(amount), dictionary)
 }
 
-/// What a clause does to one column.
+/// The change of one column by a clause.
 #[derive(Debug, Clone)]
-pub(super) struct Step {
-    /// Where it stands, such as `on.OrderPlaced.set.status`.
+pub(super) struct ColumnStep {
+    /// The place in the definition, such as `on.OrderPlaced.set.status`.
     pub(super) place: String,
     pub(super) column: usize,
     pub(super) action: Action,
     pub(super) value: Compute,
-    /// What the column must be.
+    /// The declared type of the column.
     pub(super) column_type: Option<ColumnType>,
 }
 
-impl Step {
+impl ColumnStep {
     #[inline]
-    fn run(&self, scope: &mut RowScope<'_, '_>) -> Result<Cell, ProjectError> {
+    fn run(&self, scope: &mut ClauseScope<'_, '_>) -> Result<Cell, ProjectError> {
         let result = self.value.compute(scope).and_then(|value| {
             let dictionary = &mut *scope.event.dictionary;
             let result = self.action.result(scope.row[self.column], value, dictionary)?;
@@ -227,34 +234,34 @@ impl Step {
     }
 }
 
-/// A clause.
+/// A compiled clause.
 #[derive(Debug, Clone)]
-pub(super) struct Change {
-    /// Where it stands, such as `on.OrderPlaced`.
+pub(super) struct CompiledClause {
+    /// The place in the definition, such as `on.OrderPlaced`.
     pub(super) place: String,
     pub(super) when: Option<Condition>,
-    pub(super) steps: Vec<Step>,
-    /// Whether a step reads a column that one before it writes.
+    pub(super) steps: Vec<ColumnStep>,
+    /// True if a step reads a column that an earlier step writes.
     pub(super) is_entangled: bool,
     pub(super) delete: bool,
 }
 
-/// What a clause did to a row.
+/// The effect of a clause on a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Effect {
-    /// Nothing: its condition did not hold.
+    /// The condition was not met, so nothing changed.
     None,
-    /// The row is there with what it wrote.
+    /// The row exists, with the changes of the clause.
     Kept,
     Deleted,
 }
 
-impl Change {
-    /// Takes the row through the clause, all of whose expressions see it as it was before.
+impl CompiledClause {
+    /// Applies the clause to the row. All its expressions see the row as it was before.
     #[inline]
     pub(super) fn apply(
         &self,
-        scope: &mut RowScope<'_, '_>,
+        scope: &mut ClauseScope<'_, '_>,
         staged: &mut Vec<Cell>,
     ) -> Result<Effect, ProjectError> {
         if let Some(when) = &self.when {
@@ -283,5 +290,56 @@ impl Change {
             }
         }
         Ok(Effect::Kept)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::format;
+
+    use crate::{Clause, Definitions, Engine, Epoch, NewEvent, TableDefinition, ViewDefinition};
+
+    /// Returns true if a clause with this condition applies to an event with these texts.
+    fn holds(when: &str, x: &str, y: &str) -> bool {
+        let clause = Clause { when: Some(when.into()), ..Clause::default() };
+        let table = TableDefinition {
+            key: ["data.x".into()].into(),
+            on: [("Compared".into(), clause)].into(),
+            ..TableDefinition::default()
+        };
+        let views = [("v".into(), ViewDefinition::Table(table))].into();
+        let mut engine = Engine::default();
+        engine.define(&Definitions { views, ..Definitions::default() }).unwrap();
+        let event = NewEvent {
+            id: "1".into(),
+            source: "/test".into(),
+            event_type: "Compared".into(),
+            subject: "s".into(),
+            time: None,
+            data: format!(r#"{{"x":"{x}","y":"{y}"}}"#),
+        };
+        engine.append(Epoch::new(1), &event).unwrap();
+        engine.view("v").unwrap().rows().count() == 1
+    }
+
+    #[test]
+    fn a_lone_comparison_treats_texts_like_one_in_a_larger_condition() {
+        for (x, y, is_equal) in [
+            ("2026-01-02T10:00:00Z", "2026-01-02T11:00:00.000+01:00", true),
+            ("2026-01-02T10:00:00.000Z", "2026-01-02 10:00:00Z", true),
+            ("2026-01-02T10:00:00Z", "2026-01-02T10:00:00+01:00", false),
+            ("2026-01-02T10:00:00Z", "a", false),
+            ("a", "a", true),
+            ("a", "b", false),
+        ] {
+            for (when, expected) in [
+                ("data.x = data.y", is_equal),
+                ("(data.x = data.y) AND TRUE", is_equal),
+                ("data.x <> data.y", !is_equal),
+                ("(data.x <> data.y) AND TRUE", !is_equal),
+            ] {
+                assert_eq!(holds(when, x, y), expected, "{when} with {x} and {y}");
+            }
+        }
     }
 }

@@ -1,26 +1,26 @@
-//! Which clause wrote a cell.
+//! Finds the clause that wrote a cell.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::item::{self, Item};
-use super::plan::{Effect, RowScope};
+use super::item::{self, ArrayItem};
+use super::plan::{ClauseScope, Effect};
 use super::{Declared, EventScope};
 use crate::cell::Cell;
 use crate::table::{Slot, Table};
 
-/// The cell that is asked about, as it was before the event.
+/// The cell to explain, and its row before the event.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Traced<'a> {
     pub(crate) slot: Slot,
     pub(crate) before: Option<&'a [Cell]>,
-    /// None asks why the row came.
+    /// None asks for the clause that created the row.
     pub(crate) column: Option<usize>,
 }
 
 impl Declared {
-    /// Where the clause stands that wrote a cell last when the event was folded, such as
-    /// `on.OrderPlaced.set.status`: the event is folded into the row once more, beside the table.
+    /// Returns the place of the clause that wrote a cell last when the event was folded, such as
+    /// `on.OrderPlaced.set.status`. Folds the event once more, into a copy of the row.
     pub(crate) fn trace(
         &self,
         plan: usize,
@@ -35,12 +35,14 @@ impl Declared {
         };
         let plan = self.plans.get(plan).map_or(&self.any, |(_, plan)| plan);
         match &self.each {
-            None => self.trace_row(plan, RowScope::new(event, None), (traced, table), &mut tracing),
+            None => {
+                self.trace_row(plan, ClauseScope::new(event, None), (traced, table), &mut tracing);
+            }
             Some(each) => {
                 let elements = item::elements(event.json(each.slot)).ok().flatten();
                 for (index, element) in elements.into_iter().flatten().enumerate() {
-                    let item = Item { index, element, paths: &each.paths };
-                    let scope = RowScope::new(event, Some(item));
+                    let item = ArrayItem { index, element, paths: &each.paths };
+                    let scope = ClauseScope::new(event, Some(item));
                     self.trace_row(plan, scope, (traced, table), &mut tracing);
                 }
             }
@@ -51,7 +53,7 @@ impl Declared {
     fn trace_row(
         &self,
         plan: &[usize],
-        scope: RowScope<'_, '_>,
+        scope: ClauseScope<'_, '_>,
         (traced, table): (Traced<'_>, &Table),
         tracing: &mut Tracing,
     ) {
@@ -87,7 +89,7 @@ impl Declared {
     }
 }
 
-/// A row on its way through the clauses.
+/// A copy of the row, to which the clauses are applied.
 struct Tracing {
     row: Vec<Cell>,
     is_there: bool,

@@ -1,57 +1,84 @@
-//! What makes rows of several views belong together.
+//! Binds the joins of a SELECT to the columns of its sources.
 
 use alloc::boxed::Box;
+use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
-use super::{Branch, Names, Shape};
+use super::{Branch, SelectNames, SourceShape, names};
 use crate::order;
-use crate::query::join::{Join, Parts};
-use crate::query::{JOINED, Operand, Plan};
-use crate::sql::{Expr, Leaf, Operator, Select, SqlError};
+use crate::query::join::{Join, JoinParts};
+use crate::query::{JOINED, Operand, ResultPlan};
+use crate::sql::{Expr, JoinConstraint, Leaf, Operator, Select, SqlError};
 
 /// The joins of a SELECT, over the columns of all its inputs.
 pub(super) struct Joins {
-    joins: Vec<Bound>,
+    joins: Vec<BoundJoin>,
 }
 
-struct Bound {
-    /// What must be equal, of the left side and of the right one.
+struct BoundJoin {
+    /// Pairs of expressions that must be equal: those over the left side and those over the right.
     equal: [Vec<Expr<Operand>>; 2],
+    /// The rest of the condition.
     residual: Option<Expr<Operand>>,
     is_left: bool,
 }
 
 impl Joins {
-    pub(super) fn bind(select: &Select, names: &mut Names<'_>) -> Result<Self, SqlError> {
+    pub(super) fn bind(select: &Select, names: &mut SelectNames<'_>) -> Result<Self, SqlError> {
         let mut joins = Vec::new();
         let mut later = names.inputs.split_off(1);
         for clause in &select.joins {
-            names.inputs.push(later.remove(0));
-            let border = names.inputs[names.inputs.len() - 1].start;
-            let mut parts = Vec::new();
-            conjuncts(&clause.on, &mut parts);
+            let mut input = later.remove(0);
+            let border = input.start;
             let (mut equal, mut residual) = ([Vec::new(), Vec::new()], None);
+            let same = match &clause.on {
+                JoinConstraint::Using(same) => same.clone(),
+                JoinConstraint::Natural => names.shared(&input),
+                JoinConstraint::Condition(_) | JoinConstraint::Every => Vec::new(),
+            };
+            for name in &same {
+                let left = names.column(name)?;
+                let right = names::find(input.columns, &name.to_string())
+                    .ok_or_else(|| SqlError::unknown_column(name, input.columns))?;
+                equal[0].push(Expr::Leaf(Operand::Column(left)));
+                equal[1].push(Expr::Leaf(Operand::Column(border + right)));
+                input.merged.push(right);
+            }
+            names.inputs.push(input);
+            let mut parts = Vec::new();
+            match (&clause.on, &select.filter) {
+                (JoinConstraint::Condition(on), _) => conjuncts(on, &mut parts),
+                // Equalities in WHERE serve as join conditions, so that not all pairs of rows are
+                // compared.
+                (JoinConstraint::Every, Some(filter)) if !clause.source.is_helper => {
+                    conjuncts(filter, &mut parts);
+                }
+                _ => {}
+            }
+            let is_condition = matches!(clause.on, JoinConstraint::Condition(_));
             for part in parts {
-                let part = names.scalar(part)?;
+                let part = match names.scalar(part) {
+                    // The part may name a source that is joined later.
+                    Err(_) if !is_condition => continue,
+                    part => part?,
+                };
                 match equality(part, border) {
                     Ok([left, right]) => {
                         equal[0].push(left);
                         equal[1].push(right);
                     }
-                    Err(part) => residual = Some(and(residual, part)),
+                    Err(part) if is_condition => residual = Some(and(residual, part)),
+                    Err(_) => {}
                 }
             }
-            if equal[0].is_empty() {
-                let construct = "JOIN without an equality between its sides";
-                return Err(SqlError::unsupported(construct, clause.source.offset));
-            }
-            joins.push(Bound { equal, residual, is_left: clause.is_left });
+            joins.push(BoundJoin { equal, residual, is_left: clause.is_left });
         }
         Ok(Self { joins })
     }
 
-    /// Gives the branch its joins, and sees to it that they carry only the columns that matter.
-    pub(super) fn finish(self, branch: &mut Branch, shapes: &[Shape<'_>]) {
+    /// Adds the joins to the branch and renumbers the columns, so that joins carry only the columns
+    /// in use.
+    pub(super) fn finish(self, branch: &mut Branch, shapes: &[SourceShape<'_>]) {
         let mut joins = self.joins;
         let mut used = Vec::new();
         for_each_expr(branch, &mut joins, &mut |expr| {
@@ -90,14 +117,14 @@ impl Joins {
                 (shapes[index + 1].key_width, branch.reads[index + 1].len());
             let [left_equal, mut right_equal] = join.equal;
             for expr in &mut right_equal {
-                // The right side knows only its own columns.
+                // On the right side, columns count from the start of that side.
                 expr.for_each_leaf_mut(&mut |operand| {
                     if let Operand::Column(column) = operand {
                         *column -= width;
                     }
                 });
             }
-            branch.joins.push(Join::new(Parts {
+            branch.joins.push(Join::new(JoinParts {
                 sides: [(key, width, left_equal), (right_key, right_width, right_equal)],
                 residual: join.residual,
                 is_left: join.is_left,
@@ -110,25 +137,25 @@ impl Joins {
     }
 }
 
-/// Shows each expression over the columns of the inputs.
+/// Calls `see` with each expression over the columns of the sources.
 fn for_each_expr(
     branch: &mut Branch,
-    joins: &mut [Bound],
+    joins: &mut [BoundJoin],
     see: &mut impl FnMut(&mut Expr<Operand>),
 ) {
     for join in joins {
         join.equal.iter_mut().flatten().chain(&mut join.residual).for_each(&mut *see);
     }
     match &mut branch.plan {
-        Plan::Each(filter) => filter.iter_mut().chain(&mut branch.items.exprs).for_each(see),
-        Plan::Group(group) => {
+        ResultPlan::Each(filter) => filter.iter_mut().chain(&mut branch.items.exprs).for_each(see),
+        ResultPlan::Group(group) => {
             group.filter.iter_mut().chain(&mut group.keys).for_each(&mut *see);
             group.aggregates.arguments().for_each(see);
         }
     }
 }
 
-/// The parts of a condition that must all hold.
+/// Collects the operands of the ANDs in a condition.
 fn conjuncts<'e>(expr: &'e Expr<Leaf>, parts: &mut Vec<&'e Expr<Leaf>>) {
     if let Expr::Binary(Operator::And, a, b) = expr {
         conjuncts(a, parts);
@@ -138,7 +165,8 @@ fn conjuncts<'e>(expr: &'e Expr<Leaf>, parts: &mut Vec<&'e Expr<Leaf>>) {
     }
 }
 
-/// The two sides of an equality between columns before `border` and columns from there on.
+/// Returns the two sides of an equality between the columns before `border` and those from there
+/// on. Returns other expressions unchanged as the error.
 fn equality(expr: Expr<Operand>, border: usize) -> Result<[Expr<Operand>; 2], Expr<Operand>> {
     let side = |expr: &Expr<Operand>| {
         let (mut left, mut right) = (false, false);

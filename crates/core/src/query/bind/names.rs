@@ -1,4 +1,4 @@
-//! What the names in a statement mean.
+//! Resolves the names in a statement.
 
 use alloc::borrow::Cow;
 use alloc::string::{String, ToString as _};
@@ -9,31 +9,44 @@ use crate::Value;
 use crate::cell::Dictionary;
 use crate::query::Operand;
 use crate::query::aggregate::Aggregates;
-use crate::sql::{Aggregate, Expr, Function, Item, Leaf, Name, Select, SqlError, SqlProblem, Step};
+use crate::sql::{
+    Aggregate, Expr, Function, Leaf, Name, PathStep, Select, SelectItem, SqlError, SqlProblem,
+};
 
-/// A view that is read.
+/// A source of the SELECT.
 #[derive(Debug)]
 pub(super) struct Input<'a> {
     pub(super) qualifier: String,
     pub(super) columns: &'a [String],
-    /// How many columns those before it have.
+    /// The number of columns of the sources before it.
     pub(super) start: usize,
+    /// True if it was joined for a subquery.
+    pub(super) is_helper: bool,
+    /// The columns that USING merged with those of an earlier source.
+    pub(super) merged: Vec<usize>,
 }
 
-/// The names of a `SELECT`, and what is found on the way through its expressions.
-pub(super) struct Names<'a> {
+impl Input<'_> {
+    /// Returns true if a name without a qualifier can refer to this column.
+    fn is_plain(&self, column: usize) -> bool {
+        !self.is_helper && !self.merged.contains(&column)
+    }
+}
+
+/// Resolves the names of a `SELECT`, and collects its aggregates.
+pub(super) struct SelectNames<'a> {
     pub(super) inputs: Vec<Input<'a>>,
     dictionary: &'a mut Dictionary,
-    /// Where the SELECT stands.
+    /// The position of the SELECT in the text.
     offset: usize,
-    /// The result's columns, once they may be meant.
+    /// The names and expressions of the result's columns, once names can refer to them.
     pub(super) aliases: Option<(Vec<String>, Vec<Expr<Leaf>>)>,
-    /// What rows are grouped by, if they are.
+    /// The expressions to group by, if the SELECT has groups.
     pub(super) group: Option<Vec<Expr<Operand>>>,
     pub(super) aggregates: Aggregates,
 }
 
-impl<'a> Names<'a> {
+impl<'a> SelectNames<'a> {
     pub(super) fn new(
         inputs: Vec<Input<'a>>,
         dictionary: &'a mut Dictionary,
@@ -43,7 +56,7 @@ impl<'a> Names<'a> {
         Self { inputs, dictionary, offset, aliases, group, aggregates }
     }
 
-    /// The names and expressions of the result's columns, with `*` written out.
+    /// Returns the names and expressions of the result's columns, with `*` expanded.
     pub(super) fn items(
         &self,
         select: &Select,
@@ -61,39 +74,45 @@ impl<'a> Names<'a> {
         };
         for item in &select.items {
             match item {
-                Item::Everything(of, offset) => {
+                SelectItem::Everything(of, offset) => {
                     let of = of.as_ref();
-                    let is_meant = |input: &&Input<'_>| {
-                        of.is_none_or(|of| input.qualifier.eq_ignore_ascii_case(of))
+                    let is_meant = |input: &&Input<'_>| match of {
+                        Some(of) => input.qualifier.eq_ignore_ascii_case(of),
+                        None => !input.is_helper,
                     };
                     if let Some(name) = of
                         && !self.inputs.iter().any(|input| is_meant(&input))
                     {
                         let known: Vec<_> =
                             self.inputs.iter().map(|input| input.qualifier.clone()).collect();
-                        let steps = vec![Step::Field(name.clone()), Step::Field("*".into())];
+                        let steps =
+                            vec![PathStep::Field(name.clone()), PathStep::Field("*".into())];
                         let name = Name { steps, offset: *offset };
                         return Err(SqlError::unknown_column(&name, &known));
                     }
                     for input in self.inputs.iter().filter(is_meant) {
-                        for name in input.columns {
+                        for (column, name) in input.columns.iter().enumerate() {
+                            if of.is_none() && input.merged.contains(&column) {
+                                continue;
+                            }
                             let steps = vec![
-                                Step::Field(input.qualifier.clone()),
-                                Step::Field(name.clone()),
+                                PathStep::Field(input.qualifier.clone()),
+                                PathStep::Field(name.clone()),
                             ];
                             let leaf = Leaf::Name(Name { steps, offset: *offset });
                             add(name, Expr::Leaf(leaf), *offset)?;
                         }
                     }
                 }
-                Item::Column { expr, name, offset } => add(name, expr.clone(), *offset)?,
+                SelectItem::Column { expr, name, offset } => add(name, expr.clone(), *offset)?,
             }
         }
         Ok((columns, exprs))
     }
 
-    /// A term of ORDER BY that is the name of a result column means that column.
-    pub(super) fn behind_alias<'e>(&self, term: &'e Expr<Leaf>) -> Cow<'e, Expr<Leaf>> {
+    /// Returns the expression of the result column that a term of ORDER BY names, or the term
+    /// itself.
+    pub(super) fn resolve_alias<'e>(&self, term: &'e Expr<Leaf>) -> Cow<'e, Expr<Leaf>> {
         match term {
             Expr::Leaf(Leaf::Name(name)) => match self.alias(name) {
                 Some(expr) => Cow::Owned(expr.clone()),
@@ -105,24 +124,38 @@ impl<'a> Names<'a> {
 
     fn alias(&self, name: &Name) -> Option<&Expr<Leaf>> {
         let (columns, exprs) = self.aliases.as_ref()?;
-        let [Step::Field(field)] = name.steps.as_slice() else { return None };
+        let [PathStep::Field(field)] = name.steps.as_slice() else { return None };
         Some(&exprs[find(columns, field)?])
     }
 
-    /// The number of a column among those of all inputs.
-    fn column(&self, name: &Name) -> Result<usize, SqlError> {
+    /// Returns the index of a column among those of all sources.
+    pub(super) fn column(&self, name: &Name) -> Result<usize, SqlError> {
+        if name.over().is_some() {
+            let construct = "a window function here; name it in a SELECT in FROM";
+            return Err(SqlError::unsupported(construct, name.offset));
+        }
+        if let [PathStep::Field(view), only] = name.steps.as_slice()
+            && *only == PathStep::ONLY
+            && let Some(input) = self.inputs.iter().find(|input| input.qualifier == *view)
+        {
+            let [_] = input.columns else {
+                let construct = "a SELECT of several columns; name the one that is meant";
+                return Err(SqlError::unsupported(construct, name.offset));
+            };
+            return Ok(input.start);
+        }
         let (view, field) = match name.steps.as_slice() {
-            [Step::Field(field)] => (None, Some(field)),
-            [Step::Field(view), Step::Field(field)] => (Some(view), Some(field)),
+            [PathStep::Field(field)] => (None, Some(field)),
+            [PathStep::Field(view), PathStep::Field(field)] => (Some(view), Some(field)),
             _ => (None, None),
         };
         let is_meant =
             |input: &&Input<'_>| view.is_none_or(|view| input.qualifier.eq_ignore_ascii_case(view));
-        let mut found = self
-            .inputs
-            .iter()
-            .filter(is_meant)
-            .filter_map(|input| Some(input.start + find(input.columns, field?)?));
+        let mut found = self.inputs.iter().filter(is_meant).filter_map(|input| {
+            let column = find(input.columns, field?)?;
+            let is_meant = view.is_some() || input.is_plain(column);
+            is_meant.then_some(input.start + column)
+        });
         match (found.next(), found.next()) {
             (Some(column), None) => Ok(column),
             (Some(_), Some(_)) => {
@@ -130,19 +163,31 @@ impl<'a> Names<'a> {
                 Err(SqlError { offset: name.offset, problem })
             }
             (None, _) => {
-                let known: Vec<String> =
-                    self.inputs.iter().flat_map(|input| input.columns).cloned().collect();
+                let own = self.inputs.iter().filter(|input| !input.is_helper);
+                let known: Vec<String> = own.flat_map(|input| input.columns).cloned().collect();
                 Err(SqlError::unknown_column(name, &known))
             }
         }
+    }
+
+    /// Returns the names of the columns that an earlier source has too.
+    pub(super) fn shared(&self, input: &Input<'_>) -> Vec<Name> {
+        let is_shared = |name: &&String| {
+            self.inputs
+                .iter()
+                .any(|other| find(other.columns, name).is_some_and(|column| other.is_plain(column)))
+        };
+        let shared = input.columns.iter().filter(is_shared);
+        shared.map(|name| Name::of(vec![name.clone()], self.offset)).collect()
     }
 
     fn constant(&mut self, value: &Value) -> Expr<Operand> {
         Expr::Leaf(Operand::Constant(self.dictionary.cell(value)))
     }
 
-    /// What a name means that is no column: a column of the result, if those may be meant.
-    fn meant(
+    /// Binds a name to a column of the sources. If there is none, binds the expression of the
+    /// result column with this name.
+    fn resolve(
         &mut self,
         name: &Name,
         bind: fn(&mut Self, &Expr<Leaf>) -> Result<Expr<Operand>, SqlError>,
@@ -152,18 +197,19 @@ impl<'a> Names<'a> {
             Err(error) => error,
         };
         let Some(expr) = self.alias(name).cloned() else { return Err(error) };
-        // Within a result's column its names mean nothing: they would go round.
+        // Aliases are disabled inside an aliased expression, because they could refer to each other
+        // in a cycle.
         let aliases = self.aliases.take();
         let bound = bind(self, &expr);
         self.aliases = aliases;
         bound
     }
 
-    /// An expression over a row of the sources.
+    /// Binds an expression over a row of the sources.
     pub(super) fn scalar(&mut self, expr: &Expr<Leaf>) -> Result<Expr<Operand>, SqlError> {
         expr.try_map(&mut |node| match node {
             Expr::Literal(value) => Ok(Some(self.constant(value))),
-            Expr::Leaf(Leaf::Name(name)) => self.meant(name, Self::scalar).map(Some),
+            Expr::Leaf(Leaf::Name(name)) => self.resolve(name, Self::scalar).map(Some),
             Expr::Leaf(Leaf::Aggregate(_, _, offset)) => {
                 Err(SqlError::unsupported("an aggregate here", *offset))
             }
@@ -174,19 +220,19 @@ impl<'a> Names<'a> {
         })
     }
 
-    /// What rows are grouped by: an expression over a row, or windows that it lies in.
+    /// Binds a term of GROUP BY, which may be the windows of `hop`.
     pub(super) fn group_key(&mut self, expr: &Expr<Leaf>) -> Result<Expr<Operand>, SqlError> {
         match expr {
             Expr::Call(hop @ Function::Hop { .. }, arguments) => {
                 let arguments = arguments.iter().map(|argument| self.scalar(argument));
                 Ok(Expr::Call(*hop, arguments.collect::<Result<_, _>>()?))
             }
-            Expr::Leaf(Leaf::Name(name)) => self.meant(name, Self::group_key),
+            Expr::Leaf(Leaf::Name(name)) => self.resolve(name, Self::group_key),
             _ => self.scalar(expr),
         }
     }
 
-    /// Where an expression stands, by the first name in it.
+    /// Returns the position of the first name or aggregate in an expression.
     fn place(&self, expr: &Expr<Leaf>) -> usize {
         let mut place = None;
         expr.for_each_leaf(&mut |leaf| {
@@ -196,18 +242,18 @@ impl<'a> Names<'a> {
         place.unwrap_or(self.offset)
     }
 
-    /// An expression over what the result is made from: a group, or a row of the sources.
+    /// Binds an expression over the rows that form the result: groups, or rows of the sources.
     pub(super) fn over_row(&mut self, expr: &Expr<Leaf>) -> Result<Expr<Operand>, SqlError> {
         if self.group.is_some() { self.grouped(expr) } else { self.scalar(expr) }
     }
 
-    /// An expression over a group's keys followed by its aggregates.
+    /// Binds an expression over the keys of a group followed by its aggregates.
     fn grouped(&mut self, expr: &Expr<Leaf>) -> Result<Expr<Operand>, SqlError> {
         expr.try_map(&mut |node| {
             if let Expr::Leaf(Leaf::Aggregate(aggregate, argument, _)) = node {
                 return self.aggregate(*aggregate, argument.as_deref()).map(Some);
             }
-            // Part of it may hold an aggregate; then it is no key, but its own parts may be.
+            // A node with an aggregate inside is not a key, but its parts may be.
             let key =
                 if matches!(node, Expr::Literal(_)) { None } else { self.group_key(node).ok() };
             let keys = self.group.as_deref().unwrap_or_default();
@@ -217,11 +263,16 @@ impl<'a> Names<'a> {
             match node {
                 Expr::Literal(value) => Ok(Some(self.constant(value))),
                 Expr::Leaf(Leaf::Name(name)) => {
+                    if name.is_of_subquery() {
+                        let construct = "a SELECT about single rows beside groups; write the groups \
+                                         in a SELECT in FROM";
+                        return Err(SqlError::unsupported(construct, name.offset));
+                    }
                     if self.column(name).is_ok() {
                         let problem = SqlProblem::NotGrouped { name: name.to_string() };
                         return Err(SqlError { offset: name.offset, problem });
                     }
-                    self.meant(name, Self::grouped).map(Some)
+                    self.resolve(name, Self::grouped).map(Some)
                 }
                 Expr::Call(Function::Hop { .. }, _) => {
                     Err(SqlError::unsupported("hop outside of GROUP BY", self.place(node)))
@@ -238,17 +289,18 @@ impl<'a> Names<'a> {
     ) -> Result<Expr<Operand>, SqlError> {
         let argument = argument.map(|argument| self.scalar(argument)).transpose()?;
         let keys = self.group.as_ref().map_or(0, Vec::len);
-        Ok(Expr::Leaf(Operand::Column(keys + self.aggregates.want(aggregate, argument))))
+        Ok(Expr::Leaf(Operand::Column(keys + self.aggregates.add_measure(aggregate, argument))))
     }
 }
 
-/// A column by its name: as it is written or, failing that, whatever the case of its letters.
+/// Returns the index of the column with this name. An exact match comes before one that ignores
+/// case.
 pub(super) fn find(columns: &[String], name: &str) -> Option<usize> {
     let exact = columns.iter().position(|column| column == name);
     exact.or_else(|| columns.iter().position(|column| column.eq_ignore_ascii_case(name)))
 }
 
-/// Checks that at most one of the keys stands for several windows.
+/// Returns the keys, or an error if more than one of them is a `hop`.
 pub(super) fn one_hop(
     keys: Vec<Expr<Operand>>,
     offset: usize,

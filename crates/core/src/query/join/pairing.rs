@@ -1,11 +1,11 @@
-//! What becomes of two rows that may be a pair.
+//! Decides whether two rows are a pair, and how the pair changed.
 
 use alloc::vec::Vec;
 
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
-use super::NOBODY;
+use super::NO_PARTNER;
 use super::side::Side;
 use crate::cell::Cell;
 use crate::query::stream::Stream;
@@ -13,23 +13,24 @@ use crate::query::{Context, Operand, RowScope};
 use crate::sql::Expr;
 use crate::table::Slot;
 
-/// What a join is made from.
-pub(in crate::query) struct Parts {
-    /// Of each side how many cells a key and a row have, and what must equal the other's.
+/// The parts that a join is made from.
+pub(in crate::query) struct JoinParts {
+    /// For each side, the number of cells in a key and in a row, and the expressions that must be
+    /// equal.
     pub(in crate::query) sides: [(usize, usize, Vec<Expr<Operand>>); 2],
-    /// What else must hold, over the cells of both rows.
+    /// The rest of the condition, over the cells of both rows.
     pub(in crate::query) residual: Option<Expr<Operand>>,
     pub(in crate::query) is_left: bool,
     pub(in crate::query) is_last: bool,
-    /// Where errors are noted: of the left side here, of the right one at the next, of pairs at the
-    /// one after that.
+    /// The stage under which errors of the left side are noted. The next one is for the right side,
+    /// and the one after that for pairs.
     pub(in crate::query) stage: u16,
 }
 
 #[derive(Debug, Clone)]
 pub(super) struct Pairing {
     residual: Option<Expr<Operand>>,
-    /// The numbers of pairs, if another join is to know them again.
+    /// The numbers of the pairs, by which a further join recognises them.
     numbers: Option<HashMap<(Slot, Slot), Slot, FixedState>>,
     pub(super) stage: u16,
     row: Vec<Cell>,
@@ -48,8 +49,8 @@ pub(super) struct Half<'a> {
 pub(super) enum Verdict {
     NoPair,
     Pair,
-    /// The condition could not be computed. The pair is left out, but it is a partner: that there
-    /// is none would be a guess.
+    /// The condition could not be computed. The pair is left out but counts as a partner, because
+    /// it is not known that there is none.
     Unknown,
 }
 
@@ -65,7 +66,7 @@ impl Pairing {
         Self { residual, numbers, stage, row: Vec::new() }
     }
 
-    /// Whether two rows were a pair, and whether they are.
+    /// Returns whether two rows were a pair, and whether they are one now.
     pub(super) fn judge(
         &mut self,
         left: Half<'_>,
@@ -97,7 +98,7 @@ impl Pairing {
         Ok(if holds { Verdict::Pair } else { Verdict::NoPair })
     }
 
-    /// Tells how a pair changed, if it did.
+    /// Adds the change of a pair to `out`, if there is one.
     pub(super) fn tell(
         &mut self,
         left: Half<'_>,
@@ -117,10 +118,10 @@ impl Pairing {
         }
     }
 
-    /// Tells how a left row without partners changed: the columns of the right side are NULL.
+    /// Adds the change of a left row without partners. The columns of the right side are NULL.
     pub(super) fn tell_alone(&mut self, left: Half<'_>, right: &Side, out: &mut Stream) {
         let (key, row) = right.nobody();
-        let slot = self.number(left.slot, NOBODY);
+        let slot = self.number(left.slot, NO_PARTNER);
         out.push(
             slot,
             [left.key, key],

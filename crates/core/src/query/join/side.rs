@@ -1,4 +1,5 @@
-//! One side of a join: its rows, and which of them have what in common.
+//! One side of a join: its rows, linked by the values that must be equal on both sides (the join
+//! values).
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -10,7 +11,7 @@ use hashbrown::HashTable;
 use super::pairing::Half;
 use crate::cell::Cell;
 use crate::pages::Pages;
-use crate::query::stream::Change;
+use crate::query::stream::StreamChange;
 use crate::query::{Context, Operand, RowScope};
 use crate::sql::{EvaluateError, Expr};
 use crate::table::Slot;
@@ -19,31 +20,32 @@ use crate::table::Slot;
 pub(super) struct Side {
     pub(super) key_width: usize,
     pub(super) width: usize,
-    /// What must equal the other side's, over a row.
+    /// The expressions for the join values, over a row.
     equal: Vec<Expr<Operand>>,
-    /// What rows ever had in common, one after the other, and the numbers of all of it. A number stays
-    /// that of what it is of, whether there are rows or not.
+    /// All join values that ever occurred, one after the other, and the number of each. A number
+    /// stays with its values even if no row has them any more.
     common: Vec<Cell>,
     numbers: HashTable<u32>,
     state: SideState,
-    /// What the row that arrives has in common with others.
+    /// The join values of the changed row.
     arriving: Vec<Cell>,
+    /// The presence of the changed row after the change.
     presence: Presence,
-    /// A key and a row of NULLs.
+    /// A key and a row of NULLs, which stand for a missing partner.
     nobody: Vec<Cell>,
 }
 
-/// What rows that come and go change of a side.
+/// The part of [`Side`] that depends on the rows.
 #[derive(Debug, Clone)]
 pub(super) struct SideState {
-    /// Each row's key and its cells.
+    /// The key and the cells of each row.
     cells: Pages<Cell>,
     links: Pages<Link>,
-    /// The first of the rows that have the same in common, by the number of that.
+    /// The first row for each set of join values, by their number.
     firsts: Pages<Option<Slot>>,
 }
 
-/// How a row is there, and its neighbours among those that have the same in common.
+/// The presence of a row, and its neighbours among the rows with the same join values.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Link {
     presence: Presence,
@@ -55,9 +57,9 @@ struct Link {
 enum Presence {
     #[default]
     Absent,
-    /// It is there, but NULL equals nothing.
+    /// The row exists but matches nothing, because a join value is NULL.
     Single,
-    /// By the number of what it has in common with others.
+    /// The row exists and has the join values with this number.
     Linked(u32),
 }
 
@@ -90,7 +92,7 @@ impl Side {
         }
     }
 
-    pub(super) fn keep(&self) -> SideState {
+    pub(super) fn checkpoint(&self) -> SideState {
         self.state.clone()
     }
 
@@ -106,23 +108,29 @@ impl Side {
         &mut self.state.links.get_mut(slot as usize)[0]
     }
 
-    /// The key of a row and the row.
+    /// Returns the key and the cells of a row.
     fn stored(&self, slot: Slot) -> (&[Cell], &[Cell]) {
         self.state.cells.get(slot as usize).unwrap_or(&self.nobody).split_at(self.key_width)
     }
 
-    /// What goes by a number.
+    /// Returns the join values with this number.
     fn common(&self, number: u32) -> &[Cell] {
         common(&self.common, self.equal.len(), number)
     }
 
-    /// The key and the row that stand for nobody.
+    /// Returns the key and the cells that stand for a missing partner.
     pub(super) fn nobody(&self) -> (&[Cell], &[Cell]) {
         self.nobody.split_at(self.key_width)
     }
 
-    /// Looks at the row that a change brings.
-    pub(super) fn arrive(&mut self, change: Change<'_>, stage: u16, context: &mut Context<'_>) {
+    /// Computes the join values of a changed row. The stored row stays as it was until
+    /// [`Side::settle`].
+    pub(super) fn arrive(
+        &mut self,
+        change: StreamChange<'_>,
+        stage: u16,
+        context: &mut Context<'_>,
+    ) {
         let computed = match change.after {
             None => Ok(Presence::Absent),
             Some(row) => self.compute(&mut RowScope { row, dictionary: context.dictionary }),
@@ -136,31 +144,25 @@ impl Side {
         self.arriving.clear();
         for expr in &self.equal {
             let cell = expr.evaluate(scope)?;
-            // As `=` has it, a boolean equals its number.
-            let cell = match cell {
-                Cell::TRUE => scope.dictionary.integer(1),
-                Cell::FALSE => scope.dictionary.integer(0),
-                cell => scope.dictionary.canonical(cell),
-            };
-            self.arriving.push(cell);
+            self.arriving.push(scope.dictionary.common(cell));
         }
         let has_null = self.arriving.iter().any(|cell| cell.is_null());
         Ok(if has_null { Presence::Single } else { Presence::Linked(self.number()) })
     }
 
-    /// The row that a change brings, unless it cannot be joined.
-    pub(super) fn arriving<'c>(&self, change: Change<'c>) -> Option<&'c [Cell]> {
+    /// Returns the new row of a change, unless it cannot be joined.
+    pub(super) fn arriving<'c>(&self, change: StreamChange<'c>) -> Option<&'c [Cell]> {
         change.after.filter(|_| self.presence != Presence::Absent)
     }
 
-    /// A row as it was before it changes and, as long as it does not, after.
+    /// Returns a stored row as a [`Half`] that does not change.
     pub(super) fn standing<'a>(&'a self, slot: Slot, key: &'a [Cell]) -> Half<'a> {
         let is_there = self.link_of(slot).presence != Presence::Absent;
         let row = is_there.then(|| self.stored(slot).1);
         Half { slot, key, before: row, after: row }
     }
 
-    /// Every row, with what partners must have in common with it if it can have any.
+    /// Returns all rows with their join values. A row that matches nothing has none.
     pub(super) fn all(&self) -> impl Iterator<Item = (Half<'_>, Option<&[Cell]>)> {
         let present = (0..).zip(self.state.links.rows());
         present.filter_map(|(slot, link)| match link[0].presence {
@@ -172,10 +174,13 @@ impl Side {
         })
     }
 
-    /// What the row was and what it becomes, each with what partners must have in common with it:
-    /// together, if that stays the same.
-    pub(super) fn halves<'a>(&'a self, change: Change<'a>) -> [Option<(Half<'a>, &'a [Cell])>; 2] {
-        let Change { slot, key, after, .. } = change;
+    /// Returns the old and the new row of a change, each with its join values. If these are the
+    /// same, both are in one [`Half`].
+    pub(super) fn halves<'a>(
+        &'a self,
+        change: StreamChange<'a>,
+    ) -> [Option<(Half<'a>, &'a [Cell])>; 2] {
+        let StreamChange { slot, key, after, .. } = change;
         let number = |presence| match presence {
             Presence::Linked(number) => Some(number),
             Presence::Absent | Presence::Single => None,
@@ -190,7 +195,7 @@ impl Side {
         [half(was, Some(row), None), half(is, None, after)]
     }
 
-    /// The rows that have this in common.
+    /// Returns the rows with these join values.
     pub(super) fn partners(&self, equal: &[Cell]) -> impl Iterator<Item = Half<'_>> {
         let is_it = |number: &u32| self.common(*number) == equal;
         let number = self.numbers.find(HASHER.hash_one(equal), is_it);
@@ -203,7 +208,7 @@ impl Side {
         self.state.firsts.get(number as usize).and_then(|first| first[0])
     }
 
-    /// The number of what the row that arrives has in common with others.
+    /// Returns the number of the changed row's join values. New values get a new number.
     fn number(&mut self) -> u32 {
         let Self { common: cells, numbers, arriving, equal, .. } = self;
         let (width, next) = (equal.len(), u32::try_from(numbers.len()).unwrap_or(u32::MAX));
@@ -219,8 +224,8 @@ impl Side {
         number
     }
 
-    /// Puts the row that a change brought in the place of what was there.
-    pub(super) fn settle(&mut self, change: Change<'_>) {
+    /// Replaces the stored row with the changed one.
+    pub(super) fn settle(&mut self, change: StreamChange<'_>) {
         let (slot, is) = (change.slot, self.presence);
         let was = self.link_of(slot).presence;
         if let Some(row) = self.arriving(change) {

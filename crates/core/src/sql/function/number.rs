@@ -1,7 +1,7 @@
-//! Functions of numbers, and `CAST`.
+//! Evaluates functions of numbers, and `CAST`.
 
 use super::super::evaluate::{EvaluateError, arithmetic};
-use super::{Function, Kind};
+use super::{CastType, Function};
 use crate::sql::Operator;
 use crate::{Decimal, Value};
 
@@ -51,26 +51,30 @@ impl Function {
         value.as_decimal().ok_or_else(|| self.wrong("a number", value))
     }
 
-    fn cast(self, kind: Kind, value: &Value) -> Result<Value, EvaluateError> {
+    fn cast(self, kind: CastType, value: &Value) -> Result<Value, EvaluateError> {
         if let Value::Text(text) = value {
             let cast = match kind {
-                Kind::Text => return Ok(value.clone()),
-                Kind::Integer => (text.parse().ok().map(Value::Int), "an integer"),
-                Kind::Decimal => (text.parse().ok().map(Value::Decimal), "a decimal"),
-                Kind::Boolean => {
+                CastType::Text => return Ok(value.clone()),
+                CastType::Integer => (text.parse().ok().map(Value::Int), "an integer"),
+                CastType::Decimal => (text.parse().ok().map(Value::Decimal), "a decimal"),
+                CastType::Boolean => {
                     let is = |word| text.eq_ignore_ascii_case(word);
                     let truth = if is("true") { Some(true) } else { is("false").then_some(false) };
                     (truth.map(Value::Bool), "true or false")
                 }
+                // `of_moment` handles these.
+                CastType::Date | CastType::Moment => (None, "a time"),
             };
             return cast.0.ok_or_else(|| self.misread(cast.1, text));
         }
         let number = self.number(value)?;
         Ok(match kind {
-            Kind::Text => Value::text(&alloc::format!("{value}")),
-            Kind::Decimal => number.into(),
-            Kind::Boolean => (number != Decimal::ZERO).into(),
-            Kind::Integer => {
+            CastType::Date | CastType::Moment | CastType::Text => {
+                Value::text(&alloc::format!("{value}"))
+            }
+            CastType::Decimal => number.into(),
+            CastType::Boolean => (number != Decimal::ZERO).into(),
+            CastType::Integer => {
                 let overflow = EvaluateError::Overflow { operation: self.name() };
                 number.trunc().to_i64().map(Value::Int).ok_or(overflow)?
             }

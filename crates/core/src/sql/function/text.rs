@@ -1,15 +1,18 @@
-//! Functions of texts.
+//! Evaluates functions of texts.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use super::super::evaluate::EvaluateError;
-use super::Function;
+use super::{Function, text};
 use crate::Value;
 
-/// The longest text that an expression makes: a row that grows by itself must end somewhere.
+/// The longest text, in bytes, that an expression may make. It bounds a row whose text grows with
+/// each event.
 const LONGEST_TEXT: usize = 1 << 20;
 
-/// Checks the length of a text before it is made.
+/// Returns an error if a text of this length would be too long. The check comes before the text is
+/// made.
 pub(crate) fn fits(operation: &'static str, length: usize) -> Result<(), EvaluateError> {
     if length > LONGEST_TEXT {
         return Err(EvaluateError::TooLong { operation, limit: LONGEST_TEXT });
@@ -19,8 +22,8 @@ pub(crate) fn fits(operation: &'static str, length: usize) -> Result<(), Evaluat
 
 impl Function {
     pub(super) fn of_texts(self, arguments: &[Value]) -> Result<Value, EvaluateError> {
-        let text = self.text(&arguments[0])?;
-        let second = || self.text(&arguments[1]);
+        let text = &*text(&arguments[0]);
+        let second = || super::text(&arguments[1]);
         Ok(match self {
             Self::Length => count(text).into(),
             Self::Lower => Value::text(&text.to_ascii_lowercase()),
@@ -36,13 +39,16 @@ impl Function {
                 length => Value::text(substr(text, -length.min(count(text)), None)),
             },
             Self::Instr => {
-                let found = text.find(second()?);
+                let found = text.find(&*second());
                 found.map_or(0, |byte| count(&text[..byte]) + 1).into()
             }
-            Self::Like => is_like(text, second()?).into(),
-            Self::Replace => self.replace(text, second()?, &arguments[2])?,
+            Self::Like => {
+                let escape = arguments.get(2).map(|escape| self.escape(escape)).transpose()?;
+                is_like(text, &second(), escape).into()
+            }
+            Self::Replace => self.replace(text, &second(), &super::text(&arguments[2]))?,
             Self::Trim | Self::TrimEnd | Self::TrimStart => {
-                let cut = if arguments.len() > 1 { second()? } else { " " };
+                let cut = if arguments.len() > 1 { second() } else { " ".into() };
                 let text = match self {
                     Self::TrimEnd => text,
                     _ => text.trim_start_matches(|c| cut.contains(c)),
@@ -56,8 +62,37 @@ impl Function {
         })
     }
 
-    fn replace(self, text: &str, from: &str, to: &Value) -> Result<Value, EvaluateError> {
-        let to = self.text(to)?;
+    /// Returns the character after which a wildcard stands for itself.
+    fn escape(self, value: &Value) -> Result<char, EvaluateError> {
+        let text = text(value);
+        let mut letters = text.chars();
+        match (letters.next(), letters.next()) {
+            (Some(escape), None) => Ok(escape),
+            _ => Err(self.misread("one character after ESCAPE", &text)),
+        }
+    }
+
+    /// Evaluates `concat` and `concat_ws`, which skip NULL.
+    pub(super) fn joined(self, values: Vec<Value>) -> Result<Value, EvaluateError> {
+        let mut values = values.into_iter();
+        let between = if self == Self::ConcatWith { values.next() } else { Some("".into()) };
+        let Some(between) = between.filter(|between| *between != Value::Null) else {
+            return Ok(Value::Null);
+        };
+        let between = text(&between);
+        let mut out = String::new();
+        for (number, value) in values.filter(|value| *value != Value::Null).enumerate() {
+            if number > 0 {
+                out.push_str(&between);
+            }
+            let text = text(&value);
+            fits(self.name(), out.len() + text.len() + between.len())?;
+            out.push_str(&text);
+        }
+        Ok(Value::text(&out))
+    }
+
+    fn replace(self, text: &str, from: &str, to: &str) -> Result<Value, EvaluateError> {
         if from.is_empty() {
             return Ok(Value::text(text));
         }
@@ -80,25 +115,32 @@ fn count(text: &str) -> i64 {
     i64::try_from(count).unwrap_or(i64::MAX)
 }
 
-/// Whether a text matches a pattern, in which `%` stands for any characters and `_` for one; as in
-/// `SQLite`, the letters of ASCII match in either case.
+/// Returns true if a text matches a pattern. `%` stands for any characters and `_` for one. As in
+/// `SQLite`, ASCII letters match in either case.
 ///
-/// Only the last `%` is ever tried again, one character further on: what an earlier one would win
-/// by taking more, the last one can take itself. So the time is bounded by the product of the
-/// lengths.
-fn is_like(text: &str, pattern: &str) -> bool {
+/// Only the last `%` is tried again, one character further on. An earlier `%` need not be, because
+/// the last one can match whatever the earlier one would. So the time is at most the product of the
+/// two lengths.
+fn is_like(text: &str, pattern: &str, escape: Option<char>) -> bool {
     let (mut text, mut pattern) = (text.chars(), pattern.chars());
     let mut again = None;
     loop {
         let mut rest = pattern.clone();
-        match (rest.next(), text.clone().next()) {
-            (Some('%'), _) => {
+        let mut wanted = rest.next();
+        let is_escaped = escape.is_some() && wanted == escape;
+        if is_escaped {
+            wanted = rest.next();
+        }
+        match (wanted, text.clone().next()) {
+            (Some('%'), _) if !is_escaped => {
                 again = Some((text.clone(), rest.clone()));
                 pattern = rest;
                 continue;
             }
-            (None, None) => return true,
-            (Some(wanted), Some(c)) if wanted == '_' || wanted.eq_ignore_ascii_case(&c) => {
+            (None, None) => return !is_escaped,
+            (Some(wanted), Some(c))
+                if wanted == '_' && !is_escaped || wanted.eq_ignore_ascii_case(&c) =>
+            {
                 text.next();
                 pattern = rest;
                 continue;
@@ -113,8 +155,9 @@ fn is_like(text: &str, pattern: &str) -> bool {
     }
 }
 
-/// Characters from `start`, counted from 1 or, if negative, from the end; a negative length takes
-/// those before `start`. As `SQLite` has it, 0 is the place before the first.
+/// Returns `length` characters from `start`, which counts from 1 or, if negative, from the end. A
+/// negative length takes the characters before `start`. As in `SQLite`, 0 is the place before the
+/// first character.
 fn substr(text: &str, start: i64, length: Option<i64>) -> &str {
     let is_ascii = text.is_ascii();
     let count = count(text);
@@ -130,7 +173,7 @@ fn substr(text: &str, start: i64, length: Option<i64>) -> &str {
     if end < begin {
         core::mem::swap(&mut begin, &mut end);
     }
-    // Within the text, so both fit.
+    // The number lies within the text, so it fits.
     let place = |number: i64| usize::try_from(number.clamp(0, count)).unwrap_or(0);
     let byte = |place: usize| {
         if is_ascii {

@@ -2,7 +2,7 @@ use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use super::{Change, History, MOST, RowChange};
+use super::{CellChange, History, MOST, RowUpdate};
 use crate::Rng;
 use crate::cell::{Cell, Dictionary};
 
@@ -16,7 +16,7 @@ fn row(cells: &Cells, slot: u32) -> Vec<Cell> {
     (0..10).map(|index| cell(cells, slot, index)).collect()
 }
 
-/// The cells after each event, and the history that was written on the way.
+/// Returns the cells after each event, and the history of these events.
 fn written(rng: &mut Rng, events: u32) -> (Vec<Cells>, History) {
     let (mut history, mut dictionary) = (History::default(), Dictionary::default());
     let mut states = Vec::from([Cells::new()]);
@@ -31,7 +31,7 @@ fn written(rng: &mut Rng, events: u32) -> (Vec<Cells>, History) {
                     let number = i64::try_from(rng.below(1 << 40)).unwrap() - (1 << 39);
                     let after =
                         if rng.below(4) == 0 { Cell::NULL } else { dictionary.integer(number) };
-                    changes.push(Change { slot, index, before, after });
+                    changes.push(CellChange { slot, index, before, after });
                     state.insert((slot, index), after);
                 }
             }
@@ -66,19 +66,19 @@ fn a_history_leads_to_every_event_and_back() {
     }
 }
 
-/// What each event up to one made of a slot, the latest first.
-fn watched(states: &[Cells], slot: u32, event: u32) -> Vec<RowChange> {
+/// Returns the changes of a slot by the events up to one, the latest first.
+fn watched(states: &[Cells], slot: u32, event: u32) -> Vec<RowUpdate> {
     let row = |event: u32| (0..10).map(move |index| cell(&states[event as usize], slot, index));
     let change = |event| {
         let (before, after) = (row(event - 1).collect(), row(event).collect());
-        RowChange { event, before, after }
+        RowUpdate { event, before, after }
     };
     let changes = (1..=event).rev().map(change);
     changes.filter(|change| change.before != change.after).collect()
 }
 
 #[test]
-fn the_history_of_a_row_is_found_from_any_event_and_after_what_was_forgotten() {
+fn the_history_of_a_row_is_found_from_any_event_and_after_a_truncation() {
     let mut rng = Rng::new(9);
     let (mut states, mut history) = written(&mut rng, 1_000);
     let mut cells = states[1_000].clone();
@@ -90,7 +90,7 @@ fn the_history_of_a_row_is_found_from_any_event_and_after_what_was_forgotten() {
             let event = u32::try_from(rng.below(u64::from(kept) + 1)).unwrap();
             cross(&mut history, &mut cells, event);
             let slot = u32::try_from(rng.below(41)).unwrap();
-            let found: Vec<RowChange> = history.of_row(slot, &row(&cells, slot)).collect();
+            let found: Vec<RowUpdate> = history.of_row(slot, &row(&cells, slot)).collect();
             assert!(found == watched(&states, slot, event), "slot {slot} after event {event}");
         }
         cross(&mut history, &mut cells, kept);
@@ -98,7 +98,7 @@ fn the_history_of_a_row_is_found_from_any_event_and_after_what_was_forgotten() {
 }
 
 #[test]
-fn behind_an_event_that_comes_between_the_blocks_are_the_same() {
+fn blocks_some_way_behind_an_inserted_event_stay_the_same() {
     const EVENTS: u32 = 4_000;
     const BETWEEN: u32 = 1_001;
     let mut rng = Rng::new(10);
@@ -109,10 +109,10 @@ fn behind_an_event_that_comes_between_the_blocks_are_the_same() {
         let before = cell(&cells, slot, index);
         let after = Cell::of_count(usize::try_from(rng.below(1 << 30)).unwrap());
         cells.insert((slot, index), after);
-        let change = Change { slot, index, before, after };
+        let change = CellChange { slot, index, before, after };
         history.push(event, &[change]);
         if event == BETWEEN {
-            let own = Change { slot: 50, index, before: Cell::NULL, after: Cell::TRUE };
+            let own = CellChange { slot: 50, index, before: Cell::NULL, after: Cell::TRUE };
             other.push(event, &[own]);
         }
         other.push(event + u32::from(event >= BETWEEN), &[change]);
@@ -131,7 +131,7 @@ fn behind_an_event_that_comes_between_the_blocks_are_the_same() {
 }
 
 #[test]
-fn what_is_forgotten_does_not_come_back_and_other_changes_may_follow() {
+fn truncated_changes_do_not_come_back_and_others_may_follow() {
     let mut rng = Rng::new(8);
     let (states, mut history) = written(&mut rng, 300);
     let mut cells = states[300].clone();
@@ -142,7 +142,8 @@ fn what_is_forgotten_does_not_come_back_and_other_changes_may_follow() {
         let mut expected = states[kept as usize].clone();
         expected.retain(|_, cell| !cell.is_null());
         assert!(cells == expected, "after event {kept}");
-        let change = Change { slot: 1, index: 2, before: cell(&cells, 1, 2), after: Cell::TRUE };
+        let change =
+            CellChange { slot: 1, index: 2, before: cell(&cells, 1, 2), after: Cell::TRUE };
         history.push(kept + 1, &[change]);
         cells.insert((1, 2), Cell::TRUE);
         cross(&mut history, &mut cells, kept);

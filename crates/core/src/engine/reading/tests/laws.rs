@@ -20,8 +20,8 @@ fn apply(rows: &mut BTreeMap<Key, Row>, deltas: &[Delta]) {
     }
 }
 
-/// The law of reading: what comes of any way to the rows is what a look at each row gives.
-fn naive(engine: &Engine, view: &str, filter: &Filter, order: &[(usize, bool)]) -> Vec<Row> {
+/// Returns the rows that a check of every row finds. Each way to the rows must give the same.
+fn naive(engine: &Engine, view: &str, filter: &[Comparison], order: &[(usize, bool)]) -> Vec<Row> {
     let passes = |row: &Row| filter.iter().all(|part| part.holds(row));
     sort(engine.view(view).unwrap().rows().filter(passes).collect(), order)
 }
@@ -29,15 +29,15 @@ fn naive(engine: &Engine, view: &str, filter: &Filter, order: &[(usize, bool)]) 
 const COLUMNS: [&str; 3] = ["subject", "region", "total"];
 
 #[derive(Debug, Clone)]
-struct Part {
+struct Comparison {
     column: usize,
     operator: &'static str,
     constants: Vec<Value>,
 }
 
-type Filter = Vec<Part>;
+type Comparisons = Vec<Comparison>;
 
-impl Part {
+impl Comparison {
     fn text(&self) -> String {
         let Self { column, operator, constants } = self;
         let column = COLUMNS[*column];
@@ -58,7 +58,7 @@ impl Part {
         }
     }
 
-    /// In this test booleans stand beside numbers, where they count as 0 and 1.
+    /// Booleans count as 0 and 1 here, because they stand beside numbers.
     fn holds(&self, row: &Row) -> bool {
         let plain = |value: &Value| match value {
             Value::Bool(truth) => Value::Int(i64::from(*truth)),
@@ -98,7 +98,7 @@ fn constant() -> impl Strategy<Value = Value> {
     ]
 }
 
-fn part() -> impl Strategy<Value = Part> {
+fn part() -> impl Strategy<Value = Comparison> {
     let operator = prop::sample::select(vec![
         "=",
         "=",
@@ -116,7 +116,7 @@ fn part() -> impl Strategy<Value = Part> {
         "unserved",
     ]);
     (0_usize..3, operator, prop::collection::vec(constant(), 1..4))
-        .prop_map(|(column, operator, constants)| Part { column, operator, constants })
+        .prop_map(|(column, operator, constants)| Comparison { column, operator, constants })
 }
 
 fn order() -> impl Strategy<Value = Vec<(usize, bool)>> {
@@ -124,16 +124,16 @@ fn order() -> impl Strategy<Value = Vec<(usize, bool)>> {
 }
 
 #[derive(Debug, Clone)]
-enum Step {
+enum EngineStep {
     Place(String, String, String),
     Gone(String),
     Seek(u64),
     Rewind(u64),
     Define,
-    Query(Filter, Vec<(usize, bool)>, usize),
+    Query(Comparisons, Vec<(usize, bool)>, usize),
 }
 
-fn step() -> impl Strategy<Value = Step> {
+fn step() -> impl Strategy<Value = EngineStep> {
     let region = prop_oneof![
         Just("null".to_string()),
         Just("true".to_string()),
@@ -148,18 +148,18 @@ fn step() -> impl Strategy<Value = Step> {
         1 => Just("null".to_string()),
     ];
     prop_oneof![
-        12 => ("[a-j]", region, total).prop_map(|(order, region, total)| Step::Place(order, region, total)),
-        3 => "[a-j]".prop_map(Step::Gone),
-        1 => (0_u64..40).prop_map(Step::Seek),
-        1 => (0_u64..40).prop_map(Step::Rewind),
-        1 => Just(Step::Define),
+        12 => ("[a-j]", region, total).prop_map(|(order, region, total)| EngineStep::Place(order, region, total)),
+        3 => "[a-j]".prop_map(EngineStep::Gone),
+        1 => (0_u64..40).prop_map(EngineStep::Seek),
+        1 => (0_u64..40).prop_map(EngineStep::Rewind),
+        1 => Just(EngineStep::Define),
         6 => (prop::collection::vec(part(), 0..4), order(), 1_usize..5)
-            .prop_map(|(filter, order, limit)| Step::Query(filter, order, limit)),
+            .prop_map(|(filter, order, limit)| EngineStep::Query(filter, order, limit)),
     ]
 }
 
-fn query(filter: &Filter, order: &[(usize, bool)]) -> Read {
-    let parts: Vec<String> = filter.iter().map(Part::text).collect();
+fn query(filter: &[Comparison], order: &[(usize, bool)]) -> Read {
+    let parts: Vec<String> = filter.iter().map(Comparison::text).collect();
     let term = |&(column, downwards): &(usize, bool)| {
         format!("{}{}", COLUMNS[column], if downwards { " DESC" } else { "" })
     };
@@ -167,16 +167,16 @@ fn query(filter: &Filter, order: &[(usize, bool)]) -> Read {
     read("orders", &parts.join(" AND "), &order.join(", "))
 }
 
-fn take(engine: &mut Engine, step: &Step, indexes: &[IndexDefinition]) {
+fn take(engine: &mut Engine, step: &EngineStep, indexes: &[IndexDefinition]) {
     match step {
-        Step::Place(order, region, total) => {
+        EngineStep::Place(order, region, total) => {
             place(engine, order, &format!(r#"{{"region":{region},"total":{total}}}"#));
         }
-        Step::Gone(order) => happen(engine, "Gone", order, "{}"),
-        Step::Seek(position) => engine.seek(Position::new(*position)),
-        Step::Rewind(position) => engine.rewind(Position::new(*position)),
-        Step::Define => engine.define(&definitions(indexes.to_vec())).unwrap(),
-        Step::Query(..) => {}
+        EngineStep::Gone(order) => happen(engine, "Gone", order, "{}"),
+        EngineStep::Seek(position) => engine.seek(Position::new(*position)),
+        EngineStep::Rewind(position) => engine.rewind(Position::new(*position)),
+        EngineStep::Define => engine.define(&definitions(indexes.to_vec())).unwrap(),
+        EngineStep::Query(..) => {}
     }
 }
 
@@ -188,7 +188,7 @@ proptest! {
         let mut engine = engine(indexes());
         for step in &steps {
             take(&mut engine, step, &indexes());
-            let Step::Query(filter, order, limit) = step else { continue };
+            let EngineStep::Query(filter, order, limit) = step else { continue };
             let whole = query(filter, order);
             let expected = naive(&engine, "orders", filter, order);
             let answer = engine.query(&whole, None).unwrap();
@@ -214,7 +214,7 @@ proptest! {
         let mut paged = Read { limit: Some(2), ..query(&filter, &order) };
         let mut last: Option<Row> = None;
         for step in steps {
-            // What comes after the last row that was read, in the view as it is now.
+            // The rows after the last one that was read, in the view as it is now.
             let mut rows = naive(&engine, "orders", &filter, &order);
             if let Some(last) = &last {
                 let mut with = rows.clone();

@@ -1,35 +1,37 @@
-//! Names of expressions to where their values come from.
+//! Binds the names in the expressions of a table view.
 
-use alloc::string::String;
+use alloc::format;
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
 
 use super::Compiler;
 use crate::cell::{Cell, Dictionary};
-use crate::engine::DefineError;
 use crate::event::EventField;
-use crate::projection::declared::plan::Source;
-use crate::sql::{EvaluateError, Expr, Function, Leaf, Name, Scope, SqlError, Step};
+use crate::projection::declared::plan::ClauseOperand;
+use crate::sql::{EvaluateError, Expr, Function, Leaf, Name, Operator, PathStep, Scope, SqlError};
+use crate::{ColumnType, DefineError};
 
-/// Whether a name is a path into an event's data.
+/// Returns true if a name is a path into an event's data.
 pub(super) fn is_data(name: &Name) -> bool {
     is_first(name, "data")
 }
 
 fn is_first(name: &Name, root: &str) -> bool {
-    matches!(name.steps.first(), Some(Step::Field(first)) if first.eq_ignore_ascii_case(root))
+    matches!(name.steps.first(), Some(PathStep::Field(first)) if first.eq_ignore_ascii_case(root))
 }
 
 impl Compiler<'_> {
-    /// Gives the names of an expression their sources. `columns` are those of the row, if there is
-    /// one. What reads nothing is computed here and now, unless that fails.
+    /// Binds the names of an expression. `columns` are those of the row, if there is one. A
+    /// constant expression is evaluated now, unless that fails.
     pub(super) fn bind(
         &mut self,
         place: &str,
         expr: &Expr<Leaf>,
         columns: Option<&[String]>,
-    ) -> Result<Expr<Source>, DefineError> {
+    ) -> Result<Expr<ClauseOperand>, DefineError> {
         let bound = expr.try_map(&mut |node| match node {
             Expr::Literal(value) => {
-                Ok(Some(Expr::Leaf(Source::Constant(self.dictionary.cell(value)))))
+                Ok(Some(Expr::Leaf(ClauseOperand::Constant(self.dictionary.cell(value)))))
             }
             Expr::Leaf(Leaf::Name(name)) => {
                 self.source(name, columns).map(|source| Some(Expr::Leaf(source)))
@@ -40,34 +42,48 @@ impl Compiler<'_> {
             Expr::Call(Function::Hop { .. }, arguments) => {
                 Err(SqlError::unsupported("hop in a table view", first_name(arguments)))
             }
+            Expr::Binary(Operator::Subtract, a, b) => match with_hyphen(a, b, columns) {
+                Some(error) => Err(error),
+                None => Ok(None),
+            },
             _ => Ok(None),
         });
         let bound = bound.map_err(|error| self.error(place, error))?;
         Ok(match constant(&bound, self.dictionary) {
-            Some(Ok(cell)) => Expr::Leaf(Source::Constant(cell)),
+            Some(Ok(cell)) => Expr::Leaf(ClauseOperand::Constant(cell)),
             Some(Err(_)) | None => bound,
         })
     }
 
-    fn source(&mut self, name: &Name, columns: Option<&[String]>) -> Result<Source, SqlError> {
+    fn source(
+        &mut self,
+        name: &Name,
+        columns: Option<&[String]>,
+    ) -> Result<ClauseOperand, SqlError> {
         if is_data(name) {
-            return Ok(Source::Data(self.paths.slot(name)));
+            return Ok(ClauseOperand::Data(self.paths.slot(name)));
         }
         if let Some(paths) = &mut self.item_paths
             && is_first(name, "item")
         {
             let known = paths.iter().position(|known| known.steps[1..] == name.steps[1..]);
-            return Ok(Source::Item(known.unwrap_or_else(|| {
+            return Ok(ClauseOperand::Item(known.unwrap_or_else(|| {
                 paths.push(name.clone());
                 paths.len() - 1
             })));
         }
         match (name.steps.as_slice(), columns) {
-            ([Step::Field(first)], _) => self.plain(first, columns.unwrap_or_default()),
-            ([_, Step::Field(column)], Some(columns)) if is_first(name, "previous") => {
+            ([PathStep::Field(first)], _) => {
+                let known = self.plain(first, columns.unwrap_or_default());
+                known.or_else(|| self.attribute(first))
+            }
+            ([_, PathStep::Field(attribute)], _) if is_first(name, "extension") => {
+                return Ok(ClauseOperand::Attribute(self.paths.attribute(attribute)));
+            }
+            ([_, PathStep::Field(column)], Some(columns)) if is_first(name, "previous") => {
                 let index = columns.iter().position(|known| known == column);
                 return index
-                    .map(Source::Previous)
+                    .map(ClauseOperand::Previous)
                     .ok_or_else(|| SqlError::unknown_column(name, columns));
             }
             _ => None,
@@ -75,18 +91,26 @@ impl Compiler<'_> {
         .ok_or_else(|| self.unknown(name, columns))
     }
 
-    /// The source of a name without parts.
-    fn plain(&self, name: &str, columns: &[String]) -> Option<Source> {
+    /// Binds a name of one part to a field of the event or a column.
+    fn plain(&self, name: &str, columns: &[String]) -> Option<ClauseOperand> {
         if self.item_paths.is_some() && name.eq_ignore_ascii_case("item_index") {
-            return Some(Source::ItemIndex);
+            return Some(ClauseOperand::ItemIndex);
         }
         EventField::find(name)
-            .map(Source::Event)
-            .or_else(|| columns.iter().position(|known| known == name).map(Source::Column))
+            .map(ClauseOperand::Event)
+            .or_else(|| columns.iter().position(|known| known == name).map(ClauseOperand::Column))
+    }
+
+    /// Binds a name to an attribute that not all events have.
+    fn attribute(&mut self, name: &str) -> Option<ClauseOperand> {
+        let is_one = |known: &Vec<String>| known.iter().any(|known| known == name);
+        let is_known = self.paths.known_attributes.as_ref().is_none_or(is_one);
+        is_known.then(|| ClauseOperand::Attribute(self.paths.attribute(name)))
     }
 
     fn unknown(&self, name: &Name, columns: Option<&[String]>) -> SqlError {
         let mut known = EventField::names();
+        known.push("extension.…".into());
         if self.item_paths.is_some() {
             known.extend(["item.…".into(), "item_index".into()]);
         }
@@ -98,7 +122,29 @@ impl Compiler<'_> {
     }
 }
 
-/// Where the first name among the arguments of a function stands.
+/// Returns an error if a difference looks like a field name with a hyphen, such as `data.order-id`.
+fn with_hyphen(a: &Expr<Leaf>, b: &Expr<Leaf>, columns: Option<&[String]>) -> Option<SqlError> {
+    let (Expr::Leaf(Leaf::Name(a)), Expr::Leaf(Leaf::Name(b))) = (a, b) else { return None };
+    let [PathStep::Field(last)] = b.steps.as_slice() else { return None };
+    let (whole, [.., PathStep::Field(first)]) = (a.to_string(), a.steps.as_slice()) else {
+        return None;
+    };
+    let is_number = match EventField::find(last) {
+        Some(field) => field.column_type() != ColumnType::Text,
+        None => columns.is_some_and(|columns| columns.contains(last)),
+    };
+    if !is_data(a) || is_number || b.offset != a.offset + whole.len() + 1 {
+        return None;
+    }
+    let before = whole.strip_suffix(first.as_str())?;
+    let construct = format!(
+        "`{whole}-{last}` without quotes (write {before}\"{first}-{last}\", or `{whole} - {last}` for a \
+         difference)"
+    );
+    Some(SqlError::unsupported(construct, a.offset))
+}
+
+/// Returns the position of the first name in the arguments of a function.
 fn first_name(arguments: &[Expr<Leaf>]) -> usize {
     let mut first = None;
     for argument in arguments {
@@ -110,23 +156,23 @@ fn first_name(arguments: &[Expr<Leaf>]) -> usize {
     first.unwrap_or(0)
 }
 
-/// What an expression is that reads nothing; none if it reads something.
+/// Returns the value of a constant expression, or `None` if the expression reads anything.
 pub(super) fn constant(
-    expr: &Expr<Source>,
+    expr: &Expr<ClauseOperand>,
     dictionary: &mut Dictionary,
 ) -> Option<Result<Cell, EvaluateError>> {
     let mut is_constant = true;
-    expr.for_each_leaf(&mut |source| is_constant &= matches!(source, Source::Constant(_)));
+    expr.for_each_leaf(&mut |source| is_constant &= matches!(source, ClauseOperand::Constant(_)));
     is_constant.then(|| expr.evaluate(&mut Constants(dictionary)))
 }
 
-/// For expressions whose leaves are constants.
+/// The scope of constant expressions.
 struct Constants<'a>(&'a mut Dictionary);
 
-impl Scope<Source> for Constants<'_> {
-    fn leaf(&mut self, source: &Source) -> Result<Cell, EvaluateError> {
+impl Scope<ClauseOperand> for Constants<'_> {
+    fn leaf(&mut self, source: &ClauseOperand) -> Result<Cell, EvaluateError> {
         Ok(match source {
-            Source::Constant(cell) => *cell,
+            ClauseOperand::Constant(cell) => *cell,
             _ => Cell::NULL,
         })
     }

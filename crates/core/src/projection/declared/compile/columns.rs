@@ -1,4 +1,4 @@
-//! Which columns a table view has, and what is known of them.
+//! The columns of a table view and their types.
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -6,26 +6,25 @@ use alloc::vec::Vec;
 
 use super::{Compiler, assignments, bind};
 use crate::cell::Cell;
-use crate::engine::{DefineError, DefineProblem};
-use crate::projection::declared::column::{Kind, admit};
-use crate::sql::{Expr, Leaf, Name, Step};
-use crate::{ColumnDefinition, ColumnType, TableDefinition};
+use crate::projection::declared::column::{InferredType, admit};
+use crate::sql::{Expr, Leaf, Name, PathStep};
+use crate::{ColumnDefinition, ColumnType, DefineError, DefineProblem, TableDefinition};
 
-pub(super) struct Columns {
+pub(super) struct TableColumns {
     pub(super) names: Vec<String>,
-    /// How many of them, the first ones, show the key.
+    /// The number of columns that show the key. They come first.
     pub(super) key_width: usize,
-    /// The column that shows each part of the key, if one does.
+    /// For each part of the key, the column that shows it, if there is one.
     pub(super) key: Vec<Option<usize>>,
-    /// What the definition says that they are …
+    /// The types in the definition.
     pub(super) declared: Vec<Option<ColumnType>>,
-    /// … and what the clauses seen so far make of them.
-    pub(super) kinds: Vec<Kind>,
+    /// The types that the clauses so far imply.
+    pub(super) kinds: Vec<InferredType>,
     pub(super) defaults: Vec<Cell>,
 }
 
-impl Columns {
-    /// The columns are those of the key, then those of which the definition says something, then
+impl TableColumns {
+    /// Finds the columns: first those of the key, then those that the definition describes, then
     /// the others in the order in which clauses first name them.
     pub(super) fn find(
         compiler: &Compiler<'_>,
@@ -69,13 +68,13 @@ impl Columns {
             key_width,
             key,
             declared: alloc::vec![None; width],
-            kinds: alloc::vec![Kind::Null; width],
+            kinds: alloc::vec![InferredType::Null; width],
             defaults: alloc::vec![Cell::NULL; width],
         };
         Ok(columns)
     }
 
-    /// Takes in what the definition says of columns.
+    /// Takes over the types and defaults in the definition.
     pub(super) fn describe(
         &mut self,
         compiler: &mut Compiler<'_>,
@@ -96,33 +95,35 @@ impl Columns {
                 .and_then(|cell| admit(*column_type, cell, compiler.dictionary))
                 .map_err(|error| compiler.error(&place, DefineProblem::Default(error)))?;
             self.defaults[column] = cell;
-            self.kinds[column] = Kind::of_cell(cell, compiler.dictionary);
+            self.kinds[column] = InferredType::of_cell(cell, compiler.dictionary);
         }
         Ok(())
     }
 
-    /// The number of a column that is there.
+    /// Returns the number of a column, which must exist.
     pub(super) fn index(&self, name: &str) -> usize {
         self.names.iter().position(|known| known == name).unwrap_or(0)
     }
 
-    /// What the definition says that a part of the key is.
+    /// Returns the type of a part of the key, if the definition has one.
     pub(super) fn key_type(&self, part: usize) -> Option<ColumnType> {
         self.declared[self.key[part]?]
     }
 
-    /// What the columns are: as it is said or, if it is not, as the clauses have it.
+    /// Returns the type of each column: the one in the definition or, without it, the one that the
+    /// clauses imply.
     pub(super) fn types(&self) -> Vec<Option<ColumnType>> {
         let kinds = self.kinds.iter().map(|kind| kind.column_type());
         self.declared.iter().zip(kinds).map(|(declared, kind)| declared.or(kind)).collect()
     }
 }
 
-/// A key's part is named after what it reads, or `key`, with a number when there are several.
+/// Names the parts of the key. A part that reads a field is named after it. Any other is called
+/// `key`, with a number if there are several parts.
 fn key_names(key: &[Expr<Leaf>]) -> Vec<String> {
     let name = |(index, expr): (usize, &Expr<Leaf>)| match expr {
         Expr::Leaf(Leaf::Name(Name { steps, .. })) => match steps.last() {
-            Some(Step::Field(field)) => field.clone(),
+            Some(PathStep::Field(field)) => field.clone(),
             _ => unnamed(index, key.len()),
         },
         _ => unnamed(index, key.len()),

@@ -1,0 +1,301 @@
+//! Deciding one command.
+//!
+//! An idempotency key belongs to one command. Its receipt says to which. If there is no receipt,
+//! because only the events were copied to this log, the events tell: deciding is pure, so the right
+//! command causes the same events again on the stream as it was before them.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::receipt::{Receipts, fingerprint, identity};
+use super::store::{EventStore, StoreError};
+use super::{
+    AnyDecider, Command, Deciders, DispatchError, Draft, LONGEST_KEY, Outcome, Receipt, is_event_of,
+};
+use crate::json::Json;
+use crate::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, Value};
+
+/// Everything that is needed to decide one command.
+pub(super) struct Desk<'a> {
+    pub(super) log: &'a mut dyn EventStore,
+    pub(super) epoch: Epoch,
+    pub(super) now: Timestamp,
+    /// The receipts that the log does not keep. None if the command is decided ahead of the server,
+    /// which leaves no receipt.
+    pub(super) receipts: Option<&'a mut Receipts>,
+}
+
+/// The known use of an idempotency key.
+enum KeyUse {
+    Nothing,
+    /// The same command had the key.
+    Receipt(Receipt),
+    /// Events are named after the key, in this stream or another.
+    Events,
+}
+
+impl Desk<'_> {
+    pub(super) fn dispatch(
+        &mut self,
+        deciders: &Deciders,
+        command: &Command,
+    ) -> Result<Outcome, DispatchError> {
+        let decider = decider_of(deciders, command)?;
+        let key = command.idempotency_key.as_deref();
+        let known = match key {
+            Some(key) => self.known(deciders, key, command)?,
+            None => KeyUse::Nothing,
+        };
+        let stream = self.log.stream(&command.stream);
+        let version = self.log.version(&command.stream);
+        if let Some(key) = key
+            && let Some(outcome) = first_outcome((decider, key, command), &stream, version, known)?
+        {
+            return Ok(outcome);
+        }
+        check_whole(&command.stream, &stream, version)?;
+        check_version(command, version)?;
+        let decision = decider.decide(&stream, &command.command_type, data_of(command)?)?;
+        let mut last = stream.last().map(identity);
+        let outcome = match decision {
+            Err(reason) => Outcome::Rejected(reason),
+            Ok(drafts) => {
+                let positions = self.append(decider.source(), command, version, drafts)?;
+                last = positions.last().map(|last| (*last, self.epoch)).or(last);
+                let version = version + positions.len() as u64;
+                Outcome::Accepted { positions, version }
+            }
+        };
+        if let (Some(key), Some(receipts)) = (key, &mut self.receipts) {
+            let receipt = Receipt::new(key, fingerprint(command), outcome.clone(), last);
+            if let Some(receipt) = self.log.keep_receipt(receipt) {
+                receipts.insert(receipt);
+            }
+        }
+        Ok(outcome)
+    }
+
+    /// Decides a command that was already sent. Events that are named after its key belong to it,
+    /// whatever the server decided.
+    pub(super) fn follow(
+        &mut self,
+        deciders: &Deciders,
+        command: &Command,
+    ) -> Result<Outcome, DispatchError> {
+        let decider = decider_of(deciders, command)?;
+        let stream = self.log.stream(&command.stream);
+        let key = command.idempotency_key.as_deref();
+        match key.and_then(|key| outcome_of(decider, key, &stream)) {
+            Some((_, outcome)) => Ok(outcome),
+            None => self.dispatch(deciders, command),
+        }
+    }
+
+    /// Looks up the receipt of a key or, without one, any event that is named after the key.
+    fn known(
+        &mut self,
+        deciders: &Deciders,
+        key: &str,
+        command: &Command,
+    ) -> Result<KeyUse, DispatchError> {
+        check_length(key)?;
+        let in_log = self.log.receipt(key);
+        let is_in_log = in_log.is_some();
+        let in_bus = || self.receipts.as_ref()?.get(key).cloned();
+        let Some(receipt) = in_log.or_else(in_bus) else {
+            let id = keyed_id(key, 1);
+            let has_event =
+                deciders.values().any(|decider| self.log.has_event(decider.source(), &id));
+            return Ok(if has_event { KeyUse::Events } else { KeyUse::Nothing });
+        };
+        if !receipt.is_of(command) {
+            return Err(DispatchError::KeyReused { key: key.into() });
+        }
+        // A log drops receipts that no longer hold. The bus does not know that events are gone.
+        let is_true = is_in_log || receipt.is_true_of(&self.log.stream(&command.stream));
+        Ok(if is_true { KeyUse::Receipt(receipt) } else { KeyUse::Nothing })
+    }
+
+    fn append(
+        &mut self,
+        source: &str,
+        command: &Command,
+        version: u64,
+        drafts: Vec<Draft>,
+    ) -> Result<Vec<Position>, DispatchError> {
+        let events: Vec<NewEvent> = (1..)
+            .zip(drafts)
+            .map(|(number, draft)| NewEvent {
+                id: event_id(command, version, number),
+                source: source.into(),
+                event_type: draft.event_type.into_owned(),
+                subject: command.stream.clone(),
+                time: Some(self.now),
+                data: draft.data,
+            })
+            .collect();
+        self.log.append_all(self.epoch, version, &events).map_err(|error| match error {
+            StoreError::Append(error) => append_error(error, command.idempotency_key.as_deref()),
+            StoreError::Version { expected, found } => {
+                DispatchError::Conflict { stream: command.stream.clone(), expected, found }
+            }
+        })
+    }
+}
+
+/// Returns the first answer to a command with this key, if there was one.
+fn first_outcome(
+    (decider, key, command): (&dyn AnyDecider, &str, &Command),
+    stream: &[Event<'_>],
+    version: u64,
+    known: KeyUse,
+) -> Result<Option<Outcome>, DispatchError> {
+    let is_its = match (outcome_of(decider, key, stream), known) {
+        (Some((_, outcome)), KeyUse::Receipt(_)) => return Ok(Some(outcome)),
+        (None, KeyUse::Receipt(receipt)) => return Ok(Some(receipt.outcome)),
+        (None, KeyUse::Nothing) => return Ok(None),
+        (Some((first, outcome)), KeyUse::Events | KeyUse::Nothing) => {
+            is_cause((decider, key, command), stream, first)?.then_some(outcome)
+        }
+        (None, KeyUse::Events) => {
+            // The key's events may be among those of the stream that the log lacks.
+            check_whole(&command.stream, stream, version)?;
+            None
+        }
+    };
+    is_its.map(Some).ok_or_else(|| DispatchError::KeyReused { key: key.into() })
+}
+
+/// Returns why a command's events were not appended. If an id that is derived from the command's
+/// key is taken, the key was used before.
+fn append_error(error: AppendError, key: Option<&str>) -> DispatchError {
+    match (error, key) {
+        (AppendError::Duplicate { id, .. }, Some(key)) if is_event_of(key, &id) => {
+            DispatchError::KeyReused { key: key.into() }
+        }
+        (error, _) => error.into(),
+    }
+}
+
+fn decider_of<'a>(
+    deciders: &'a Deciders,
+    command: &Command,
+) -> Result<&'a dyn AnyDecider, DispatchError> {
+    let decider = deciders.get(command.command_type.as_str()).map(|decider| &**decider);
+    decider.ok_or_else(|| DispatchError::NoDecider { command_type: command.command_type.clone() })
+}
+
+const fn check_length(key: &str) -> Result<(), DispatchError> {
+    match key.len() {
+        1..=LONGEST_KEY => Ok(()),
+        found => Err(DispatchError::KeyLength { found }),
+    }
+}
+
+fn data_of(command: &Command) -> Result<Json<'_>, DispatchError> {
+    Json::parse(&command.data).map_err(|error| DispatchError::InvalidJson {
+        command_type: command.command_type.clone(),
+        error,
+    })
+}
+
+/// Returns true if an event of the decider is named after a key.
+fn is_named(event: &Event<'_>, decider: &dyn AnyDecider, key: &str) -> bool {
+    event.source == decider.source() && is_event_of(key, &event.id)
+}
+
+/// Returns the outcome that the events named after a key stand for, with the index of the first of
+/// them in the stream.
+fn outcome_of(
+    decider: &dyn AnyDecider,
+    key: &str,
+    stream: &[Event<'_>],
+) -> Option<(usize, Outcome)> {
+    let first = stream.iter().position(|event| is_named(event, decider, key))?;
+    let events = || stream[first..].iter().filter(|event| is_named(event, decider, key));
+    let positions = events().map(|event| event.position).collect();
+    let version = events().last().map_or(0, |event| event.version);
+    Some((first, Outcome::Accepted { positions, version }))
+}
+
+/// Returns true if the command would cause the key's events, the first of which has the index
+/// `first`. Fields that only one side has are ignored, because rules gain fields over time.
+fn is_cause(
+    (decider, key, command): (&dyn AnyDecider, &str, &Command),
+    stream: &[Event<'_>],
+    first: usize,
+) -> Result<bool, DispatchError> {
+    let (before, after) = stream.split_at(first);
+    let version = after.first().map_or(0, |event| event.version.saturating_sub(1));
+    check_whole(&command.stream, before, version)?;
+    let Ok(drafts) = decider.decide(before, &command.command_type, data_of(command)?)? else {
+        return Ok(false);
+    };
+    let mut events = after.iter().filter(|event| is_named(event, decider, key));
+    let are_they = drafts.iter().all(|draft| {
+        events.next().is_some_and(|event| {
+            let data = Json::parse(&draft.data).ok().zip(Json::parse(&event.data).ok());
+            draft.event_type == event.event_type
+                && data.is_some_and(|(one, other)| agree(one, other))
+        })
+    });
+    Ok(are_they && events.next().is_none())
+}
+
+/// Returns true if two values are equal wherever both have a value.
+fn agree(one: Json<'_>, other: Json<'_>) -> bool {
+    let kind = |json: Json<'_>| {
+        json.text().as_bytes().first().filter(|first| b"{[".contains(first)).copied()
+    };
+    match (kind(one), kind(other)) {
+        (Some(b'{'), Some(b'{')) => {
+            let others: BTreeMap<_, _> = other.members().collect();
+            one.members()
+                .all(|(name, value)| others.get(&name).is_none_or(|other| agree(value, *other)))
+        }
+        (Some(b'['), Some(b'[')) => {
+            let mut others = other.elements();
+            one.elements().all(|value| others.next().is_some_and(|other| agree(value, other)))
+                && others.next().is_none()
+        }
+        (None, None) => {
+            let value = Value::from_json(one);
+            one == other || value.is_some() && value == Value::from_json(other)
+        }
+        _ => false,
+    }
+}
+
+/// Checks that the log holds all events of a stream.
+fn check_whole(name: &str, stream: &[Event<'_>], expected: u64) -> Result<(), DispatchError> {
+    let found = stream.len() as u64;
+    if found == expected {
+        return Ok(());
+    }
+    Err(DispatchError::IncompleteStream { stream: name.into(), expected, found })
+}
+
+fn check_version(command: &Command, found: u64) -> Result<(), DispatchError> {
+    match command.expected_version {
+        Some(expected) if expected != found => {
+            Err(DispatchError::Conflict { stream: command.stream.clone(), expected, found })
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns the id of a command's `number`th event, counted from 1. Two commands never share an id,
+/// and a command has the same ids on every node. With a key the ids are derived from it, otherwise
+/// from the version of the stream.
+fn event_id(command: &Command, version: u64, number: u64) -> String {
+    match &command.idempotency_key {
+        Some(key) => keyed_id(key, number),
+        None => format!("stream/{}/{}", command.stream, version + number),
+    }
+}
+
+fn keyed_id(key: &str, number: u64) -> String {
+    format!("command/{key}/{number}")
+}

@@ -1,0 +1,38 @@
+//! The receipts of commands in a snapshot.
+
+use alloc::string::ToString as _;
+
+use super::RestoreError;
+use super::blob::{Blob, Writer};
+use crate::command::{Outcome, Receipt};
+use crate::{Epoch, Position};
+
+pub(super) fn write(out: &mut Writer, receipt: &Receipt) {
+    out.text(&receipt.key);
+    out.number(receipt.command);
+    match &receipt.outcome {
+        Outcome::Accepted { positions, version } => {
+            out.option(Some(*version));
+            out.list(positions.iter(), |out, position| out.number(position.get()));
+        }
+        Outcome::Rejected(reason) => {
+            out.option(None);
+            out.text(reason);
+        }
+    }
+    out.option(receipt.last.map(|(position, _)| position.get()));
+    out.option(receipt.last.map(|(_, epoch)| epoch.get()));
+}
+
+pub(super) fn read(blob: &mut Blob<'_, RestoreError>) -> Result<Receipt, RestoreError> {
+    let (key, command) = (blob.text()?, blob.number()?);
+    let outcome = match blob.option()? {
+        Some(version) => {
+            let positions = blob.list(|blob| blob.number().map(Position::new))?;
+            Outcome::Accepted { positions, version }
+        }
+        None => Outcome::Rejected(blob.text()?.to_string()),
+    };
+    let (position, epoch) = (blob.option()?.map(Position::new), blob.option()?.map(Epoch::new));
+    Ok(Receipt::new(key, command, outcome, position.zip(epoch)))
+}

@@ -1,0 +1,62 @@
+//! Finds events in a list inside an object, such as a page of results from a web service.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::Mapping;
+use super::mapping::Roles;
+use crate::json::Json;
+use crate::log::Role;
+
+/// The deepest level at which the list is looked for.
+const DEEPEST: usize = 3;
+
+impl Roles {
+    /// Returns the list of events in an object, if the object is not an event itself.
+    pub(super) fn list_in<'a>(&self, object: Json<'a>) -> Option<Json<'a>> {
+        if !object.text().contains('[') || self.is_event(object) {
+            return None;
+        }
+        let is_events = |list: Json<'a>| {
+            let first = list.elements().next();
+            first.is_some_and(|first| first.text().starts_with('{') && self.is_event(first))
+        };
+        // The last page has no events.
+        let is_last_page = |list: Json<'a>| {
+            list.elements().next().is_none()
+                && self.paths().iter().flatten().all(|path| object.get(&path[0]).is_none())
+        };
+        find(object, DEEPEST, &is_events).or_else(|| find(object, 1, &is_last_page))
+    }
+
+    /// Returns true if an object has the fields that the mapping needs for an event. With an empty
+    /// mapping, one of its fields has to look like an event's type.
+    fn is_event(&self, object: Json<'_>) -> bool {
+        let has = |path: &Option<Vec<String>>| {
+            let Some(path) = path else { return false };
+            path.iter().try_fold(object, |json, name| json.get(name)).is_some()
+        };
+        let needed = [Role::Id, Role::Source, Role::Type].map(|role| &self.paths()[role as usize]);
+        if needed.iter().any(|path| path.is_some()) {
+            return needed.iter().all(|path| path.is_none() || has(path));
+        }
+        if self.paths().iter().any(Option::is_some) {
+            return self.paths().iter().any(has);
+        }
+        Mapping::guess(object.text()).is_some()
+    }
+}
+
+/// Returns the first list in an object that `is_wanted` accepts. Lists at a higher level come
+/// first.
+fn find<'a>(
+    object: Json<'a>,
+    deepest: usize,
+    is_wanted: &impl Fn(Json<'a>) -> bool,
+) -> Option<Json<'a>> {
+    let lists = || object.members().map(|(_, value)| value);
+    lists().find(|value| value.text().starts_with('[') && is_wanted(*value)).or_else(|| {
+        let deeper = lists().filter(|value| deepest > 1 && value.text().starts_with('{'));
+        { deeper }.find_map(|value| find(value, deepest - 1, is_wanted))
+    })
+}

@@ -1,0 +1,173 @@
+//! Notices about an input: what its reader assumed, dropped or did not find.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt;
+
+/// A notice about an input. It may mean that the input should have been read in another way.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Notice {
+    /// The name of the input.
+    pub input: String,
+    /// The first line that it is about, from 1.
+    pub line: u64,
+    /// The number of times that it occurred.
+    pub count: u64,
+    /// The remark.
+    pub remark: Remark,
+}
+
+/// The content of a notice, with the first example.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Remark {
+    /// Events that the log already has. They were dropped.
+    Repeated {
+        /// The id of the first.
+        id: String,
+    },
+    /// CloudEvents with the source and id of another event but different content. They were
+    /// dropped, because `source` and `id` alone identify an event.
+    OtherContent {
+        /// The id of the first.
+        id: String,
+    },
+    /// Events with the id of another event but different content. Each was added as an event of its
+    /// own.
+    SameId {
+        /// The id of the first.
+        id: String,
+        /// The id that it got instead.
+        given: String,
+    },
+    /// Records that are not UTF-8. They were read as Windows-1252.
+    Windows1252,
+    /// Text before the JSON of a line. It was left out.
+    TextBefore {
+        /// The beginning of the first such text.
+        text: String,
+    },
+    /// Values of a CSV file that are not numbers, in a column that began with numbers only. They
+    /// were read as strings.
+    OddValue {
+        /// The first of them.
+        value: String,
+        /// The column that it is in.
+        column: String,
+    },
+    /// Numbers of a CSV file whose point or comma may be a decimal mark or a thousands separator.
+    /// It was read as a decimal mark.
+    UnclearNumber {
+        /// The first of them.
+        value: String,
+        /// The column that it is in.
+        column: String,
+    },
+    /// Columns of a CSV file with the same name. Only the last one is read.
+    SameColumn {
+        /// The name.
+        column: String,
+    },
+    /// The header of a CSV file is not in the first line. The text above it was taken for a title.
+    Title,
+    /// A CSV file has a header and no rows.
+    NoRows,
+    /// A field of the mapping is in no record.
+    NoField {
+        /// The field.
+        field: String,
+        /// The part of the event that it was meant for.
+        role: &'static str,
+        /// A field of the records with a similar name.
+        closest: Option<String>,
+    },
+    /// Events without the field that names their stream. They are in the stream of their source.
+    NoSubject {
+        /// The field.
+        field: String,
+        /// The stream that they are in.
+        stream: String,
+    },
+}
+
+impl fmt::Display for Notice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { input, line, count, remark } = self;
+        match remark {
+            Remark::NoRows | Remark::NoField { .. } | Remark::NoSubject { .. } => {
+                write!(f, "{input}: ")?;
+            }
+            _ => write!(f, "{input}, line {line}: ")?,
+        }
+        let events = if *count == 1 { "event" } else { "events" };
+        match remark {
+            Remark::Repeated { id } => {
+                write!(f, "{count} {events} dropped that the log has already, such as `{id}`")
+            }
+            Remark::OtherContent { id } => write!(
+                f,
+                "{count} {events} dropped that have the source and id of another one but are not the same, \
+                 such as `{id}`"
+            ),
+            Remark::SameId { id, given } => write!(
+                f,
+                "{count} {events} with the same id as another one but not the same content, such as \
+                 `{id}`: each is an event of its own, with an id such as `{given}`"
+            ),
+            Remark::Windows1252 => {
+                let records = if *count == 1 { "record that is" } else { "records that are" };
+                write!(f, "{count} {records} not UTF-8, read as Windows-1252")
+            }
+            Remark::TextBefore { text } => {
+                let lines = if *count == 1 { "line" } else { "lines" };
+                write!(f, "left out the text before the JSON of {count} {lines}, such as `{text}`")
+            }
+            Remark::OddValue { value, column } => {
+                let values = if *count == 1 { "value" } else { "values" };
+                write!(
+                    f,
+                    "{count} {values} read as text in a column of numbers, such as `{value}` in `{column}`"
+                )
+            }
+            Remark::UnclearNumber { value, column } => write!(
+                f,
+                "`{value}` in `{column}` is read as a number with a fraction, not with thousands: nothing else in \
+                 the file tells"
+            ),
+            Remark::SameColumn { column } => {
+                write!(
+                    f,
+                    "more than one column is called `{column}`, of which the last one is read"
+                )
+            }
+            Remark::Title => f.write_str("the header is here; what stands above it is a title"),
+            Remark::NoRows => f.write_str("there is a header and no row below it"),
+            Remark::NoField { field, role, closest } => {
+                write!(f, "no record has `{field}`, which is to be the event's {role}")?;
+                match closest {
+                    Some(closest) => write!(f, "; there is `{closest}`"),
+                    None => Ok(()),
+                }
+            }
+            Remark::NoSubject { field, stream } => {
+                write!(f, "{count} {events} without `{field}` are in the stream `{stream}`")
+            }
+        }
+    }
+}
+
+/// Adds a notice to the count of those with the same kind and input. If there are none, the notice
+/// is kept, unless there are already `kept` others.
+pub(crate) fn note(notices: &mut Vec<Notice>, notice: Notice, kept: usize) {
+    let kind = core::mem::discriminant(&notice.remark);
+    let is_same_kind = |other: &&mut Notice| {
+        other.input == notice.input
+            && core::mem::discriminant(&other.remark) == kind
+            && !matches!(other.remark, Remark::NoField { .. })
+    };
+    if let Some(known) = notices.iter_mut().find(is_same_kind) {
+        known.count += notice.count;
+    } else if notices.len() < kept {
+        notices.push(notice);
+    }
+}

@@ -1,0 +1,62 @@
+//! Returns the first records of an input, before the input is read.
+
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use super::{Format, InputPlace, Mapping, Reader, RefuseReason, Remark, Sink};
+use crate::Limits;
+use crate::log::Record;
+
+/// Returns the first records of an input as JSON texts, to guess a mapping from and to show.
+///
+/// ```
+/// use everview_core::{Format, Mapping, sample};
+///
+/// let bytes = b"case,activity,at\n1,Placed,2026-01-01T10:00:00Z\n";
+/// let records = sample(Format::detect(bytes), bytes, 3);
+/// let mapping = Mapping::guess(&records[0]).unwrap();
+/// assert_eq!(mapping.event_type.as_deref(), Some("activity"));
+/// assert_eq!(mapping.subject.as_deref(), Some("case"));
+/// assert_eq!(mapping.time.as_deref(), Some("at"));
+/// ```
+pub fn sample(format: Format, bytes: &[u8], count: usize) -> Vec<String> {
+    let mut records = Sampled { records: Vec::new(), count };
+    if let Ok(mut reader) = Reader::new(format, &Mapping::default(), "", Limits::default()) {
+        reader.look_ahead(bytes, true);
+        reader.feed(bytes, &mut records);
+        // The last record may end without a line feed. If it is cut in two, it is refused.
+        reader.finish(&mut records);
+    }
+    records.records
+}
+
+/// Collects the texts of the first records.
+pub(super) struct Sampled {
+    pub(super) records: Vec<String>,
+    pub(super) count: usize,
+}
+
+impl Sink for Sampled {
+    fn known(
+        &mut self,
+        _: InputPlace,
+        bytes: &[u8],
+        _: (u64, Option<usize>),
+        end: impl FnOnce(&[u8]) -> Option<usize>,
+    ) -> Option<usize> {
+        // After the last record that is needed, whole lines are skipped.
+        let is_done = self.records.len() == self.count;
+        let line = memchr::memchr(b'\n', bytes).unwrap_or(bytes.len());
+        if is_done { Some(line + end(&bytes[line..])?) } else { None }
+    }
+
+    fn record(&mut self, _: InputPlace, record: &Record<'_>) {
+        if self.records.len() < self.count {
+            self.records.push(record.raw.to_string());
+        }
+    }
+
+    fn refuse(&mut self, _: InputPlace, _: RefuseReason, _: &[u8]) {}
+
+    fn remark(&mut self, _: InputPlace, _: Remark) {}
+}

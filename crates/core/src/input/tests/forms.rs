@@ -1,0 +1,215 @@
+//! Tests for the many forms of inputs.
+
+use alloc::format;
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use super::super::{Format, Mapping, Reader, Remark, sample};
+use super::{event, ndjson, read, read_in};
+use crate::{Engine, Limits};
+
+const BOTH: [&str; 2] = ["/s 1 T x {\"n\":1}", "/s 2 T x {\"n\":2}"];
+
+/// Reads a CSV file with the columns `what`, `who` and `note`.
+fn table(input: impl AsRef<[u8]>) -> Vec<String> {
+    let mapping = Mapping {
+        event_type: Some("what".into()),
+        subject: Some("who".into()),
+        data: Some("note".into()),
+        ..Mapping::default()
+    };
+    read(Format::Csv, &mapping, input)
+}
+
+/// Returns the remarks about an input.
+fn remarks(mapping: &Mapping, input: &[u8]) -> Vec<Remark> {
+    let mut engine = Engine::default();
+    let mut reader = Reader::new(Format::detect(input), mapping, "/in", Limits::default()).unwrap();
+    engine.read(&mut reader, input);
+    engine.finish(&mut reader);
+    engine.notices().iter().map(|notice| notice.remark.clone()).collect()
+}
+
+#[test]
+fn lines_in_utf16_are_read() {
+    let text = format!("{}\r\n{}\r\n", event("1"), event("2"));
+    for mark in ["\u{feff}", ""] {
+        let units: Vec<u16> = mark.encode_utf16().chain(text.encode_utf16()).collect();
+        for bytes in [
+            units.iter().flat_map(|unit| unit.to_le_bytes()).collect::<Vec<u8>>(),
+            units.iter().flat_map(|unit| unit.to_be_bytes()).collect(),
+        ] {
+            assert_eq!(Format::detect(&bytes), Format::Ndjson);
+            assert_eq!(ndjson(&bytes), BOTH);
+        }
+    }
+}
+
+#[test]
+fn json_over_several_lines_is_read() {
+    let spread = |id: &str| event(id).replace(",\"", ",\n  \"").replace('{', "{\n  ");
+    let data = |n: u32| format!("/s {n} T x {{\n  \"n\":{n}}}");
+    let input = format!("{}\n{}", spread("1"), spread("2"));
+    assert_eq!(ndjson(&input), [data(1), data(2)]);
+    // A missing bracket only affects its own event.
+    let input = format!("{}\n{}\n{}", spread("1"), spread("3").trim_end_matches('}'), spread("2"));
+    let read = ndjson(&input);
+    assert_eq!(read[..2], [data(1), data(2)]);
+    assert_eq!(read.len(), 3, "{read:?}");
+}
+
+#[test]
+fn batches_are_read_on_one_line_and_one_after_the_other() {
+    let batch = format!("[{}, {}]\n", event("1"), event("2"));
+    let input = format!("{batch}{}\n[]\n[{}]\n", event("3"), event("4"));
+    let expected: Vec<String> = (1..5).map(|n| format!("/s {n} T x {{\"n\":{n}}}")).collect();
+    assert_eq!(read(Format::JsonArray, &Mapping::cloud_events(), &input), expected);
+    assert_eq!(ndjson(format!("{}\n{input}", event("0")))[1..], expected);
+}
+
+#[test]
+fn events_within_a_member_are_read() {
+    let [one, two] = [event("1"), event("2")];
+    for page in [
+        format!("{{\"events\":[{one},{two}],\"next\":\"x\"}}"),
+        format!("{{\"next\":null,\"page\":{{\"size\":2,\"items\":[{one},{two}]}}}}"),
+        format!("{{\n\"events\": [\n{one},\n{two}]\n}}"),
+        format!("{{\"events\":[{one}]}}\n{{\"events\":[{two}]}}\n{{\"events\":[]}}"),
+    ] {
+        assert_eq!(ndjson(&page), BOTH, "{page}");
+        assert_eq!(sample(Format::Ndjson, page.as_bytes(), 2), [&*one, &two], "{page}");
+    }
+    // A list within an event is a part of that event.
+    let order = "{\"type\":\"Placed\",\"items\":[{\"type\":\"lamp\"}]}";
+    assert_eq!(sample(Format::Ndjson, order.as_bytes(), 2), [order]);
+}
+
+#[test]
+fn json_after_other_text_is_read() {
+    let [one, two] = [event("1"), event("2")];
+    for input in [
+        format!("data: {one}\n\ndata: {two}\n\n"),
+        format!(": hello\nevent: T\nid: 7\ndata:{one}\n\nevent: T\ndata:{two}\n"),
+        format!("\u{1e}{one}\n\u{1e}{two}\n"),
+        format!("2026-01-01 10:00 INFO {one}\n2026-01-01 10:01 INFO {two}\n"),
+        format!("[10:00:01] {one}\n[10:00:02] {two}\n"),
+    ] {
+        assert_eq!(Format::detect(input.as_bytes()), Format::Ndjson, "{input}");
+        assert_eq!(ndjson(&input), BOTH, "{input}");
+    }
+    let input = format!("web-1 | {one}\nweb-1 | {two}\n");
+    let text = Remark::TextBefore { text: "web-1 |".into() };
+    assert_eq!(remarks(&Mapping::cloud_events(), input.as_bytes()), [text]);
+}
+
+#[test]
+fn many_prefixes_in_a_line_do_not_overflow_the_stack() {
+    let input = format!("{}\n{}{}\n", event("1"), "data:".repeat(2_000_000), event("2"));
+    let mapping = Mapping::cloud_events();
+    let read = read_in(input.len(), Format::Ndjson, &mapping, input.as_bytes(), Limits::default());
+    assert_eq!(read, BOTH);
+}
+
+#[test]
+fn tables_are_read_as_spreadsheets_write_them() {
+    let expected = ["/file 1 Opened c1 \"a\"", "/file 2 Closed c1 \"b\""];
+    for input in [
+        "sep=;\r\nwhat;who;note\r\nOpened;c1;a\r\nClosed;c1;b\r\n",
+        "Export of May,,\nwhat,who,note\nOpened,c1,a\nClosed,c1,b\n",
+        "what, who, note\nOpened, c1, a\nClosed, \"c1\", b\n",
+        "what\twho\tnote\rOpened\tc1\ta\rClosed\tc1\tb\r",
+        "what,who,note\nOpened,c1,a\n,,\nClosed,c1,b,,\n,,\n",
+        "# Exported in May\n# by Ada\nwhat,who,note\nOpened,c1,a\nClosed,c1,b\n",
+        "Details,,,\nwhat,who,note,more\nOpened,c1,a,\nClosed,c1,b,\n",
+        "what ,who ,note \nOpened,c1,a\nClosed,c1,b\n",
+    ] {
+        assert_eq!(table(input), expected, "{input}");
+    }
+}
+
+#[test]
+fn a_quote_does_not_affect_other_lines() {
+    assert_eq!(
+        table("what,who,note\nOpened,c1,a 12\" pipe\nClosed,c1,\"b\"\n"),
+        ["/file 1 Opened c1 \"a 12\\\" pipe\"", "/file 2 Closed c1 \"b\""]
+    );
+    let many = (0..500).map(|n| format!("Seen,c{n},x\n")).collect::<Vec<_>>().concat();
+    let read = table(format!("what,who,note\nOpened,c1,\"a\n{many}Closed,c1,\"b\"\n"));
+    assert_eq!(read.len(), 502);
+    assert!(read[501].ends_with("a quote that is never closed at byte 10"), "{}", read[501]);
+}
+
+#[test]
+fn a_table_in_windows_1252_is_read_with_a_remark() {
+    let input = b"what,who,note\nOpened,K\xf6ln,\x80\n";
+    assert_eq!(table(input), ["/file 1 Opened Köln \"€\""]);
+    assert_eq!(remarks(&Mapping::default(), input), [Remark::Windows1252]);
+}
+
+#[test]
+fn repeated_columns_and_unclear_numbers_are_noted() {
+    let twice = Remark::SameColumn { column: "a".into() };
+    assert_eq!(remarks(&Mapping::default(), b"a,b,a\n1,2,3\n4,5,6\n"), [twice]);
+    let either = Remark::UnclearNumber { value: "1.234".into(), column: "b".into() };
+    assert_eq!(remarks(&Mapping::default(), b"a;b\nx;1.234\ny;2.500\n"), [either]);
+}
+
+#[test]
+fn json_in_a_string_becomes_the_data_of_any_record() {
+    let mapping = Mapping { data: Some("p".into()), ..Mapping::default() };
+    let input =
+        "{\"p\":\"ab\"}\n{\"p\":\"{\\\"a\\\":1}\"}\n{\"p\":\"eyJhIjoxfQ==\"}\n{\"p\":\"end\"}";
+    let data = ["\"ab\"", "{\"a\":1}", "{\"a\":1}", "\"end\""];
+    let expected: Vec<String> =
+        (1..).zip(data).map(|(n, data)| format!("/file {n} record /file {data}")).collect();
+    assert_eq!(read(Format::Ndjson, &mapping, input), expected);
+}
+
+#[test]
+fn a_path_may_lead_through_json_in_a_string() {
+    let mapping = Mapping {
+        event_type: Some("p.type".into()),
+        subject: Some("p.of".into()),
+        data: Some("p".into()),
+        ..Mapping::default()
+    };
+    let line = r#"{"p":"{\"type\":\"Placed\",\"of\":\"o-1\"}"}"#;
+    let data = r#"{"type":"Placed","of":"o-1"}"#;
+    assert_eq!(
+        read(Format::Ndjson, &mapping, format!("{line}\n{line}\n")),
+        [format!("/file 1 Placed o-1 {data}"), format!("/file 2 Placed o-1 {data}")]
+    );
+}
+
+#[test]
+fn a_file_without_events_is_recognised_and_not_read() {
+    for (input, name) in [
+        (&b"<?xml version='1.0'?>\n<log xes.version='1.0'>\n"[..], "XES"),
+        (b"\xef\xbb\xbf<!DOCTYPE html>\n<p>Sign in\n", "HTML"),
+        (b"PK\x03\x04\x14\0\x08\0\x08\0\0\0!\0\0\0\0\0\0\0\0\0\0\0\0\0\x13\0\0\0[Content_Types].xml", "spreadsheet"),
+        (b"PAR1\x15\x04\n\n", "Parquet"),
+        (b"404: Not Found", "a line of text"),
+    ] {
+        let read = read(Format::detect(input), &Mapping::default(), input);
+        assert_eq!(read.len(), 1, "{read:?}");
+        assert!(read[0].contains(name), "{}", read[0]);
+    }
+    assert!(Format::foreign(b"PARTNER,what\n").is_none(), "a header may begin like a Parquet file");
+}
+
+#[test]
+fn a_missing_field_is_noted_with_a_similar_one() {
+    let mapping = Mapping { subject: Some("custmer".into()), ..Mapping::default() };
+    let expected = Remark::NoField {
+        field: "custmer".into(),
+        role: "stream",
+        closest: Some("customer".to_string()),
+    };
+    assert_eq!(remarks(&mapping, b"{\"customer\":\"ada\"}\n{\"customer\":\"ben\"}\n"), [expected]);
+}
+
+#[test]
+fn a_mapping_for_cloudevents_may_name_only_some_fields() {
+    let mapping = Mapping { subject: Some("data.n".into()), ..Mapping::default() };
+    assert_eq!(read(Format::Ndjson, &mapping, event("1")), ["/s 1 T 1 {\"n\":1}"]);
+}

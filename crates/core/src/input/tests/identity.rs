@@ -1,0 +1,103 @@
+//! Tests for which records are the same event.
+
+use alloc::format;
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use super::super::{Format, Mapping, Reader};
+use crate::{Engine, Limits, Position, Remark};
+
+fn read_all(mapping: &Mapping, inputs: &[(&str, &str)]) -> Engine {
+    let mut engine = Engine::default();
+    for (name, input) in inputs {
+        let format = Format::detect(input.as_bytes());
+        let mut reader = Reader::new(format, mapping, *name, Limits::default()).unwrap();
+        engine.read(&mut reader, input.as_bytes());
+        engine.finish(&mut reader);
+    }
+    engine
+}
+
+fn counts(engine: &Engine) -> (u64, u64) {
+    (engine.intake().accepted, engine.intake().duplicates)
+}
+
+fn ids(engine: &Engine) -> Vec<String> {
+    engine.log().after(Position::START).map(|event| event.id.to_string()).collect()
+}
+
+#[test]
+fn records_without_ids_are_the_same_only_in_the_same_input() {
+    let mapping = Mapping { source: Some("source".into()), ..Mapping::default() };
+    let monday = "{\"source\":\"web\",\"at\":1}\n{\"source\":\"web\",\"at\":2}\n";
+    let tuesday = "{\"source\":\"web\",\"at\":1}\n{\"source\":\"web\",\"at\":4}\n{\"source\":\"web\",\"at\":5}\n";
+    let inputs = [("mon", monday), ("tue", tuesday), ("tue", tuesday), ("mon", monday)];
+    let engine = read_all(&mapping, &inputs);
+    assert_eq!(counts(&engine), (5, 5));
+    assert_eq!(ids(&engine), ["1", "2", "tue#1", "tue#2", "tue#3"]);
+
+    // An input with the same name but different content is another input.
+    let engine = read_all(&Mapping::default(), &[("in", "{\"a\":1}"), ("in", "{\"a\":2}")]);
+    assert_eq!(counts(&engine), (2, 0));
+}
+
+#[test]
+fn records_with_the_same_id_are_different_events() {
+    let mapping = Mapping { id: Some("case".into()), ..Mapping::default() };
+    let line = |n| format!("{{\"case\":{},\"step\":{n}}}\n", n % 4);
+    let lines = (0..40).map(line).collect::<Vec<_>>().concat();
+    let engine = read_all(&mapping, &[("in", &lines), ("in", &lines)]);
+    assert_eq!(counts(&engine), (40, 40));
+    let same: u64 = engine
+        .notices()
+        .iter()
+        .filter(|notice| matches!(notice.remark, Remark::SameId { .. }))
+        .map(|notice| notice.count)
+        .sum();
+    assert_eq!(same, 36);
+
+    let mut other = Engine::default();
+    other.read_stored(&engine.store(Position::START)).unwrap();
+    assert_eq!(ids(&other), ids(&engine));
+}
+
+#[test]
+fn cloudevents_with_the_same_source_and_id_are_the_same_event() {
+    let event = |total: u32| {
+        format!(
+            "{{\"specversion\":\"1.0\",\"id\":\"1\",\"source\":\"/s\",\"type\":\"T\",\"data\":{{\"total\":{total},\"of\":1}}}}\n"
+        )
+    };
+    // The same event may be written with other spaces and another order.
+    let spaced = event(1).replace("\"total\":1,\"of\":1", "\"of\": 1, \"total\": 1");
+    let input = [event(1), spaced, event(2)].concat();
+    let engine = read_all(&Mapping::cloud_events(), &[("in", &input)]);
+    assert_eq!(counts(&engine), (1, 2));
+    let told: Vec<(u64, &Remark)> =
+        engine.notices().iter().map(|notice| (notice.line, &notice.remark)).collect();
+    let id = String::from("1");
+    assert_eq!(
+        told,
+        [(2, &Remark::Repeated { id: id.clone() }), (3, &Remark::OtherContent { id })]
+    );
+}
+
+#[test]
+fn a_sequence_may_count_within_streams() {
+    let mapping =
+        Mapping { subject: Some("s".into()), sequence: Some("n".into()), ..Mapping::default() };
+    let lines: String = [("a", 1), ("b", 1), ("a", 2), ("a", 3), ("b", 2), ("c", 1), ("a", 4)]
+        .map(|(stream, number)| format!("{{\"s\":\"{stream}\",\"n\":\"{number}\"}}\n"))
+        .concat();
+    let engine = read_all(&mapping, &[("in", &lines)]);
+    assert_eq!((counts(&engine), engine.intake().refused), ((7, 0), 0));
+    assert_eq!(engine.intake().gap_count, 0);
+}
+
+#[test]
+fn a_cloudevent_is_written_as_it_was_read() {
+    let line = r#"{"specversion":"1.0","id":"1","source":"/s","type":"T","datacontenttype":"application/json","tenantid":"t-9","sequence":"0007","epoch":3,"data":{"a": 1}}"#;
+    let engine = read_all(&Mapping::cloud_events(), &[("in", line)]);
+    let event = engine.log().get(Position::new(1)).unwrap();
+    assert_eq!(event.to_json(), line);
+}

@@ -1,0 +1,238 @@
+//! Detects how the times of an input are written, from the first of them.
+
+use alloc::string::String;
+use core::cmp::Ordering;
+
+use super::RefuseReason;
+use super::column::is_missing;
+use crate::json::Json;
+use crate::time::{
+    DateNumbers, DateOrder, TimeUnit, WrittenTime, digits, number_in, whole, written,
+};
+use crate::{Decimal, TimeFormat, TimeProblem, Timestamp, TimestampError};
+
+/// How the times of an input are written.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Times {
+    pub(super) format: TimeFormat,
+    /// The format was given, not detected.
+    is_given: bool,
+    is_decided: bool,
+}
+
+impl Times {
+    pub(super) fn set_format(&mut self, format: TimeFormat) {
+        (self.format, self.is_given) = (format, true);
+    }
+
+    /// Returns true if later records cannot change the format.
+    pub(super) const fn is_decided(self) -> bool {
+        self.is_decided
+    }
+
+    /// Detects the format from the first times of an input, which are JSON values. A given format
+    /// stays.
+    ///
+    /// While the day or the month may come first, a later call can decide it, unless `is_last` is
+    /// set. Only the times of a table can be days as spreadsheets count them.
+    pub(super) fn decide<'a>(
+        &mut self,
+        values: impl Iterator<Item = Json<'a>>,
+        is_last: bool,
+        is_table: bool,
+    ) {
+        let mut seen = SeenTimes::default();
+        for value in values {
+            match value.as_str() {
+                Some(text) => seen.add_text(text.as_bytes()),
+                None => seen.add_number(value.text()),
+            }
+        }
+        self.is_decided = is_last || self.format.order.is_some() || !seen.is_open();
+        self.format.order = self.format.order.or(seen.order());
+        self.format.unit = self.format.unit.or(seen.numbers.unit(is_table));
+    }
+
+    /// Returns the moment of a value. `field` returns the name of its field, for errors.
+    pub(super) fn read(
+        self,
+        value: Json<'_>,
+        field: impl FnOnce() -> String,
+    ) -> Result<Timestamp, RefuseReason> {
+        let text = value.as_str();
+        let number = match &text {
+            Some(text) => number_in(text.as_bytes()),
+            None => value.text().parse::<Decimal>().ok(),
+        };
+        let is_other = |number: Decimal| !self.is_given && !self.format.suits(whole(number));
+        let result = match (&text, number) {
+            (_, Some(number)) if is_other(number) => Err(TimeProblem::OtherUnit),
+            (Some(text), _) => self.format.read(text.as_bytes()),
+            (None, Some(number)) => self.format.read_number(number).ok_or(TimeProblem::NoTime),
+            (None, None) => Err(TimeProblem::NoTime),
+        };
+        result.map_err(|problem| {
+            let found: String = text.as_deref().unwrap_or(value.text()).chars().take(100).collect();
+            match problem {
+                TimeProblem::NoTime => {
+                    RefuseReason::Time { field: field(), error: TimestampError { found } }
+                }
+                problem => RefuseReason::UnclearTime { field: field(), found, problem },
+            }
+        })
+    }
+}
+
+/// Returns true if a value stands for a missing time.
+pub(super) fn is_none(value: Json<'_>) -> bool {
+    value.is_null() || value.as_str().is_some_and(|text| is_missing(&text))
+}
+
+/// Returns true if a value may be a time, even if it is not clear which one.
+pub(super) fn is_time(value: Json<'_>) -> bool {
+    let mut times = Times::default();
+    times.decide(core::iter::once(value), true, false);
+    let read = times.read(value, String::new);
+    matches!(read, Ok(_) | Err(RefuseReason::UnclearTime { .. }))
+}
+
+/// Counts of the first times, by how they are written.
+#[derive(Debug, Clone, Copy, Default)]
+struct SeenTimes {
+    numbers: SeenNumbers,
+    /// The number of dates that can only have the day first.
+    day_first: usize,
+    month_first: usize,
+    either: usize,
+    years: Years,
+}
+
+/// Tells whether dates such as `26/01/13` begin with their year. Events lie close together, so the
+/// reading with the shorter time from the first to the last of them is the right one.
+#[derive(Debug, Clone, Copy, Default)]
+struct Years {
+    /// The earliest and the latest date if the year comes first, and the same if it comes last.
+    first: Option<(Timestamp, Timestamp)>,
+    last: Option<(Timestamp, Timestamp)>,
+    /// Some dates can only end with their year.
+    is_last: bool,
+    /// Some dates can only begin with their year.
+    is_first: bool,
+    /// Points separate the numbers. The year mostly comes last then.
+    is_dotted: bool,
+}
+
+impl Years {
+    fn add(&mut self, first: Option<Timestamp>, last: Option<Timestamp>) {
+        self.is_last |= first.is_none();
+        self.is_first |= last.is_none();
+        for (span, time) in [(&mut self.first, first), (&mut self.last, last)] {
+            if let Some(time) = time {
+                let (earliest, latest) = span.unwrap_or((time, time));
+                *span = Some((earliest.min(time), latest.max(time)));
+            }
+        }
+    }
+
+    /// Returns true if the dates begin with their year, or none if that is not clear.
+    fn are_first(&self) -> Option<bool> {
+        let length = |span: Option<(Timestamp, Timestamp)>| {
+            span.map_or(0, |(earliest, latest)| latest.millis_since(earliest))
+        };
+        match (self.is_first, self.is_last) {
+            (_, true) => Some(false),
+            (true, false) => Some(true),
+            (false, false) if self.first.is_none() => Some(false),
+            (false, false) => match length(self.first).cmp(&length(self.last)) {
+                Ordering::Less => Some(true),
+                Ordering::Equal => self.is_dotted.then_some(false),
+                Ordering::Greater => Some(false),
+            },
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+struct SeenNumbers {
+    count: usize,
+    /// The number of times in each of the [`UNITS`], judged by their size.
+    units: [usize; 4],
+    /// The number of times that are the digits of a date from 1900 to 2100.
+    dates: usize,
+    /// The number of times that are days of a spreadsheet from 1990 to 2050.
+    days: usize,
+}
+
+const UNITS: [TimeUnit; 4] =
+    [TimeUnit::Seconds, TimeUnit::Milliseconds, TimeUnit::Microseconds, TimeUnit::Nanoseconds];
+
+impl SeenTimes {
+    fn add_number(&mut self, text: &str) {
+        if let Ok(number) = text.parse() {
+            self.numbers.add(number);
+        }
+    }
+
+    fn add_text(&mut self, text: &[u8]) {
+        if let Some(number) = number_in(text) {
+            return self.numbers.add(number);
+        }
+        let Some(WrittenTime::Numbers(numbers)) = written::read(text) else { return };
+        let DateNumbers { day_first, month_first, year_first, is_dotted } = numbers;
+        self.years.is_dotted |= is_dotted;
+        self.years.add(year_first, day_first.or(month_first));
+        match (day_first, month_first) {
+            // With points, the day comes first unless the format says otherwise.
+            (Some(_), Some(_)) if is_dotted => {}
+            (Some(one), Some(other)) => self.either += usize::from(one != other),
+            (Some(_), None) => self.day_first += 1,
+            (None, Some(_)) => self.month_first += 1,
+            (None, None) => {}
+        }
+    }
+
+    fn is_open(&self) -> bool {
+        let is_either = self.either > 0 && (self.day_first == 0) == (self.month_first == 0);
+        match self.years.are_first() {
+            Some(is_first) => !is_first && is_either,
+            None => true,
+        }
+    }
+
+    fn order(&self) -> Option<DateOrder> {
+        match (self.years.are_first(), self.day_first, self.month_first) {
+            (Some(true), ..) => Some(DateOrder::Year),
+            (Some(false), 1.., 0) => Some(DateOrder::Day),
+            (Some(false), 0, 1..) => Some(DateOrder::Month),
+            _ => None,
+        }
+    }
+}
+
+impl SeenNumbers {
+    fn add(&mut self, number: Decimal) {
+        self.count += 1;
+        let unit = TimeUnit::of(whole(number));
+        for (count, _) in self.units.iter_mut().zip(UNITS).filter(|(_, of)| unit == Some(*of)) {
+            *count += 1;
+        }
+        // From 1900 to 2100.
+        let is_ours =
+            |date: Timestamp| (-2_208_988_800_000..4_102_444_800_000).contains(&date.millis());
+        self.dates += usize::from(number.to_i64().and_then(digits).is_some_and(is_ours));
+        self.days += usize::from((32_874..54_789).contains(&whole(number)));
+    }
+
+    /// Returns the unit of the numbers, or none for milliseconds.
+    fn unit(self, is_table: bool) -> Option<TimeUnit> {
+        if self.count > 0 && self.dates == self.count {
+            return Some(TimeUnit::Digits);
+        }
+        if is_table && self.count > 0 && self.days == self.count {
+            return Some(TimeUnit::Days);
+        }
+        let most = self.units.iter().zip(UNITS).max_by_key(|(count, _)| **count);
+        let unit = most.filter(|(count, _)| **count > 0).map(|(_, unit)| unit);
+        unit.filter(|unit| *unit != TimeUnit::Milliseconds)
+    }
+}

@@ -1,0 +1,98 @@
+//! Finds the fields that the events of a log have.
+
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use super::shape::{Finding, Shape};
+use super::{Kept, Log, text};
+use crate::json::Json;
+use crate::sql::PathStep;
+
+/// The most events without a shape that are read in a search.
+const MOST_READ: usize = 10_000;
+
+/// The existing fields at the first step of a path that the events lack.
+#[derive(Debug, Default)]
+pub(crate) struct FieldsBeside {
+    /// The number of steps of the path that exist.
+    pub(crate) depth: usize,
+    pub(crate) names: Vec<String>,
+}
+
+impl Log {
+    /// Returns true if an event of one of these types has a value at a path in its data. Also
+    /// returns true if that is unknown.
+    pub(crate) fn has_field(&self, types: &[&str], path: &[PathStep]) -> bool {
+        let mut shapes = self.shapes_of(types);
+        if shapes.any(|shape| !matches!(shape.find(path), Finding::Nothing)) {
+            return true;
+        }
+        let mut read = 0;
+        for index in 0..self.len {
+            // Spilled segments are not read back for this.
+            if self.storage.is_some() || read == MOST_READ {
+                return true;
+            }
+            let Some((segment, within)) = self.segment_at(index) else { return true };
+            let Some((_, Kept::Whole(whole))) = segment.open(within) else { continue };
+            if !types.contains(&self.types.name(whole.event_type)) {
+                continue;
+            }
+            read += 1;
+            let data = text(whole.raw).get(whole.data.0..whole.data.1).unwrap_or_default();
+            let mut path = path.iter();
+            let found = path.try_fold(Json::from_checked(data), |json, step| match step {
+                PathStep::Field(name) => json.get(name),
+                PathStep::Element(index) => json.elements().nth(*index),
+            });
+            if found.is_some() {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Returns the fields that events of these types have at the first step of a path that they
+    /// lack.
+    pub(crate) fn fields_beside(&self, types: &[&str], path: &[PathStep]) -> FieldsBeside {
+        let mut beside = FieldsBeside::default();
+        for shape in self.shapes_of(types) {
+            let (depth, names) = shape.fields_beside(path);
+            if depth > beside.depth {
+                beside = FieldsBeside { depth, names: Vec::new() };
+            }
+            if depth == beside.depth {
+                for name in names {
+                    if !beside.names.iter().any(|known| known == name) {
+                        beside.names.push(name.to_string());
+                    }
+                }
+            }
+        }
+        beside
+    }
+
+    fn shapes_of(&self, types: &[&str]) -> impl Iterator<Item = &Shape> {
+        let is_one = move |shape: &&Shape| types.contains(&self.types.name(shape.event_type));
+        self.shapes.iter().map(|(_, shape)| shape).filter(is_one)
+    }
+
+    /// Returns true if an event belongs to a stream that is not named after its source.
+    pub(crate) fn has_subjects(&self) -> bool {
+        self.streams().any(|(name, count)| count > 0 && self.sources.code(name).is_none())
+    }
+
+    /// Returns the names of the top-level fields of the records, including their data.
+    pub(crate) fn attributes(&self) -> Vec<String> {
+        const SHAPES: usize = 1_000;
+        let mut names: Vec<String> = Vec::new();
+        for (_, shape) in self.shapes.iter().take(SHAPES) {
+            for (name, _) in Json::from_checked(&shape.example()).members() {
+                if !names.iter().any(|known| *known == name) {
+                    names.push(name.into_owned());
+                }
+            }
+        }
+        names
+    }
+}

@@ -1,0 +1,210 @@
+//! Parses window functions: `RANK() OVER (PARTITION BY … ORDER BY …)`.
+
+use alloc::vec;
+use alloc::vec::Vec;
+
+use super::SqlError;
+use super::expr::{Aggregate, Expr, Leaf, Name, PathStep};
+use super::parser::Parser;
+use super::select::{Select, SortTerm, partition_and_order, whole};
+use crate::Value;
+
+/// Begins the names that stand for window functions. No written name has it unless it is quoted.
+const OVER: &str = "(OVER";
+
+/// A window function in the columns of a SELECT. Its value in a row depends on other rows.
+#[derive(Debug, Clone)]
+pub(crate) struct OverCall {
+    /// The number of the name that stands for it in the columns.
+    pub(crate) number: usize,
+    pub(crate) function: OverFunction,
+    /// The expression that it reads. `COUNT(*)` and the ranks have none.
+    pub(crate) argument: Option<Expr<Leaf>>,
+    pub(crate) partition: Vec<Expr<Leaf>>,
+    pub(crate) order: Vec<SortTerm>,
+    pub(crate) frame: Frame,
+    pub(crate) offset: usize,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OverFunction {
+    RowNumber,
+    Rank,
+    DenseRank,
+    /// The value this many rows before. LEAD has a negative number.
+    Lag(i64),
+    First,
+    Last,
+    Aggregate(Aggregate),
+}
+
+/// The rows of the partition that an aggregate, `FIRST_VALUE` or `LAST_VALUE` reads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Frame {
+    /// All rows up to this one and those that are equal to it in the order.
+    ToEqual,
+    /// This row, and at most this many before it.
+    Rows(u64),
+}
+
+impl OverFunction {
+    /// Returns the function with this name, and the fewest and most arguments that it takes.
+    fn find(word: &str) -> Option<(Self, (usize, usize))> {
+        Some(match word.to_ascii_lowercase().as_str() {
+            "row_number" => (Self::RowNumber, (0, 0)),
+            "rank" => (Self::Rank, (0, 0)),
+            "dense_rank" => (Self::DenseRank, (0, 0)),
+            "lag" => (Self::Lag(1), (1, 2)),
+            "lead" => (Self::Lag(-1), (1, 2)),
+            "first_value" => (Self::First, (1, 1)),
+            "last_value" => (Self::Last, (1, 1)),
+            _ => return None,
+        })
+    }
+}
+
+impl Parser<'_> {
+    /// Parses the call of a function that needs OVER. Returns `None` for other functions.
+    pub(super) fn over_only(
+        &mut self,
+        word: &str,
+        offset: usize,
+    ) -> Result<Option<Expr<Leaf>>, SqlError> {
+        let Some((mut function, (fewest, most))) = OverFunction::find(word) else {
+            return Ok(None);
+        };
+        let mut arguments = if self.take_symbol(")") { Vec::new() } else { self.list()? };
+        if !(fewest..=most).contains(&arguments.len()) {
+            let construct = "this number of arguments before OVER; write coalesce(LAG(…) OVER (…), …) \
+                             for a default";
+            return Err(SqlError::unsupported(construct, offset));
+        }
+        if let OverFunction::Lag(distance) = &mut function
+            && arguments.len() == 2
+        {
+            let Some(Expr::Literal(Value::Int(rows @ 0..))) = arguments.pop() else {
+                let construct = "a distance that is not a whole number";
+                return Err(SqlError::unsupported(construct, offset));
+            };
+            *distance *= rows;
+        }
+        self.expect_word("OVER")?;
+        self.over(function, arguments.pop(), offset).map(Some)
+    }
+
+    /// Parses `OVER (…)` after an aggregate. The word is already taken.
+    pub(super) fn over_aggregate(
+        &mut self,
+        expr: Expr<Leaf>,
+        offset: usize,
+    ) -> Result<Expr<Leaf>, SqlError> {
+        let Expr::Leaf(Leaf::Aggregate(aggregate, argument, _)) = expr else {
+            return Err(SqlError::unsupported("OVER after this function", offset));
+        };
+        if aggregate.of_distinct() == aggregate
+            && !matches!(aggregate, Aggregate::Min | Aggregate::Max)
+        {
+            return Err(SqlError::unsupported("DISTINCT before OVER", offset));
+        }
+        self.over(OverFunction::Aggregate(aggregate), argument.map(|argument| *argument), offset)
+    }
+
+    fn over(
+        &mut self,
+        function: OverFunction,
+        argument: Option<Expr<Leaf>>,
+        offset: usize,
+    ) -> Result<Expr<Leaf>, SqlError> {
+        if !self.nested.is_allowed() {
+            let construct = "a window function here; write it in the `sql` of a view";
+            return Err(SqlError::unsupported(construct, offset));
+        }
+        self.expect_symbol("(", "`(`")?;
+        let (partition, order) = partition_and_order(self)?;
+        let frame = self.frame()?;
+        self.expect_symbol(")", "`)`")?;
+        let is_plain = |expr: &Expr<Leaf>| {
+            let mut is_plain = true;
+            expr.for_each_leaf(&mut |leaf| {
+                is_plain &= !matches!(leaf, Leaf::Name(name)
+                    if name.over().is_some() || name.is_of_subquery());
+            });
+            is_plain
+        };
+        let terms = order.iter().map(|term| &term.expr);
+        if !argument.iter().chain(&partition).chain(terms).all(is_plain) {
+            let construct = "a SELECT or a window function within another one; name it in a SELECT \
+                             in FROM";
+            return Err(SqlError::unsupported(construct, offset));
+        }
+        let number = self.nested.next_number();
+        self.nested.overs.push(OverCall {
+            number,
+            function,
+            argument,
+            partition,
+            order,
+            frame,
+            offset,
+        });
+        Ok(Expr::Leaf(Leaf::Name(Name::of_over(number, offset))))
+    }
+
+    fn frame(&mut self) -> Result<Frame, SqlError> {
+        self.refuse(&["RANGE; write ROWS", "GROUPS; write ROWS"])?;
+        if !self.take_word("ROWS") {
+            return Ok(Frame::ToEqual);
+        }
+        let is_between = self.take_word("BETWEEN");
+        let rows = if self.take_word("UNBOUNDED") { u64::MAX } else { whole(self)? };
+        self.expect_word("PRECEDING")?;
+        if is_between {
+            self.expect_word("AND")?;
+            self.expect_word("CURRENT")?;
+            self.expect_word("ROW")?;
+        }
+        Ok(Frame::Rows(rows))
+    }
+}
+
+/// Returns the window function that a column reads, if it reads one.
+pub(crate) fn first_over(expr: &Expr<Leaf>) -> Option<usize> {
+    let mut found = None;
+    expr.for_each_leaf(&mut |leaf| {
+        if let Leaf::Name(name) = leaf {
+            found = found.or_else(|| name.over());
+        }
+    });
+    found
+}
+
+impl Select {
+    /// Returns the window function with this number.
+    pub(crate) fn over(&self, number: usize) -> Option<&OverCall> {
+        self.overs.iter().find(|call| call.number == number)
+    }
+}
+
+impl OverCall {
+    /// Returns the expression that says most about its value: what it reads, or sorts by.
+    pub(crate) fn read(&self) -> Option<&Expr<Leaf>> {
+        let order = self.order.first().map(|term| &term.expr);
+        self.argument.as_ref().or(order).or(self.partition.first())
+    }
+}
+
+impl Name {
+    /// Returns the name that stands for the value of a window function.
+    fn of_over(number: usize, offset: usize) -> Self {
+        let steps = vec![PathStep::Field(OVER.into()), PathStep::Element(number)];
+        Self { steps, offset }
+    }
+
+    /// Returns the number of the window function whose value it stands for.
+    pub(crate) fn over(&self) -> Option<usize> {
+        match self.steps.as_slice() {
+            [PathStep::Field(field), PathStep::Element(number)] if field == OVER => Some(*number),
+            _ => None,
+        }
+    }
+}
