@@ -1,13 +1,12 @@
-//! How much of the time, or of the requests, clients were served: measured, promised and computed.
+//! Availability as a share of time or of requests: measured, promised and computed.
 //!
-//! What was measured is a [`Tally`] of good and bad, in requests or in microseconds. An
-//! [`Objective`] says how much of it has to be good, and what is left of the rest is its error
-//! [`Budget`]. A [`BurnRate`] says how fast it is being spent, an [`Alert`] when that is too fast.
-//! [`Availability::at_least`] computes on paper what a design of independent parts should reach.
+//! A [`Tally`] counts good and bad requests, or microseconds. An [`Objective`] says what share has
+//! to be good; the rest is its error [`Budget`]. A [`BurnRate`] is the speed at which that budget
+//! is spent, and an [`Alert`] fires when it is too high. [`Availability::at_least`] computes the
+//! availability of a design of independent parts.
 //!
-//! There are no binary floats: an availability is a whole number of parts of 10^18, and what does
-//! not come out even is rounded down. So nothing is ever shown as better than it was, and 100 % is
-//! shown if nothing was bad.
+//! An availability is a whole number of parts in 10^18, not a binary float. Results are rounded
+//! down: a value is never shown as better than it was, and 100 % means that nothing was bad.
 //!
 //! ```
 //! use core::time::Duration;
@@ -42,7 +41,7 @@ pub use objective::{Budget, Objective};
 pub use tally::Tally;
 pub use watch::{Seen, Watch};
 
-/// A share of the time or of the requests, from none to all, in parts of 10^18.
+/// A share of the time or of the requests, from 0 to 100 %, in parts of 10^18.
 ///
 /// ```
 /// use everview_cluster::availability::Availability;
@@ -54,44 +53,44 @@ pub use watch::{Seen, Watch};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Availability(u64);
 
-/// How many parts make the whole.
+/// The number of parts in 100 %.
 pub(crate) const WHOLE: u64 = 1_000_000_000_000_000_000;
 
-/// Digits after the point that a percentage can have.
+/// The most digits after the point of a percentage.
 const PERCENT_DIGITS: u32 = 16;
 
-/// A text that is no availability.
+/// The text is not a percentage that an [`Availability`] can hold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("expected a percentage from 0 to 100 with at most 16 digits after the point")]
 pub struct AvailabilityError;
 
 impl Availability {
-    /// None of the time.
+    /// 0 %.
     pub const NEVER: Self = Self(0);
-    /// All of the time.
+    /// 100 %.
     pub const ALWAYS: Self = Self(WHOLE);
 
-    /// So many parts of 10^18; none if that is more than the whole.
+    /// Returns the availability of `parts` in 10^18, or `None` if that is more than 100 %.
     pub const fn from_parts(parts: u64) -> Option<Self> {
         if parts <= WHOLE { Some(Self(parts)) } else { None }
     }
 
-    /// How many parts of 10^18 it is.
+    /// Returns the number of parts in 10^18.
     pub const fn parts(self) -> u64 {
         self.0
     }
 
-    /// The share that is missing, exactly.
+    /// Returns the missing share, exactly.
     pub const fn unavailability(self) -> Self {
         Self(WHOLE - self.0)
     }
 
-    /// This share of `amount`, rounded down.
+    /// Returns this share of `amount`, rounded down.
     pub fn of(self, amount: u64) -> u64 {
         narrow(u128::from(amount) * u128::from(self.0) / u128::from(WHOLE))
     }
 
-    /// The time without service in `period`, rounded down to a microsecond.
+    /// Returns the time without service in `period`, rounded down to a microsecond.
     ///
     /// ```
     /// use core::time::Duration;
@@ -106,7 +105,7 @@ impl Availability {
         Duration::from_micros(self.unavailability().of(micros(period)))
     }
 
-    /// `part` of `whole`, rounded down; none if `whole` is 0.
+    /// Returns `part / whole`, rounded down, or `None` if `whole` is 0.
     fn ratio(part: u64, whole: u64) -> Option<Self> {
         let parts = (u128::from(part) * u128::from(WHOLE)).checked_div(u128::from(whole))?;
         Some(Self(narrow(parts).min(WHOLE)))
@@ -114,7 +113,7 @@ impl Availability {
 }
 
 impl fmt::Display for Availability {
-    /// As a percentage: with as many digits as it has, or rounded down to the precision asked for.
+    /// Writes a percentage with all of its digits, or rounded down to the precision asked for.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let unit = 10_u64.pow(PERCENT_DIGITS);
         let (whole, fraction) = (self.0 / unit, self.0 % unit);
@@ -133,23 +132,23 @@ impl fmt::Display for Availability {
 impl FromStr for Availability {
     type Err = AvailabilityError;
 
-    /// Reads a percentage, with or without its sign.
+    /// Parses a percentage, with or without the sign `%`.
     fn from_str(text: &str) -> Result<Self, AvailabilityError> {
         let number = text.strip_suffix('%').unwrap_or(text).trim_ascii();
         let percent: Decimal = number.parse().map_err(|_| AvailabilityError)?;
-        let lift = PERCENT_DIGITS.checked_sub(percent.scale()).ok_or(AvailabilityError)?;
-        let parts = percent.mantissa().checked_mul(10_i128.pow(lift)).ok_or(AvailabilityError)?;
+        let parts = percent.checked_mul(Decimal::from(10_i64.pow(PERCENT_DIGITS)));
+        let parts = parts.and_then(Decimal::to_i64).ok_or(AvailabilityError)?;
         let parts = u64::try_from(parts).map_err(|_| AvailabilityError)?;
         Self::from_parts(parts).ok_or(AvailabilityError)
     }
 }
 
-/// Whole microseconds, at most those of 584,542 years.
+/// Returns the time in whole microseconds, at most `u64::MAX` (584,542 years).
 pub(crate) fn micros(time: Duration) -> u64 {
     narrow(time.as_micros())
 }
 
-/// The number, or the largest there is room for.
+/// Returns the number, or `u64::MAX` if it is larger.
 pub(crate) fn narrow(number: u128) -> u64 {
     u64::try_from(number).unwrap_or(u64::MAX)
 }

@@ -1,8 +1,8 @@
-//! Spreading requests over servers that all accept them.
+//! Load balancing over servers that accept the same requests.
 //!
-//! A [`Balancer`] knows how each target is: what health checks found, how its answers went, how many
-//! requests it has in flight. [`Balancer::pick`] chooses one of those that serve, by a [`Strategy`],
-//! or refuses the request when the serving targets cannot carry it.
+//! A [`Balancer`] tracks each target: its health checks, the outcomes of its requests and how many
+//! it has in flight. [`Balancer::pick`] chooses a serving target by a [`Strategy`], or refuses the
+//! request when the serving targets are at capacity.
 //!
 //! ```text
 //!             probes fail                         5 failures in a row,
@@ -13,7 +13,7 @@
 //!                                              └─ drain ──► draining ──► drained
 //! ```
 //!
-//! It sends nothing and reads no clock, and the same calls give the same choices everywhere.
+//! The balancer sends nothing and reads no clock. The same calls give the same choices everywhere.
 //!
 //! ```
 //! use everview_cluster::ServerId;
@@ -55,48 +55,48 @@ pub use strategy::Strategy;
 pub struct Target {
     /// The server.
     pub server: ServerId,
-    /// Its share of the requests, measured by the others'. With 0 it gets none.
+    /// Its share of the requests, relative to the other targets. With 0 it gets none.
     pub weight: u8,
-    /// How many requests it can carry at once.
+    /// The number of requests it can carry at once.
     pub capacity: u32,
 }
 
-/// How a balancer goes about it.
+/// The rules of a balancer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct BalancerConfig {
-    /// How it chooses.
+    /// The way a target is chosen.
     pub strategy: Strategy,
-    /// How many health checks make a target unwell, and well again.
+    /// The number of health checks that make a target unwell, and well again.
     pub health: HealthCheck,
-    /// When a target is left out because of its answers.
+    /// When a target is ejected because of its failures.
     pub ejection: Ejection,
-    /// How long a target that begins to serve, or does so again, takes to get its whole share. It
-    /// begins with a tenth and the share grows evenly. Without it, 0, it gets all at once.
+    /// The time over which the share of a target grows, from a tenth to all of it, after it begins
+    /// to serve. With 0 it gets its whole share at once.
     pub slow_start_ms: i64,
-    /// What is refused first when there is too much.
+    /// The part of the capacity that requests of each priority may fill.
     pub shares: Shares,
 }
 
-/// A request that is looking for a target.
+/// The properties of a request that decide which target it gets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Ask {
-    /// What requests have in common that should meet at one target, from [`affinity`]. It counts
-    /// for [`Strategy::Affinity`] only.
+    /// A key from [`affinity`], the same for requests that should reach the same target. Only
+    /// [`Strategy::Affinity`] uses it.
     pub key: Option<u64>,
-    /// How much it matters.
+    /// The priority of the request.
     pub priority: Priority,
 }
 
-/// How a request ended.
+/// The way a request ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
-    /// The target did its part. A command that it turned down for a reason is answered, too.
+    /// The target answered. A command that it rejected for a reason counts as answered, too.
     Answered,
-    /// There was no answer, or the target said that it could not.
+    /// There was no answer, or the target was unable to give one.
     Failed,
 }
 
-/// The key of a request that should meet others of the same text, such as a stream's name.
+/// Returns the affinity key of a text, such as a stream's name.
 pub fn affinity(text: &str) -> u64 {
     let digest = Digest::of(text.as_bytes()).to_u128();
     u64::try_from(digest >> 64).unwrap_or_default()
@@ -106,17 +106,17 @@ pub fn affinity(text: &str) -> u64 {
 #[derive(Debug, Clone)]
 pub struct Balancer {
     config: BalancerConfig,
-    /// In order of server.
+    /// Sorted by server.
     members: Vec<Member>,
-    /// How many picks there were.
+    /// The number of picks so far.
     turn: u64,
-    /// When the answers of an interval are looked at; none before the first call.
-    sweep_at: Option<Timestamp>,
+    /// When the current ejection interval ends; `None` before the first call.
+    interval_ends: Option<Timestamp>,
 }
 
 impl Balancer {
-    /// A balancer over `targets`, which are taken to be well until a check says otherwise. Of two
-    /// for the same server the last counts.
+    /// Creates a balancer over `targets`, which count as well until a health check fails. If a
+    /// server occurs twice, its last target counts.
     pub fn new(config: BalancerConfig, targets: impl IntoIterator<Item = Target>) -> Self {
         let mut members: Vec<Member> = Vec::new();
         for target in targets {
@@ -125,16 +125,16 @@ impl Balancer {
                 Err(at) => members.insert(at, Member::new(target)),
             }
         }
-        Self { config, members, turn: 0, sweep_at: None }
+        Self { config, members, turn: 0, interval_ends: None }
     }
 
-    /// Chooses a target for a request, which is then in flight until [`Balancer::finish`].
+    /// Chooses a target for a request, which is in flight until [`Balancer::finish`].
     ///
     /// # Errors
     ///
-    /// If no target serves, or if those that do are too busy for a request of this priority.
+    /// Returns an error if no target serves, or none has room for a request of this priority.
     pub fn pick(&mut self, now: Timestamp, ask: Ask) -> Result<ServerId, Refusal> {
-        self.sweep(now);
+        self.end_interval(now);
         shed::admit(self.config.shares, ask.priority, self.load(now))?;
         let config = self.config;
         let mut candidates: Vec<_> = self
@@ -149,10 +149,10 @@ impl Balancer {
         Ok(candidates[chosen].target.server)
     }
 
-    /// Notes how a request ended that `server` had. A server that is no target is ignored, here and in
-    /// the methods below.
+    /// Records the outcome of a request to `server`. Here and in the methods below, a server that
+    /// is not a target is ignored.
     pub fn finish(&mut self, now: Timestamp, server: ServerId, outcome: Outcome) {
-        self.sweep(now);
+        self.end_interval(now);
         if let Some(member) = self.member_mut(server) {
             member.finished(outcome);
         }
@@ -161,45 +161,45 @@ impl Balancer {
         }
     }
 
-    /// Notes what a health check found.
+    /// Records the result of a health check.
     pub fn probe(&mut self, now: Timestamp, server: ServerId, probe: Probe) {
-        self.sweep(now);
+        self.end_interval(now);
         let health = self.config.health;
         if let Some(member) = self.member_mut(server) {
             member.probed(now, health, probe);
         }
     }
 
-    /// Sends nothing more to `server`; what it has in flight may end.
+    /// Stops sending requests to `server`; those in flight may end.
     pub fn drain(&mut self, now: Timestamp, server: ServerId) {
-        self.sweep(now);
+        self.end_interval(now);
         if let Some(member) = self.member_mut(server) {
             member.is_draining = true;
         }
     }
 
-    /// Takes back [`Balancer::drain`].
+    /// Undoes [`Balancer::drain`].
     pub fn resume(&mut self, now: Timestamp, server: ServerId) {
-        self.sweep(now);
+        self.end_interval(now);
         if let Some(member) = self.member_mut(server).filter(|member| member.is_draining) {
             member.is_draining = false;
-            member.began(now);
+            member.begin_serving(now);
         }
     }
 
-    /// Gives `server` another share.
+    /// Changes the weight of `server`.
     pub fn set_weight(&mut self, server: ServerId, weight: u8) {
         if let Some(member) = self.member_mut(server) {
             member.target.weight = weight;
         }
     }
 
-    /// How each target is, in order of server.
+    /// Returns the status of each target, sorted by server.
     pub fn status(&self, now: Timestamp) -> Vec<TargetStatus> {
         self.members.iter().map(|member| member.status(now, &self.config)).collect()
     }
 
-    /// How many requests the targets with a share have in flight, and how many they can carry.
+    /// Returns the requests in flight and the capacity of all targets that have a share.
     fn load(&self, now: Timestamp) -> (u64, u64) {
         self.members
             .iter()

@@ -1,13 +1,13 @@
-//! Time and order across regions that each keep a log of their own.
+//! Time and order across regions that each have a log of their own.
 //!
-//! Clocks of different machines differ, so they cannot say what came first. A [`HybridClock`] stays
-//! close to its machine's clock and still never runs against cause and effect: what was made
-//! knowing of something has a later [`HybridTime`] (Kulkarni, Demirbas and others, "Logical Physical
-//! Clocks", OPODIS 2014). [`Stamp`]s put the events of all regions into one order that everybody
-//! agrees on: by hybrid time, then region, then number. [`VersionVector`]s tell what the order
-//! hides: whether one of two events could have known of the other, or neither of the other.
+//! The clocks of different machines differ, so they cannot tell what came first. A [`HybridClock`]
+//! stays close to its machine's clock and still respects cause and effect: whatever was made with
+//! knowledge of an event has a later [`HybridTime`] (Kulkarni, Demirbas and others, "Logical
+//! Physical Clocks", OPODIS 2014). [`Stamp`]s put the events of all regions into one order that
+//! everybody agrees on: by hybrid time, then region, then number. [`VersionVector`]s tell what this
+//! order hides: whether one of two events could have known of the other.
 //!
-//! Nothing here reads a clock: the time of the machine is an argument.
+//! Nothing here reads a clock: the machine's time is an argument.
 //!
 //! ```
 //! use everview_cluster::clock::{Causality, HybridClock, Region, VersionVector};
@@ -44,22 +44,21 @@ pub use vector::{Causality, VersionVector};
 
 pub use crate::node::Region;
 
-/// A moment of a [`HybridClock`]: the latest time that was heard of, and how many moments of that
-/// time came before. Shown as `2026-11-24T20:00:00.000Z+3`.
+/// A time of a [`HybridClock`]: the latest wall clock time known, and a counter for times that
+/// share it. Shown as `2026-11-24T20:00:00.000Z+3`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HybridTime {
-    /// The latest time of any clock that was heard of.
+    /// The latest time of any clock that is known.
     pub wall: Timestamp,
-    /// How many moments of that time came before.
+    /// The number of earlier hybrid times with this wall clock time.
     pub count: u32,
 }
 
 impl HybridTime {
-    /// The moment after this one.
     const fn next(self) -> Self {
         match self.count.checked_add(1) {
             Some(count) => Self { wall: self.wall, count },
-            // A microsecond ahead is better than a moment that was there before.
+            // A microsecond ahead is better than a time that was used before.
             None => Self { wall: Timestamp::from_micros(self.wall.micros() + 1), count: 0 },
         }
     }
@@ -71,7 +70,7 @@ impl fmt::Display for HybridTime {
     }
 }
 
-/// Gives moments that only grow and that follow from whatever was heard.
+/// A clock whose times only grow, and are later than every time it has heard of.
 #[derive(Debug, Clone)]
 pub struct HybridClock {
     latest: HybridTime,
@@ -79,47 +78,47 @@ pub struct HybridClock {
 }
 
 impl Default for HybridClock {
-    /// A clock that takes moments up to five minutes ahead of its machine's.
+    /// Accepts times up to five minutes ahead of the machine's clock.
     fn default() -> Self {
         Self::new(300_000, HybridTime::default())
     }
 }
 
-/// A moment was too far ahead of this machine's clock: one of the two is wrong, and to follow it
-/// would put everything that comes next into the future. The clock is as it was.
+/// A received time is too far ahead of this machine's clock. One of the two clocks is wrong, and
+/// following it would put all later events into the future. The hybrid clock is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("expected a time of {latest} at the latest, found {found}")]
 pub struct AheadError {
-    /// The latest time that would have been taken.
+    /// The latest time that would have been accepted.
     pub latest: Timestamp,
-    /// The time that was heard.
+    /// The time that was received.
     pub found: Timestamp,
 }
 
 impl HybridClock {
-    /// A clock that goes on after `latest`, and takes no moment that is more than `most_ahead_ms`
-    /// ahead of its machine's clock.
+    /// Creates a clock that continues after `latest`, and refuses times more than `most_ahead_ms`
+    /// ahead of the machine's clock.
     pub const fn new(most_ahead_ms: i64, latest: HybridTime) -> Self {
         Self { latest, most_ahead_ms }
     }
 
-    /// The last moment it gave.
+    /// Returns the last time it gave.
     pub const fn latest(&self) -> HybridTime {
         self.latest
     }
 
-    /// A new moment, for something that happens here when the machine's clock shows `now`.
+    /// Returns a new time for an event that happens here, while the machine's clock shows `now`.
     pub fn tick(&mut self, now: Timestamp) -> HybridTime {
         let shown = HybridTime { wall: now, count: 0 };
         self.latest = if self.latest < shown { shown } else { self.latest.next() };
         self.latest
     }
 
-    /// A new moment, after one that was heard from elsewhere.
+    /// Returns a new time that is later than one received from another clock.
     ///
     /// # Errors
     ///
-    /// If the moment is too far ahead of `now`.
+    /// Returns an error if the received time is too far ahead of `now`.
     pub fn hear(&mut self, now: Timestamp, heard: HybridTime) -> Result<HybridTime, AheadError> {
         let latest = now.plus_millis(self.most_ahead_ms);
         if latest < heard.wall {
@@ -129,22 +128,22 @@ impl HybridClock {
         Ok(self.tick(now))
     }
 
-    /// How many milliseconds it is ahead of the machine's clock. If nothing beyond the bound was
-    /// heard it is at most that, unless the machine's clock was turned back.
+    /// Returns the milliseconds by which it is ahead of the machine's clock. They stay within the
+    /// bound unless the machine's clock is set back.
     pub fn ahead_ms(&self, now: Timestamp) -> i64 {
         self.latest.wall.millis_since(now).max(0)
     }
 }
 
-/// Which event it is, and where it stands among all events of all regions: everybody puts them into
-/// the order of their stamps, by time, then region, then number.
+/// The identity of an event and its place in the agreed order of all regions' events: by time, then
+/// region, then number.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Stamp {
-    /// When it was made, by its region's hybrid clock.
+    /// The hybrid time of its region when it was made.
     pub time: HybridTime,
     /// The region that made it.
     pub region: Region,
-    /// Its number among that region's events, from 1.
+    /// Its number among its region's events, from 1.
     pub number: u64,
 }
 

@@ -1,24 +1,24 @@
-//! When two regions change a row and neither knows of the other's change.
+//! Conflict resolution for rows that several regions change without knowing of each other.
 //!
-//! A [`Row`] keeps the [`Change`]s that the events of all regions made to it, and each change knows
-//! what its region had seen. Two changes that had not seen each other are in conflict where they
-//! touch the same, and a [`Policy`] says what the row shows then:
+//! A [`Row`] keeps the [`Change`]s that events of all regions made to it. Each change knows what
+//! its region had seen. Two changes that had not seen each other are in conflict if they touch the
+//! same data, and a [`Policy`] decides what the row shows:
 //!
 //! | policy | what the row shows | what is overruled |
 //! |---|---|---|
-//! | last writer wins | what the last writer saw, and its change | all that the last writer had not seen |
-//! | by field, [`Rule::LastWriterWins`] | of each field what was written last | what was written to the same field |
-//! | [`Rule::Counter`], [`Rule::Set`] | the sum of what was added; what was inserted and not removed since | nothing |
-//! | [`Rule::Custom`] | what a function makes of the versions | the versions it did not keep |
-//! | [`Rule::Open`] | what nobody disputes, until a person decides | nothing yet |
+//! | [`Policy::LastWriterWins`] | the last writer's change, on top of what it had seen | everything else |
+//! | by field, [`Rule::LastWriterWins`] | the last write to each field | the other writes to that field |
+//! | [`Rule::Counter`], [`Rule::Set`] | the sum of all amounts; all values that were not removed | nothing |
+//! | [`Rule::Custom`] | the result of a function | the versions that it did not keep |
+//! | [`Rule::Open`] | the value from before the conflict, until a person decides | nothing yet |
 //!
-//! "Last" means last in the agreed order, that of the [`Stamp`]s. A row is resolved from the set of
-//! its changes and nothing else: whatever the order of delivery, every region ends with the same
-//! row and the same conflicts. What was overruled stays in the [`Conflict`], and can be put back as
-//! a new event ([`Change::restored`]).
+//! "Last" means last in the order of the [`Stamp`]s. A row is resolved from the set of its changes
+//! alone, so every region ends with the same row and the same conflicts, whatever the order of
+//! delivery. Overruled changes stay in the [`Conflict`] and can be made again by a new event
+//! ([`Change::restored`]).
 //!
-//! Where fields are resolved one by one, a delete deletes what it had seen: a row that somebody
-//! wrote to meanwhile stays, with what was written meanwhile.
+//! Where fields are resolved one by one, a delete removes only what it had seen. A row that
+//! somebody wrote to concurrently stays, with those writes.
 //!
 //! ```
 //! use std::sync::Arc;
@@ -70,48 +70,48 @@ pub use policy::{ChangeError, Custom, Policy, Resolution, Rule};
 pub use report::{Basis, Conflict, Outcome, Version};
 pub use row::{Field, Resolved, Row};
 
-/// What an event of a region does to a row.
+/// The effect of an event on a row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
-    /// Which event it is.
+    /// The identity of the event.
     pub stamp: Stamp,
-    /// What its region had seen before, its own earlier events included.
+    /// The events that its region had seen before, its own included.
     pub seen: VersionVector,
     /// The event.
     pub event: Arc<NewEvent>,
-    /// What it does.
+    /// The effect.
     pub deed: Deed,
 }
 
-/// What is done to a row.
+/// An operation on a row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Deed {
-    /// Something happens to each of these fields; the others stay.
+    /// Writes to these fields and leaves the others alone.
     Write(BTreeMap<Arc<str>, Write>),
-    /// The row goes.
+    /// Deletes the row.
     Delete,
 }
 
-/// What is done to a field.
+/// An operation on a field.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Write {
-    /// It has this value now.
+    /// Sets the value.
     Put(Value),
-    /// It is more by this, or less.
+    /// Adds an amount, which may be negative.
     Add(i64),
-    /// These are in it.
+    /// Inserts these values into the set.
     Insert(Vec<Value>),
-    /// Those of these that were seen are not in it any more.
+    /// Removes these values from the set, as far as their inserts were seen.
     Remove(Vec<Value>),
 }
 
 impl Change {
-    /// Whether it was made knowing of another.
+    /// Returns true if this change was made with knowledge of `other`.
     pub fn has_seen(&self, other: &Self) -> bool {
         self.seen.has_seen(&other.stamp)
     }
 
-    /// How it stands to another: in conflict, if they are concurrent and touch the same.
+    /// Returns the relation to another change. Concurrent changes to the same data are in conflict.
     pub fn compare(&self, other: &Self) -> Causality {
         match (other.has_seen(self), self.has_seen(other)) {
             _ if self.stamp == other.stamp => Causality::Equal,
@@ -121,14 +121,13 @@ impl Change {
         }
     }
 
-    /// The same once more, by an event of its own with this id: it is made now, knowing of what
-    /// overruled it, and so prevails.
+    /// Returns the same change as a new event with this id. Since it has seen what overruled the
+    /// old one, it prevails.
     pub fn restored(&self, id: String, stamp: Stamp, seen: VersionVector) -> Self {
         let event = NewEvent { id, time: Some(stamp.time.wall), ..(*self.event).clone() };
         Self { stamp, seen, event: Arc::new(event), deed: self.deed.clone() }
     }
 
-    /// What it does to a field.
     pub(crate) fn write(&self, field: &str) -> Option<&Write> {
         match &self.deed {
             Deed::Write(writes) => writes.get(field),
@@ -142,7 +141,7 @@ impl Change {
 }
 
 impl Deed {
-    /// Writes to fields.
+    /// Creates an operation that writes to fields.
     pub fn write<'a>(writes: impl IntoIterator<Item = (&'a str, Write)>) -> Self {
         Self::Write(writes.into_iter().map(|(field, write)| (field.into(), write)).collect())
     }

@@ -1,8 +1,8 @@
-//! Deciding that a node is down because it has gone quiet.
+//! Failure detection: a node counts as down when it has been quiet for too long.
 //!
-//! A [`Detector`] holds one deadline per peer. Whatever is heard from a peer moves its deadline on;
-//! a tick past the deadline reports the peer as down, once. How far it moves is always the same, or
-//! follows from how regularly the peer was heard until then ([`Detection`]). It sends nothing and
+//! A [`Detector`] holds one deadline per peer, and every message from the peer moves it. A tick
+//! past the deadline reports the peer as down, once. The time until the deadline is fixed, or
+//! depends on how regular the peer's heartbeats are ([`Detection`]). The detector sends nothing and
 //! reads no clock: the caller passes in the time and acts on the [`Verdict`]s.
 
 mod arrivals;
@@ -17,19 +17,19 @@ use crate::{NodeId, Timing};
 pub(crate) use arrivals::Arrivals;
 pub use phi::{Detection, Phi};
 
-/// Holds one deadline per peer.
+/// Watches the peers of a node.
 #[derive(Debug, Clone)]
 pub struct Detector {
     timing: Timing,
     peers: BTreeMap<NodeId, Peer>,
 }
 
-/// A change of mind about a peer.
+/// A change in the state of a peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// It was down and has been heard again.
+    /// The peer was down and has been heard again.
     Up(NodeId),
-    /// It has been quiet for too long.
+    /// The peer has been quiet for too long.
     Down(NodeId),
 }
 
@@ -43,7 +43,7 @@ struct Peer {
 }
 
 impl Detector {
-    /// Watches `peers` from `now` on, and gives each of them [`Timing::suspicion_ms`] to be heard.
+    /// Watches `peers` from `now` on. Each of them has [`Timing::suspicion_ms`] to be heard.
     pub fn new(timing: Timing, peers: impl IntoIterator<Item = NodeId>, now: Timestamp) -> Self {
         let peer = Peer {
             arrivals: Arrivals::new(&timing),
@@ -55,11 +55,11 @@ impl Detector {
         Self { timing, peers: peers.into_iter().map(|id| (id, peer.clone())).collect() }
     }
 
-    /// Notes that `id` was heard. A node that is not watched is ignored.
+    /// Records that `id` was heard. A node that is not watched is ignored.
     pub fn heard(&mut self, id: NodeId, now: Timestamp) -> Option<Verdict> {
         let peer = self.peers.get_mut(&id)?;
         let was_down = core::mem::replace(&mut peer.is_down, false);
-        // How long an outage took says nothing of how late a heartbeat can be.
+        // The length of an outage tells nothing about how late a heartbeat can be.
         if let Some(heard) = peer.heard.filter(|_| !was_down) {
             peer.arrivals.note(&self.timing, now.micros() - heard.micros());
         }
@@ -69,7 +69,7 @@ impl Detector {
         was_down.then_some(Verdict::Up(id))
     }
 
-    /// Adds to `out` each peer whose deadline has passed since the last call, in order of id.
+    /// Adds a verdict for each peer whose deadline has passed since the last call, in order of id.
     pub fn tick(&mut self, now: Timestamp, out: &mut Vec<Verdict>) {
         for (&id, peer) in &mut self.peers {
             if !peer.is_down && peer.deadline <= now {
@@ -79,7 +79,6 @@ impl Detector {
         }
     }
 
-    /// Moves all that it remembers of time by so much.
     pub(crate) fn shift(&mut self, millis: i64) {
         for peer in self.peers.values_mut() {
             peer.heard = peer.heard.map(|heard| heard.plus_millis(millis));
@@ -88,24 +87,24 @@ impl Detector {
         }
     }
 
-    /// Whether `id` was last reported as down.
+    /// Returns true if `id` was last reported as down.
     pub fn is_down(&self, id: NodeId) -> bool {
         self.peers.get(&id).is_some_and(|peer| peer.is_down)
     }
 
-    /// When `id` was last heard.
+    /// Returns the time at which `id` was last heard.
     pub fn last_heard(&self, id: NodeId) -> Option<Timestamp> {
         self.peers.get(&id)?.heard
     }
 
-    /// How unlikely it is that a peer is only late, in thousandths of φ; none where deadlines alone
-    /// decide ([`Detection::Deadline`]), or if the peer is not watched.
+    /// Returns the suspicion level φ of a peer in thousandths, or `None` if only deadlines count
+    /// ([`Detection::Deadline`]) or the peer is not watched.
     pub fn phi_milli(&self, id: NodeId, now: Timestamp) -> Option<u32> {
         let peer = self.peers.get(&id)?;
         peer.arrivals.phi_milli(&self.timing, now.micros() - peer.since.micros())
     }
 
-    /// The next moment at which [`Detector::tick`] can have something to say.
+    /// Returns the next time at which [`Detector::tick`] can report something.
     pub fn next_deadline(&self) -> Option<Timestamp> {
         self.peers.values().filter(|peer| !peer.is_down).map(|peer| peer.deadline).min()
     }

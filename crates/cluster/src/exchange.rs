@@ -1,14 +1,12 @@
-//! A log per region: every region takes writes at any time, and hands them to the others.
+//! Active-active regions: each keeps a log, takes writes at any time, and sends them to the others.
 //!
-//! A [`Site`] is what a region keeps: a log of all changes in the order in which it learned of them,
-//! its own and the others', and what follows from them. It writes down what somebody wants changed,
-//! sends it to the others, and tells them again and again which changes it has, so that they send
-//! what it lacks, whatever was lost in between. Nobody waits for anybody: two regions that do not
-//! reach each other both go on, and agree once they do.
+//! A [`Site`] holds the state of a region: a log of all changes, its own and the others', in the
+//! order in which it learned of them, and the rows that follow from them. It sends each new change
+//! to the other sites, and tells them repeatedly which changes it has, so that they send again what
+//! was lost. No region waits for another: they go on when cut off, and agree once they are not.
 //!
-//! What follows from the set of changes is the same everywhere, whatever the order in which they came:
-//! the merged log, whose order is that of the [`Stamp`]s, and the rows with
-//! their conflicts ([`crate::conflict`]).
+//! Whatever follows from the set of changes is the same everywhere, whatever the order of arrival:
+//! the merged log, ordered by [`Stamp`]s, and the rows with their conflicts ([`crate::conflict`]).
 //!
 //! ```
 //! use everview_cluster::clock::Region;
@@ -42,120 +40,121 @@ use everview_core::{NewEvent, Timestamp};
 
 use crate::clock::{HybridClock, HybridTime, Inbox, MergedLog, Region, Stamp, VersionVector};
 use crate::conflict::{Change, ChangeError, Deed, Policy, Resolved, Row};
-use crate::weakness::Weakness;
+use crate::weakness::BrokenRule;
 
-/// The most changes that are held back until what they had seen is there.
+/// The most changes that are held back until their causes are there.
 const HELD_BACK: usize = 10_000;
 
-/// How far ahead of a site's clock a change may have been made, in milliseconds.
+/// The most milliseconds by which a change may be ahead of a site's clock.
 const MOST_AHEAD_MS: i64 = 300_000;
 
-/// What a site is made of.
+/// The settings of a site.
 #[derive(Debug, Clone)]
 pub struct SiteConfig {
-    /// Its region.
+    /// The site's region.
     pub region: Region,
-    /// The others.
+    /// The other regions.
     pub peers: Vec<Region>,
-    /// What rows show when changes are in conflict; the same in all regions.
+    /// The policy for conflicting changes; the same in all regions.
     pub policy: Arc<Policy>,
-    /// How often the others are told which changes are here, in milliseconds; at least 1.
+    /// The milliseconds between two messages that tell the others which changes are here; at least 1.
     pub every_ms: i64,
     /// The most changes in one message; at least 1.
     pub batch: usize,
-    /// A rule to break, so that tests can see that it is needed.
-    pub(crate) weakness: Option<Weakness>,
+    /// The rule that it breaks. Only the simulator sets one.
+    pub(crate) weakness: BrokenRule,
 }
 
 impl SiteConfig {
-    /// A site that tells its peers every 250 ms what it has, and sends up to 64 changes at once.
+    /// Creates the settings of a site that tells its peers every 250 ms which changes it has, and
+    /// sends up to 64 changes at once.
     pub fn new(region: Region, peers: Vec<Region>, policy: Policy) -> Self {
         let policy = Arc::new(policy);
-        Self { region, peers, policy, every_ms: 250, batch: 64, weakness: None }
+        Self { region, peers, policy, every_ms: 250, batch: 64, weakness: BrokenRule::default() }
     }
 }
 
-/// What a site is told.
+/// An input of a site.
 #[derive(Debug, Clone)]
 pub enum SiteInput {
     /// Time has passed.
     Tick,
-    /// Somebody wants something done to a row.
+    /// A client changes a row.
     Write {
         /// The row.
         row: String,
-        /// What is done to it.
+        /// The operation on the row.
         deed: Deed,
         /// The data of the event, as JSON.
         data: String,
     },
-    /// What was overruled is wanted back.
+    /// A client wants an overruled change back.
     Restore {
-        /// The change that did it.
+        /// The stamp of that change.
         stamp: Stamp,
     },
-    /// Another site says something.
+    /// Another site sent a message.
     Message {
         /// Its region.
         from: Region,
-        /// What it says.
+        /// The message.
         message: SiteMessage,
     },
 }
 
-/// What sites say to each other.
+/// A message between sites.
 #[derive(Debug, Clone)]
 pub enum SiteMessage {
-    /// These are the changes that are here.
+    /// The sender has these changes.
     Have(VersionVector),
-    /// Some changes, causes before effects.
+    /// Changes, causes before effects.
     Changes(Vec<Arc<Change>>),
 }
 
-/// What a site wants done. None of it may happen before what its log holds then is on disk: a number
-/// that others know must not be given to another change after a crash.
+/// An output of a site. The log that the site has then must be on disk before any of them is
+/// carried out: a number that others know must not be given to another change after a crash.
 #[derive(Debug, Clone)]
 pub enum SiteOutput {
-    /// Another site is to be told.
+    /// Send a message to another site.
     Send {
         /// Its region.
         to: Region,
-        /// What.
+        /// The message.
         message: SiteMessage,
     },
-    /// Whoever wanted the change can be told that it is made.
+    /// Tell the client that its change was made.
     Made(Arc<Change>),
-    /// A change is part of the merged log now, before so many that were there already.
+    /// A change was inserted into the merged log.
     Merged {
         /// The change.
         change: Arc<Change>,
-        /// How many follow it.
+        /// The number of changes that follow it.
         following: usize,
     },
-    /// It has to be woken then at the latest.
+    /// Step again at this time at the latest.
     WaitUntil(Timestamp),
 }
 
-/// What a region keeps.
+/// The state of a region.
 #[derive(Debug)]
 pub struct Site {
     config: SiteConfig,
     clock: HybridClock,
     inbox: Inbox<Arc<Change>>,
-    /// In the order in which they were learned of.
+    /// In the order in which the site learned of them.
     log: Vec<Arc<Change>>,
     merged: MergedLog<Arc<Change>>,
     rows: BTreeMap<String, Row>,
-    /// When the others are told next.
+    /// When the others are next told which changes are here.
     due: Timestamp,
 }
 
 impl Site {
-    /// A site with what its log held before.
+    /// Creates a site from its stored log.
     ///
     /// # Errors
     ///
-    /// If the log has a change that the policy has no rule for.
+    /// Returns an error if the log has a change that the policy has no rule for.
     pub fn new(config: SiteConfig, log: Vec<Arc<Change>>) -> Result<Self, ChangeError> {
         let latest = log.iter().map(|change| change.stamp.time).max();
         let mut site = Self {
@@ -169,51 +168,50 @@ impl Site {
         };
         for change in log {
             let mut ready = Vec::new();
-            // A log has causes before effects, so nothing of it is held back.
+            // A log has causes before effects, so none of its changes is held back.
             let taken = site.inbox.offer(change.stamp, change.seen.clone(), change, &mut ready);
             debug_assert_eq!(taken, Ok(()));
-            ready.into_iter().try_for_each(|change| site.keep(&change).map(drop))?;
+            ready.into_iter().try_for_each(|change| site.store(&change).map(drop))?;
         }
         Ok(site)
     }
 
-    /// All changes that are here, in the order in which the site learned of them: what has to be on
-    /// disk.
+    /// Returns all changes in the order in which the site learned of them. This has to be on disk.
     pub fn log(&self) -> &[Arc<Change>] {
         &self.log
     }
 
-    /// The changes in the order that all regions agree on.
+    /// Returns the changes in the order that all regions agree on.
     pub fn merged(&self) -> impl Iterator<Item = &Arc<Change>> {
-        let is_by_arrival = self.config.weakness == Some(Weakness::MergedByArrival);
+        let is_by_arrival = self.config.weakness.merges_by_arrival();
         let agreed = (!is_by_arrival).then(|| self.merged.iter().map(|(_, change)| change));
         let arrived = is_by_arrival.then_some(&self.log);
         agreed.into_iter().flatten().chain(arrived.into_iter().flatten())
     }
 
-    /// Which changes are here.
+    /// Returns which changes are here.
     pub const fn seen(&self) -> &VersionVector {
         self.inbox.seen()
     }
 
-    /// How many changes wait for something that they had seen.
+    /// Returns the number of changes that wait for their causes.
     pub fn held_back(&self) -> usize {
         self.inbox.waiting()
     }
 
-    /// The names of the rows, in order.
+    /// Returns the names of the rows, in order.
     pub fn rows(&self) -> impl Iterator<Item = &str> {
         self.rows.keys().map(String::as_str)
     }
 
-    /// What a row shows, and what is or was in conflict about it; none if nothing was ever done to it.
+    /// Returns what a row shows and its conflicts, or `None` if it was never written to.
     pub fn resolved(&self, row: &str) -> Option<Resolved> {
         self.rows.get(row).map(Row::resolve)
     }
 
-    /// Takes what happened at a time by the machine's clock, and adds to `out` what is to be done.
+    /// Handles an input at a time of the machine's clock, and adds to `out` what is to be done.
     ///
-    /// A change that the policy has no rule for is not made; one from elsewhere is not taken in.
+    /// A change that the policy has no rule for is not made here, and not accepted from elsewhere.
     pub fn step(&mut self, now: Timestamp, input: SiteInput, out: &mut Vec<SiteOutput>) {
         match input {
             SiteInput::Tick => {}
@@ -237,13 +235,13 @@ impl Site {
                     self.take_in(now, change, out);
                 }
                 if is_full {
-                    // There is more where that came from.
+                    // The sender may have more.
                     let message = SiteMessage::Have(self.seen().clone());
                     out.push(SiteOutput::Send { to, message });
                 }
             }
         }
-        // A clock that was set back does not silence it.
+        // A clock that was set back does not silence the site.
         let next = now.plus_millis(self.config.every_ms.max(1));
         if self.due <= now || next < self.due {
             self.due = next;
@@ -263,7 +261,7 @@ impl Site {
         let stamp = Stamp { time: self.clock.latest(), region, number };
         let mut change =
             Change { stamp, seen: self.seen().clone(), event: Arc::new(event.clone()), deed };
-        // Before a number is given away.
+        // Checked before a number is used up.
         if self.config.policy.check(&change).is_err() {
             return;
         }
@@ -279,9 +277,9 @@ impl Site {
         }
     }
 
-    /// Sends some of what another site lacks. It tells soon again what it has then.
+    /// Sends a batch of the changes that another site lacks. It asks for the next one itself.
     fn send_lacking(&self, to: Region, seen: &VersionVector, out: &mut Vec<SiteOutput>) {
-        // Mostly the other has all of it.
+        // The other site mostly has everything.
         if seen.includes(self.seen()) {
             return;
         }
@@ -293,8 +291,8 @@ impl Site {
     }
 
     fn take_in(&mut self, now: Timestamp, change: Arc<Change>, out: &mut Vec<SiteOutput>) {
-        // One that is too far ahead, does what there is no rule for, or comes when too much is held
-        // back is not taken in now: the other site sends it again.
+        // A change that is too far ahead, that has no rule, or for which the inbox is full is
+        // dropped here: the other site sends it again.
         if self.config.policy.check(&change).is_err()
             || self.clock.hear(now, change.stamp.time).is_err()
         {
@@ -302,7 +300,7 @@ impl Site {
         }
         let mut ready = Vec::new();
         let mut seen = change.seen.clone();
-        if self.config.weakness == Some(Weakness::CausesIgnored) {
+        if self.config.weakness.ignores_causes() {
             seen = VersionVector::new();
         }
         if self.inbox.offer(change.stamp, seen, change, &mut ready).is_ok() {
@@ -313,16 +311,16 @@ impl Site {
     }
 
     fn merge(&mut self, change: &Arc<Change>, out: &mut Vec<SiteOutput>) {
-        // It was checked before.
-        if let Ok(following) = self.keep(change) {
-            let following =
-                if self.config.weakness == Some(Weakness::MergedByArrival) { 0 } else { following };
+        // The change was checked before.
+        if let Ok(following) = self.store(change) {
+            let following = if self.config.weakness.merges_by_arrival() { 0 } else { following };
             out.push(SiteOutput::Merged { change: change.clone(), following });
         }
     }
 
-    /// Puts a change where it belongs, and gives how many follow it.
-    fn keep(&mut self, change: &Arc<Change>) -> Result<usize, ChangeError> {
+    /// Adds a change to the log, the merged log and its row. Returns the number of changes after
+    /// it.
+    fn store(&mut self, change: &Arc<Change>) -> Result<usize, ChangeError> {
         let row = self.rows.entry(change.event.subject.clone());
         let policy = &self.config.policy;
         row.or_insert_with(|| Row::new(policy.clone())).insert((**change).clone())?;

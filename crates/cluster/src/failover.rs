@@ -1,9 +1,9 @@
-//! A node that leads or stands by, so that one of them always serves.
+//! Failover: nodes that replicate one log, one of which leads.
 //!
-//! The node that holds the lease leads, at the lease's epoch. Before it serves it makes a quorum
-//! promise to take nothing from earlier epochs, and catches up from the most advanced of them; an
-//! event is committed once a quorum has it. Two quorums share a node, so whatever was committed is
-//! in the log of every later leader, and a deposed one cannot commit anything more.
+//! The node that holds the lease leads, at the lease's epoch. Before it serves, it makes a quorum
+//! promise to accept nothing from earlier epochs, and catches up with the most advanced of them. An
+//! event is committed once a quorum has it. Two quorums always share a node, so every later leader
+//! has all committed events, and a deposed one cannot commit any.
 //!
 //! ```text
 //!            suspects the leader,         a quorum has promised,
@@ -13,9 +13,9 @@
 //!     └── a higher epoch, no lease ─┴── or no quorum ─────────────┘
 //! ```
 //!
-//! A node neither reads a clock nor sends anything: [`Node::step`] is told the time and an
-//! [`Input`], and adds what is to be done to the caller's [`Output`]s. Before the caller does any of
-//! it, what changed in [`Node::durable`] has to be on disk: every message is a promise about it.
+//! A node reads no clock and sends nothing: [`Node::step`] gets the time and an [`Input`], and adds
+//! [`Output`]s for the caller to carry out. First, the changes in [`Node::durable`] have to be on
+//! disk, since every message is a promise about them.
 
 mod candidate;
 mod durable;
@@ -32,8 +32,8 @@ use everview_core::command::CommandBus;
 use everview_core::{Epoch, Position, Rng, Timestamp};
 
 use crate::{
-    ClientId, Detector, Entry, Heartbeat, History, LeaseReply, LeaseRequest, Lineage, NodeId,
-    PeerMessage, Request, Response, Role, Snapshot, Timing, Verdict, Weakness,
+    BrokenRule, ClientId, Detector, Entry, Heartbeat, History, LeaseReply, LeaseRequest, Lineage,
+    NodeId, PeerMessage, Request, Response, Role, Snapshot, Timing, Verdict,
 };
 use candidate::Candidate;
 use durable::Forgotten;
@@ -45,32 +45,32 @@ pub use durable::{Durable, Rewound};
 pub use note::{Note, StepDown};
 pub use replication::Replication;
 
-/// What a node is told when it is made.
+/// The settings of a node.
 #[derive(Debug, Clone)]
 pub struct NodeConfig {
     /// The node.
     pub id: NodeId,
     /// The other nodes of the cluster.
     pub peers: Vec<NodeId>,
-    /// How long things may take.
+    /// The intervals and timeouts.
     pub timing: Timing,
-    /// Who has to have an event before its client is told.
+    /// The nodes that must have an event before its client is told.
     pub replication: Replication,
-    /// Which events clients are sent.
+    /// The events that clients are sent.
     pub serve: Serve,
-    /// How many events before its latest snapshot clients are sent. Who lacks earlier ones is given
-    /// the snapshot, except for those who need every event.
+    /// The number of events before its latest snapshot that clients are still sent. A client that
+    /// lacks earlier ones gets the snapshot, unless it needs every event.
     pub retain: u64,
     /// The most events in one message; at least 1.
     pub batch: usize,
-    /// Where the node's randomness starts from.
+    /// The seed of the node's randomness.
     pub seed: u64,
-    /// A rule to break. Nothing outside of this crate can set it.
-    pub(crate) weakness: Option<Weakness>,
+    /// The rule that it breaks. Only the simulator sets one.
+    pub(crate) weakness: BrokenRule,
 }
 
 impl NodeConfig {
-    /// A node with these peers, with usual times and a quorum's confirmation.
+    /// Creates the settings of a node with the default timing and quorum replication.
     ///
     /// ```
     /// use everview_cluster::{NodeConfig, NodeId, Serve};
@@ -90,78 +90,78 @@ impl NodeConfig {
             retain: 10_000,
             batch: 64,
             seed,
-            weakness: None,
+            weakness: BrokenRule::default(),
         }
     }
 }
 
-/// Which events clients are sent.
+/// The events that clients are sent.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Serve {
-    /// Those a quorum has. Clients never see an event that is lost later.
+    /// Committed events. Clients never see an event that is lost later.
     #[default]
     Committed,
-    /// All that the leader has: sooner by a round trip, but a failover can take some back.
+    /// All events of the leader: a round trip sooner, but a failover can take some back.
     Appended,
 }
 
-/// What happens to a node.
+/// An input of a node.
 #[derive(Debug, Clone)]
 pub enum Input {
     /// Time has passed.
     Tick,
-    /// Another node said something.
+    /// Another node sent a message.
     Peer {
-        /// Which one.
+        /// The sender.
         from: NodeId,
-        /// What it said.
+        /// The message.
         message: PeerMessage,
     },
     /// The lease register answered.
     Lease(LeaseReply),
-    /// An operator wants another node to lead.
+    /// An operator wants the named node to lead.
     HandOver(NodeId),
-    /// Views that its log makes up to a position that was committed, for clients to start from: from
-    /// now on, and after a start again. Nodes make none themselves.
+    /// A snapshot of the views at a committed position of the node's log, for clients to start
+    /// from. Nodes make none themselves, and need it again after a restart.
     Snapshot(Snapshot),
-    /// A client asked for something.
+    /// A client sent a request.
     Client {
-        /// Which one.
+        /// The client.
         client: ClientId,
-        /// What it asked for.
+        /// The request.
         request: Request,
     },
 }
 
-/// What a node wants done.
+/// An output of a node.
 #[derive(Debug, Clone)]
 pub enum Output {
-    /// Tell another node.
+    /// Send a message to another node.
     Send {
-        /// Which one.
+        /// The recipient.
         to: NodeId,
-        /// What to say.
+        /// The message.
         message: PeerMessage,
     },
-    /// Ask the lease register.
+    /// Send a request to the lease register.
     Lease(LeaseRequest),
-    /// Tell a client.
+    /// Send a response to a client.
     Respond {
-        /// Which one.
+        /// The client.
         client: ClientId,
-        /// What to say.
+        /// The response.
         response: Response,
     },
-    /// Keep these events aside: they were in the log and are not in the leader's, so they were taken
-    /// out of it. Clients may have been told of them only under [`Replication::Asynchronous`].
+    /// Store these events elsewhere: they were removed from the log because the leader's log lacks
+    /// them. Clients can have been told of them only under [`Replication::Asynchronous`].
     KeepAside(Vec<Entry>),
-    /// Something that an observer may want to know.
+    /// A note for observers.
     Note(Note),
-    /// Step again at this time, if nothing happens before. Every step ends with one.
+    /// Step again at this time, if nothing happens before. Every step ends with one of these.
     WaitUntil(Timestamp),
 }
 
-/// How long after the one before it a node asks for the lease, when all have just started.
+/// The delay between the first requests for the lease of two nodes that start together.
 const START_STAGGER_MS: i64 = 50;
 
 /// A node of an active-passive cluster.
@@ -171,34 +171,34 @@ pub struct Node {
     rng: Rng,
     pub(crate) durable: Durable,
     bus: CommandBus,
-    part: Part,
+    state: RoleState,
     detector: Detector,
-    /// Who leads or is about to, as far as this node knows.
+    /// The node that leads or is about to, as far as this node knows.
     leader: Option<NodeId>,
-    /// The revision of the lease register, as far as this node knows.
+    /// The latest known revision of the lease register.
     revision: Epoch,
     committed: Position,
     next_heartbeat: Timestamp,
     clients: Clients,
-    /// The latest one of its log.
+    /// The latest snapshot of its log.
     snapshot: Option<Snapshot>,
 }
 
-/// The part the node plays, with what only that part needs.
+/// The state that a node has only in its current role.
 #[derive(Debug, Clone)]
-enum Part {
+enum RoleState {
     Standby(Standby),
     Candidate(Candidate),
     Leader(Leader),
 }
 
-/// The time of a step and where its outputs go.
-struct Context<'a> {
+/// The time of a step, and its outputs.
+struct StepContext<'a> {
     now: Timestamp,
     out: &'a mut Vec<Output>,
 }
 
-impl Context<'_> {
+impl StepContext<'_> {
     fn send(&mut self, to: NodeId, message: PeerMessage) {
         self.out.push(Output::Send { to, message });
     }
@@ -209,17 +209,17 @@ impl Context<'_> {
 }
 
 impl Node {
-    /// A node that starts at `now` with what it had before, as a standby that knows no leader.
+    /// Creates a standby from the durable state of a node. It starts at `now` and knows no leader.
     pub fn new(config: NodeConfig, durable: Durable, bus: CommandBus, now: Timestamp) -> Self {
         let peers = config.peers.iter().copied();
-        // Somebody may lead: that is listened for first. If nobody does, the first node asks first.
+        // A node first listens for a leader. Without one, the node with the lowest id asks first.
         let rank = peers.clone().filter(|peer| *peer < config.id).count();
         let stagger_ms = i64::try_from(rank).unwrap_or(i64::MAX).saturating_mul(START_STAGGER_MS);
         let ask_at = now.plus_millis(config.timing.heartbeat_ms.saturating_add(stagger_ms));
         Self {
             rng: Rng::new(config.seed),
             detector: Detector::new(config.timing, peers, now),
-            part: Part::Standby(Standby::new(ask_at)),
+            state: RoleState::Standby(Standby::new(ask_at)),
             leader: None,
             revision: durable.promised,
             committed: Position::START,
@@ -232,75 +232,75 @@ impl Node {
         }
     }
 
-    /// What is left of the node after a crash.
+    /// Returns the state that survives a crash.
     pub fn into_durable(self) -> Durable {
         self.durable
     }
 
-    /// What the node would have after a crash.
+    /// Returns the state that would survive a crash.
     pub const fn durable(&self) -> &Durable {
         &self.durable
     }
 
-    /// The part it plays.
+    /// Returns the node's role.
     pub const fn role(&self) -> Role {
-        match self.part {
-            Part::Standby(_) => Role::Standby,
-            Part::Candidate(_) => Role::Candidate,
-            Part::Leader(_) => Role::Leader,
+        match self.state {
+            RoleState::Standby(_) => Role::Standby,
+            RoleState::Candidate(_) => Role::Candidate,
+            RoleState::Leader(_) => Role::Leader,
         }
     }
 
-    /// The last event that it knows a quorum to have.
+    /// Returns the last position that the node knows to be committed.
     pub const fn committed(&self) -> Position {
         self.committed
     }
 
-    /// Who leads or is about to, as far as it knows.
+    /// Returns the node that leads or is about to, as far as this node knows.
     pub const fn leader(&self) -> Option<NodeId> {
         self.leader
     }
 
-    /// When it last heard a peer.
+    /// Returns the time at which the node last heard a peer.
     pub fn last_heard(&self, peer: NodeId) -> Option<Timestamp> {
         self.detector.last_heard(peer)
     }
 
-    /// Whether it takes a peer to be down.
+    /// Returns true if the node suspects a peer to be down.
     pub fn suspects(&self, peer: NodeId) -> bool {
         self.detector.is_down(peer)
     }
 
-    /// How unlikely it is that a peer is only late, in thousandths of φ, if that is what it goes by.
+    /// Returns the suspicion level φ of a peer in thousandths, if phi-accrual detection is on.
     pub fn phi_milli(&self, peer: NodeId, now: Timestamp) -> Option<u32> {
         self.detector.phi_milli(peer, now)
     }
 
-    /// Moves all that it remembers of time by so much.
+    /// Moves all times that it remembers.
     pub(crate) fn shift(&mut self, millis: i64) {
         self.detector.shift(millis);
         self.next_heartbeat = self.next_heartbeat.plus_millis(millis);
         self.clients.shift(millis);
-        match &mut self.part {
-            Part::Standby(standby) => standby.shift(millis),
-            Part::Candidate(candidate) => candidate.shift(millis),
-            Part::Leader(leader) => leader.shift(millis),
+        match &mut self.state {
+            RoleState::Standby(standby) => standby.shift(millis),
+            RoleState::Candidate(candidate) => candidate.shift(millis),
+            RoleState::Leader(leader) => leader.shift(millis),
         }
     }
 
-    /// Whether it counts on a lease when its clock shows `now`.
+    /// Returns true if it relies on a lease when its clock shows `now`.
     pub(crate) fn holds_lease(&self, now: Timestamp) -> bool {
-        match &self.part {
-            Part::Standby(_) => false,
-            Part::Candidate(candidate) => now < candidate.hold.until,
-            Part::Leader(leader) => now < leader.hold.until,
+        match &self.state {
+            RoleState::Standby(_) => false,
+            RoleState::Candidate(candidate) => now < candidate.lease.until,
+            RoleState::Leader(leader) => now < leader.lease.until,
         }
     }
 
-    /// Takes one input at `now` and adds to `out` what is to be done.
+    /// Handles an input at `now` and adds to `out` what is to be done.
     pub fn step(&mut self, now: Timestamp, input: Input, out: &mut Vec<Output>) {
-        let mut ctx = Context { now, out };
-        // First, so that a leader that was held up does not act on a lease that has run out.
+        let mut ctx = StepContext { now, out };
+        // Comes first, so that a leader that was held up does not act on an expired lease.
         self.check_lease(&mut ctx);
         match input {
             Input::Tick => {}
@@ -311,11 +311,11 @@ impl Node {
             Input::Client { client, request } => self.hear_client(&mut ctx, client, request),
         }
         self.tick(&mut ctx);
-        let wait = self.wakes_at();
+        let wait = self.next_wake();
         out.push(Output::WaitUntil(wait));
     }
 
-    fn hear(&mut self, ctx: &mut Context<'_>, from: NodeId, message: PeerMessage) {
+    fn hear(&mut self, ctx: &mut StepContext<'_>, from: NodeId, message: PeerMessage) {
         if self.detector.heard(from, ctx.now).is_some() {
             ctx.note(Note::HearsAgain(from));
         }
@@ -325,7 +325,7 @@ impl Node {
             PeerMessage::Fenced { epoch, history, head } => {
                 self.hear_promise(ctx, from, epoch, (history, head));
             }
-            PeerMessage::Fetch { epoch, after } => self.lend(ctx, from, epoch, after),
+            PeerMessage::Fetch { epoch, after } => self.send_fetched(ctx, from, epoch, after),
             PeerMessage::Fetched { epoch, after, entries } => {
                 self.hear_fetched(ctx, epoch, after, &entries);
             }
@@ -337,20 +337,20 @@ impl Node {
             }
             PeerMessage::Replicated { epoch, head } => self.hear_replicated(ctx, from, epoch, head),
             PeerMessage::Missing { epoch, head } => self.hear_missing(ctx, from, epoch, head),
-            PeerMessage::Refused { epoch } => self.yield_to(ctx, epoch),
+            PeerMessage::Refused { epoch } => self.accept_epoch(ctx, epoch),
             PeerMessage::TakeOver { epoch } => self.take_over(ctx, epoch),
         }
     }
 
-    fn hear_heartbeat(&mut self, ctx: &mut Context<'_>, heartbeat: Heartbeat) {
-        self.yield_to(ctx, heartbeat.epoch);
+    fn hear_heartbeat(&mut self, ctx: &mut StepContext<'_>, heartbeat: Heartbeat) {
+        self.accept_epoch(ctx, heartbeat.epoch);
         let is_news = heartbeat.epoch == self.durable.promised;
         if is_news && heartbeat.role == Role::Standby && self.leader == Some(heartbeat.node) {
             self.leader = None;
         }
     }
 
-    fn tick(&mut self, ctx: &mut Context<'_>) {
+    fn tick(&mut self, ctx: &mut StepContext<'_>) {
         let mut verdicts = Vec::new();
         self.detector.tick(ctx.now, &mut verdicts);
         for verdict in verdicts {
@@ -358,21 +358,21 @@ impl Node {
                 ctx.note(Note::Suspects(peer));
             }
         }
-        let beats = self.next_heartbeat <= ctx.now;
-        if beats {
+        let heartbeat_due = self.next_heartbeat <= ctx.now;
+        if heartbeat_due {
             self.next_heartbeat = ctx.now.plus_millis(self.config.timing.heartbeat_ms);
             self.send_heartbeats(ctx);
         }
-        match self.part {
-            Part::Standby(_) => self.ask_for_lease(ctx),
-            Part::Candidate(_) => self.press_on(ctx, beats),
-            Part::Leader(_) => self.lead(ctx, beats),
+        match self.state {
+            RoleState::Standby(_) => self.ask_for_lease(ctx),
+            RoleState::Candidate(_) => self.retry_candidacy(ctx, heartbeat_due),
+            RoleState::Leader(_) => self.tick_leader(ctx, heartbeat_due),
         }
-        self.answer_held(ctx);
+        self.answer_held_requests(ctx);
     }
 
-    /// Heartbeats to the other nodes; a leader's go with what it replicates.
-    fn send_heartbeats(&mut self, ctx: &mut Context<'_>) {
+    /// Sends heartbeats. A leader's go to the other nodes with what it replicates.
+    fn send_heartbeats(&mut self, ctx: &mut StepContext<'_>) {
         let heartbeat = self.heartbeat();
         if heartbeat.role != Role::Leader {
             for &peer in &self.config.peers {
@@ -396,39 +396,34 @@ impl Node {
         self.durable.history.lineage()
     }
 
-    fn wakes_at(&self) -> Timestamp {
-        let due = match &self.part {
-            Part::Standby(standby) if self.misses_leader() => standby.ask_at,
-            Part::Standby(_) => Timestamp::MAX,
-            Part::Candidate(candidate) => candidate.hold.until,
-            Part::Leader(leader) => leader.hold.until,
+    fn next_wake(&self) -> Timestamp {
+        let due = match &self.state {
+            RoleState::Standby(standby) if self.misses_leader() => standby.ask_at,
+            RoleState::Standby(_) => Timestamp::MAX,
+            RoleState::Candidate(candidate) => candidate.lease.until,
+            RoleState::Leader(leader) => leader.lease.until,
         };
         let deadline = self.detector.next_deadline().unwrap_or(Timestamp::MAX);
         self.next_heartbeat.min(deadline).min(due)
     }
 
-    /// Whether a node at `epoch` is deposed, as far as this one knows.
-    fn fences(&self, epoch: Epoch) -> bool {
-        epoch < self.durable.promised && !self.breaks(Weakness::NoFencing)
+    /// Returns true if an epoch is fenced, as far as this node knows.
+    fn is_fenced(&self, epoch: Epoch) -> bool {
+        epoch < self.durable.promised && !self.config.weakness.accepts_deposed_leader()
     }
 
-    /// How many nodes there are.
     fn size(&self) -> usize {
         self.config.peers.len() + 1
     }
 
-    /// Makes the log a beginning of the one with `history`, and keeps aside what it takes out.
-    fn rewind_to_shared(&mut self, ctx: &mut Context<'_>, history: &History) {
+    /// Removes all events that the log with `history` lacks, and puts them aside.
+    fn rewind_to_shared(&mut self, ctx: &mut StepContext<'_>, history: &History) {
         if let Some(Forgotten { rewound, entries }) = self.durable.rewind_to_shared(history) {
             self.committed = self.committed.min(rewound.to);
             self.snapshot.take_if(|snapshot| rewound.to < snapshot.at.position);
             ctx.out.push(Output::KeepAside(entries));
             ctx.note(Note::Rewound(rewound));
         }
-    }
-
-    fn breaks(&self, rule: Weakness) -> bool {
-        self.config.weakness == Some(rule)
     }
 }
 

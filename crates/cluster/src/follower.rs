@@ -1,15 +1,14 @@
-//! Following a cluster from outside, whoever leads it.
+//! Following a cluster from outside, whichever node leads it.
 //!
-//! A [`Follower`] asks one node at a time for the events after its cursor. It applies them in order
-//! and without gaps, notices when the node goes quiet or is deposed, and then asks the others, at
-//! first at once and later with growing pauses. A node whose log is not the follower's any more says
-//! where they part; the follower checks the answer against the histories, rewinds and goes on. A node
-//! that does not send what the follower lacks any more gives it views to start from, of a later
-//! position; they are checked too. So whatever happens, what it has is a beginning of one log that a
-//! leader had.
+//! A [`Follower`] asks one node at a time for the events after its cursor, and applies them in
+//! order and without gaps. If the node goes quiet or is deposed, it asks the others, first at once
+//! and then with growing pauses. If the node's log differs, the node says where they part. The
+//! follower checks that against the histories, rewinds and continues. If the node no longer sends
+//! the events that the follower lacks, it sends a snapshot of a later position, which is checked
+//! too. So the follower always has a beginning of one log that a leader had.
 //!
-//! It connects to nothing and reads no clock: [`Follower::step`] is told the time and an input, and
-//! adds what is to be done to the caller's outputs.
+//! It opens no connection and reads no clock: [`Follower::step`] gets the time and a
+//! [`FollowerInput`], and adds [`FollowerOutput`]s for the caller to carry out.
 
 mod start;
 
@@ -19,82 +18,92 @@ use alloc::vec::Vec;
 use everview_core::{Epoch, Position, RestoreError, Rng, Timestamp};
 
 use crate::{
-    Answer, Arrivals, Cursor, Entry, Heartbeat, History, NodeId, Reply, Response, Role, Session,
-    Snapshot, SnapshotRefused, Ticket, Timing, Weakness,
+    Answer, Arrivals, BrokenRule, Cursor, Entry, Heartbeat, History, NodeId, Reply, Response, Role,
+    Session, Snapshot, SnapshotRefused, Ticket, Timing,
 };
 use start::Offer;
 
-/// What a follower is told when it is made.
+/// The settings of a follower.
 #[derive(Debug, Clone)]
 pub struct FollowerConfig {
-    /// The nodes to follow; the first is asked first. At least one.
+    /// The nodes to follow, at least one. The first is asked first.
     pub nodes: Vec<NodeId>,
-    /// How long things may take.
+    /// The intervals and timeouts.
     pub timing: Timing,
-    /// Where the follower's randomness starts from.
+    /// The seed of the follower's randomness.
     pub seed: u64,
-    /// Whether every event is needed, so that [`FollowerOutput::Restore`] never comes.
+    /// Whether every event is needed. Then the follower never starts from a snapshot.
     pub needs_all: bool,
-    /// A rule to break. Nothing outside of this crate can set it.
-    pub(crate) weakness: Option<Weakness>,
+    /// The longest pause before all nodes are asked again, in milliseconds. It is never longer than
+    /// four heartbeat intervals.
+    pub longest_pause_ms: u64,
+    /// The rule that it breaks. Only the simulator sets one.
+    pub(crate) weakness: BrokenRule,
 }
 
 impl FollowerConfig {
-    /// To follow these nodes, the first first, with usual times.
+    /// Creates the settings of a follower with the default timing.
     pub fn new(nodes: Vec<NodeId>, seed: u64) -> Self {
-        Self { nodes, timing: Timing::default(), seed, needs_all: false, weakness: None }
+        Self {
+            nodes,
+            timing: Timing::default(),
+            seed,
+            needs_all: false,
+            longest_pause_ms: u64::MAX,
+            weakness: BrokenRule::default(),
+        }
     }
 }
 
-/// What happens to a follower. What belongs to an earlier session is ignored.
+/// An input of a follower. Inputs of an earlier session are ignored.
 #[derive(Debug, Clone)]
 pub enum FollowerInput {
     /// Time has passed.
     Tick,
     /// The node answered.
     Answer {
-        /// The session it answers.
+        /// The session.
         session: Session,
         /// The answer.
         answer: Answer,
     },
-    /// An event came.
+    /// The node sent an event.
     Event {
-        /// The session it came in.
+        /// The session.
         session: Session,
-        /// The epoch of the node that sent it.
+        /// The node's epoch.
         epoch: Epoch,
         /// The event.
         entry: Entry,
     },
-    /// The node is alive.
+    /// The node sent a heartbeat.
     Heartbeat {
-        /// The session it came in.
+        /// The session.
         session: Session,
-        /// What the node tells of itself.
+        /// The heartbeat.
         heartbeat: Heartbeat,
     },
-    /// What came of [`FollowerOutput::Restore`]; of an error, that all is as it was.
+    /// The result of [`FollowerOutput::Restore`]. After an error, the views must be as before.
     Restored(Result<(), RestoreError>),
-    /// The connection is gone.
+    /// The connection was closed.
     Closed {
-        /// The session it was.
+        /// The session.
         session: Session,
     },
 }
 
-/// What a follower wants done.
+/// An output of a follower.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FollowerOutput {
-    /// Drop any connection there is, and ask this node for the events after the cursor.
+    /// Close the connection, if there is one, and ask this node for the events after the cursor.
     Connect {
         /// The node.
         node: NodeId,
-        /// The session to tell its answers by.
+        /// The session, for all inputs that come from this connection.
         session: Session,
-        /// What to resume from.
+        /// The cursor.
         after: Cursor,
-        /// A node that was silent when it was last followed or asked, for [`Request::Resume`].
+        /// The node that was left because it went quiet, for [`Request::Resume`].
         ///
         /// [`Request::Resume`]: crate::Request::Resume
         silent: Option<NodeId>,
@@ -103,80 +112,81 @@ pub enum FollowerOutput {
         /// [`Request::Resume`]: crate::Request::Resume
         needs_all: bool,
     },
-    /// Fold this event into the views. It is the next one.
+    /// Apply this event to the views. It is the next one.
     Apply(Entry),
-    /// Forget the events after this position, which is not before the snapshot that was last started
-    /// from.
+    /// Rewind the views to this position. It is not before the snapshot that the follower last
+    /// started from.
     Rewind(Position),
-    /// Forget everything, and begin with the first event again, as [`everview_core::Engine::clear`]
-    /// does: instead of a rewind to before the snapshot that was last started from.
+    /// Clear the views, as [`everview_core::Engine::clear`] does: events come from the first one
+    /// on. This replaces a rewind to before the snapshot that the follower last started from.
     Forget,
-    /// Replace the views by these ([`Snapshot::restore`]), and tell with [`FollowerInput::Restored`]
-    /// what came of it: the follower waits for that, however long it takes.
+    /// Replace the views by this snapshot ([`Snapshot::restore`]), and pass the result as
+    /// [`FollowerInput::Restored`]. The follower waits for it without a timeout.
     Restore(Snapshot),
-    /// A node's snapshot is not used. Nothing is to be done about it: the follower asks elsewhere.
+    /// A note for observers: the follower does not use a node's snapshot, and asks another node.
     Refuse {
         /// The node.
         node: NodeId,
-        /// Why it is not used.
+        /// The reason.
         refused: SnapshotRefused,
     },
-    /// Step again at this time, if nothing happens before. Every step ends with one.
+    /// Step again at this time, if nothing happens before. Every step ends with one of these.
     WaitUntil(Timestamp),
 }
 
-/// How far the follower can be relied on to be current.
+/// Whether a follower is up to date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Health {
     /// It follows a leader.
     Live,
-    /// It follows a leader that has been quiet for longer than heartbeats take.
+    /// It follows a leader that has sent nothing for two heartbeat intervals.
     Stale {
-        /// When the leader was last heard.
+        /// The time at which the leader was last heard.
         since: Timestamp,
     },
-    /// It follows nobody.
+    /// It follows no leader.
     Reconnecting {
-        /// When a leader was last heard.
+        /// The time at which a leader was last heard.
         since: Timestamp,
     },
-    /// It has a snapshot, and waits for the views to be restored from it.
+    /// It waits for the views to be restored from a snapshot.
     Restoring {
-        /// When the snapshot came.
+        /// The time at which the snapshot came.
         since: Timestamp,
     },
 }
 
-/// Follows a cluster.
+/// A follower of a cluster.
 #[derive(Debug, Clone)]
 pub struct Follower {
     config: FollowerConfig,
     rng: Rng,
     link: Link,
     session: Session,
-    /// The place in `config.nodes` of the node that is asked next.
+    /// The index in `config.nodes` of the node that is asked next.
     next: usize,
-    /// Attempts that came to nothing since a node was last followed.
+    /// The number of failed attempts since a node was last followed.
     failures: u32,
-    /// The node that was left since it said nothing, until another one is followed.
+    /// The node that was left because it went quiet, until another one is followed.
     silent: Option<NodeId>,
-    /// Hints followed since a node was last asked for another reason.
+    /// The number of times in a row that a node named another one to ask.
     hops: u32,
     history: History,
     position: Position,
     event_id: Option<String>,
-    /// The position of the snapshot that it started from, if it did.
+    /// The position of the snapshot that it last started from, or the start.
     base: Position,
-    /// Where it goes on once the views are restored.
+    /// The cursor of the snapshot that is being restored.
     start: Cursor,
-    /// Whether every event is asked for; also while a snapshot turned out to be of no use.
+    /// Whether every event is asked for. After a snapshot that could not be restored, it is.
     needs_all: bool,
     epoch: Epoch,
-    /// When a leader was last heard.
+    /// The time at which a leader was last heard.
     heard: Timestamp,
-    /// How regularly the node that is followed was heard.
+    /// The intervals at which the followed node was heard.
     arrivals: Arrivals,
-    /// A heartbeat found the follower behind at this position; a second one means events were lost.
+    /// The position at which the last heartbeat found the follower behind. If the next one finds it
+    /// there too, events were lost.
     behind_at: Option<Position>,
 }
 
@@ -188,13 +198,13 @@ enum Link {
     Restoring { node: NodeId },
 }
 
-/// Why a connection is given up.
-enum Fault {
-    /// The node is gone or says nothing: another one may.
+/// The reason for giving a connection up.
+enum GiveUpReason {
+    /// The node is gone or quiet. Another one is asked.
     Silence,
-    /// The node does not lead: another one may.
+    /// The node does not lead. Another one is asked.
     Node,
-    /// The connection lost something: the same node can say it again.
+    /// Events were lost on the way. The same node is asked again.
     Connection,
 }
 
@@ -204,11 +214,11 @@ struct Context<'a> {
 }
 
 impl Follower {
-    /// A follower that has nothing yet.
+    /// Creates a follower without events.
     ///
     /// # Panics
     ///
-    /// If there are no nodes.
+    /// Panics if there are no nodes.
     pub fn new(config: FollowerConfig, now: Timestamp) -> Self {
         assert!(!config.nodes.is_empty(), "a follower needs a node to follow");
         Self {
@@ -233,7 +243,7 @@ impl Follower {
         }
     }
 
-    /// What it would resume from now.
+    /// Returns the cursor from which it would resume.
     pub fn cursor(&self) -> Cursor {
         Cursor {
             history: self.history.until(self.position),
@@ -243,27 +253,27 @@ impl Follower {
         }
     }
 
-    /// The last event it has.
+    /// Returns the position of its last event.
     pub const fn position(&self) -> Position {
         self.position
     }
 
-    /// The position of the snapshot that it last started from: it can go back no further.
+    /// Returns the position of the snapshot that it last started from. It cannot rewind further.
     pub const fn base(&self) -> Position {
         self.base
     }
 
-    /// When a leader was last heard.
+    /// Returns the time at which a leader was last heard.
     pub const fn heard(&self) -> Timestamp {
         self.heard
     }
 
-    /// Whether it is in this session, and follows the node it is with.
+    /// Returns true if it follows a node by this connection.
     pub(crate) fn follows(&self, session: Session) -> bool {
         session == self.session && self.node().is_some()
     }
 
-    /// Moves all that it remembers of time by so much.
+    /// Moves all times that it remembers.
     pub(crate) fn shift(&mut self, millis: i64) {
         self.heard = self.heard.plus_millis(millis);
         match &mut self.link {
@@ -277,12 +287,12 @@ impl Follower {
         }
     }
 
-    /// The highest epoch it has heard of.
+    /// Returns the highest epoch of the leaders that answered it.
     pub const fn epoch(&self) -> Epoch {
         self.epoch
     }
 
-    /// The node it follows.
+    /// Returns the node that it follows.
     pub const fn node(&self) -> Option<NodeId> {
         match self.link {
             Link::Following { node, .. } => Some(node),
@@ -290,29 +300,29 @@ impl Follower {
         }
     }
 
-    /// How unlikely it is that the node it follows is only late, in thousandths of φ, if that is what
-    /// it goes by.
+    /// Returns the suspicion level φ of the followed node in thousandths, if phi-accrual detection
+    /// is on.
     pub fn phi_milli(&self, now: Timestamp) -> Option<u32> {
         self.node()?;
         self.arrivals.phi_milli(&self.config.timing, now.micros() - self.heard.micros())
     }
 
-    /// How far it can be relied on to be current.
+    /// Returns whether it is up to date.
     pub fn health(&self, now: Timestamp) -> Health {
         let since = self.heard;
         match self.link {
             Link::Waiting { .. } | Link::Asking { .. } => Health::Reconnecting { since },
             Link::Restoring { .. } => Health::Restoring { since },
             Link::Following { .. } => {
-                // Two heartbeats: one of them may be on its way.
+                // One heartbeat may be on its way.
                 let is_quiet = 2 * self.config.timing.heartbeat_ms < now.millis_since(since);
                 if is_quiet { Health::Stale { since } } else { Health::Live }
             }
         }
     }
 
-    /// Takes what a node says at `now`, and adds to `out` what is to be done. A reply to a command is
-    /// none of its business and is given back.
+    /// Handles a node's response at `now` and adds to `out` what is to be done. If the
+    /// response is the reply to a command, returns it.
     pub fn hear(
         &mut self,
         now: Timestamp,
@@ -336,7 +346,7 @@ impl Follower {
         None
     }
 
-    /// Takes one input at `now` and adds to `out` what is to be done.
+    /// Handles an input at `now` and adds to `out` what is to be done.
     pub fn step(&mut self, now: Timestamp, input: FollowerInput, out: &mut Vec<FollowerOutput>) {
         let mut ctx = Context { now, out };
         match input {
@@ -354,7 +364,7 @@ impl Follower {
             FollowerInput::Closed { session }
                 if session == self.session && !self.is_restoring() =>
             {
-                self.give_up(&mut ctx, Fault::Silence);
+                self.give_up(&mut ctx, GiveUpReason::Silence);
             }
             _ => {}
         }
@@ -368,7 +378,9 @@ impl Follower {
         }
         match self.link {
             Link::Waiting { .. } => self.connect(ctx, self.config.nodes[self.next]),
-            Link::Asking { .. } | Link::Following { .. } => self.give_up(ctx, Fault::Silence),
+            Link::Asking { .. } | Link::Following { .. } => {
+                self.give_up(ctx, GiveUpReason::Silence);
+            }
             Link::Restoring { .. } => {}
         }
     }
@@ -399,12 +411,12 @@ impl Follower {
     fn hear_answer(&mut self, ctx: &mut Context<'_>, answer: Answer) {
         let Link::Asking { node, .. } = self.link else { return };
         let had = self.position;
-        // Where the node goes on from, and what of the follower's log it vouches for.
+        // `from` is where the node continues. Up to `vouched`, it has the follower's log.
         let (epoch, history, from, vouched) = match answer {
             Answer::GoTo(leader) if self.config.nodes.contains(&leader) => {
                 return self.follow_hint(ctx, leader);
             }
-            Answer::GoTo(_) | Answer::Unavailable => return self.give_up(ctx, Fault::Node),
+            Answer::GoTo(_) | Answer::Unavailable => return self.give_up(ctx, GiveUpReason::Node),
             Answer::RewindTo { epoch, history, position } => (epoch, history, position, position),
             Answer::StartFrom { epoch, history, shared, snapshot } => {
                 let offer = Offer { epoch, history, shared, snapshot: *snapshot };
@@ -416,16 +428,16 @@ impl Follower {
             }
         };
         if epoch < self.epoch {
-            return self.give_up(ctx, Fault::Node);
+            return self.give_up(ctx, GiveUpReason::Node);
         }
         let agreed = self.agreed(&history, vouched).unwrap_or(Position::START);
         if agreed < had {
             self.rewind(ctx, agreed);
         }
         if agreed != from {
-            // The node was wrong. It can do better when it is asked from where both agree.
-            let fault = if agreed < had { Fault::Connection } else { Fault::Node };
-            return self.give_up(ctx, fault);
+            // The node was wrong. After a rewind, it is asked again from where both logs agree.
+            let reason = if agreed < had { GiveUpReason::Connection } else { GiveUpReason::Node };
+            return self.give_up(ctx, reason);
         }
         self.epoch = epoch;
         self.history = history;
@@ -438,8 +450,8 @@ impl Follower {
         self.link = Link::Following { node, until: self.patient_until() };
     }
 
-    /// The last position that it shares with the log of this history, as far as its node vouches for
-    /// that; none if it cannot go back there.
+    /// Returns the last position that its log shares with the log of this history, at most
+    /// `vouched`, or `None` if it cannot rewind that far.
     fn agreed(&self, history: &History, vouched: Position) -> Option<Position> {
         let had = self.position;
         let agreed = self.history.until(had).parting(had, history).min(vouched);
@@ -451,7 +463,7 @@ impl Follower {
         if self.hops < self.round() {
             self.connect(ctx, leader);
         } else {
-            self.give_up(ctx, Fault::Node);
+            self.give_up(ctx, GiveUpReason::Node);
         }
     }
 
@@ -460,12 +472,12 @@ impl Follower {
             return;
         }
         if epoch < self.epoch {
-            return self.give_up(ctx, Fault::Node);
+            return self.give_up(ctx, GiveUpReason::Node);
         }
         self.hear_leader(ctx.now);
-        if self.position.next() < entry.position && !self.breaks(Weakness::GapSkipped) {
-            self.give_up(ctx, Fault::Connection);
-        } else if self.position < entry.position || self.breaks(Weakness::RepeatTaken) {
+        if self.position.next() < entry.position && !self.config.weakness.accepts_gap() {
+            self.give_up(ctx, GiveUpReason::Connection);
+        } else if self.position < entry.position || self.config.weakness.accepts_repeated_event() {
             self.position = entry.position;
             self.event_id = Some(entry.event.id.clone());
             ctx.out.push(FollowerOutput::Apply(entry));
@@ -478,8 +490,8 @@ impl Follower {
             Link::Waiting { .. } | Link::Restoring { .. } => return,
             Link::Asking { since, until, .. } => {
                 if heartbeat.role != Role::Leader {
-                    // It waits for a leader too, and answers when there is one. Another node may
-                    // hear of one that this one does not.
+                    // It waits for a leader too, and answers when there is one. But another node
+                    // may hear a leader that this one does not.
                     let Timing { heartbeat_ms, lease_ms, .. } = self.config.timing;
                     let patience = since.plus_millis(lease_ms);
                     *until = ctx.now.plus_millis(2 * heartbeat_ms).min(patience);
@@ -488,14 +500,14 @@ impl Follower {
             }
         }
         if heartbeat.role != Role::Leader || heartbeat.epoch < self.epoch {
-            return self.give_up(ctx, Fault::Node);
+            return self.give_up(ctx, GiveUpReason::Node);
         }
         self.hear_leader(ctx.now);
         let is_behind = self.position < heartbeat.head;
         let is_stuck = is_behind && self.behind_at == Some(self.position);
         self.behind_at = is_behind.then_some(self.position);
         if is_stuck || heartbeat.lineage != self.history.lineage() {
-            self.give_up(ctx, Fault::Connection);
+            self.give_up(ctx, GiveUpReason::Connection);
         }
     }
 
@@ -508,13 +520,13 @@ impl Follower {
         }
     }
 
-    /// When the leader will have been quiet for too long.
+    /// Returns the time from which the leader has been quiet for too long.
     fn patient_until(&self) -> Timestamp {
         self.heard.plus_millis(self.arrivals.patience_ms(&self.config.timing))
     }
 
     fn rewind(&mut self, ctx: &mut Context<'_>, position: Position) {
-        if self.breaks(Weakness::RewindIgnored) {
+        if self.config.weakness.ignores_rewind() {
             return;
         }
         self.history = self.history.until(position);
@@ -528,13 +540,17 @@ impl Follower {
         }
     }
 
-    /// Drops the connection and asks again: every node once at once, then with growing pauses.
-    fn give_up(&mut self, ctx: &mut Context<'_>, fault: Fault) {
-        match (fault, self.link) {
-            (Fault::Connection, Link::Following { node, .. } | Link::Asking { node, .. }) => {
+    /// Gives the connection up and asks again: first every node without a pause, then with growing
+    /// pauses.
+    fn give_up(&mut self, ctx: &mut Context<'_>, reason: GiveUpReason) {
+        match (reason, self.link) {
+            (
+                GiveUpReason::Connection,
+                Link::Following { node, .. } | Link::Asking { node, .. },
+            ) => {
                 return self.connect(ctx, node);
             }
-            (Fault::Silence, Link::Following { node, .. } | Link::Asking { node, .. }) => {
+            (GiveUpReason::Silence, Link::Following { node, .. } | Link::Asking { node, .. }) => {
                 self.silent = Some(node);
             }
             _ => {}
@@ -547,16 +563,13 @@ impl Follower {
         }
         let rounds = (self.failures / self.round() - 1).min(3);
         let longest = (self.config.timing.heartbeat_ms / 2).max(1).unsigned_abs() << rounds;
+        let longest = longest.min(self.config.longest_pause_ms);
         let pause = self.rng.between(longest / 2, longest);
         self.link =
             Link::Waiting { until: ctx.now.plus_millis(0_i64.saturating_add_unsigned(pause)) };
     }
 
-    fn breaks(&self, rule: Weakness) -> bool {
-        self.config.weakness == Some(rule)
-    }
-
-    /// The attempts of a round, in which every node is asked.
+    /// Returns the number of attempts in a round, in which every node is asked.
     fn round(&self) -> u32 {
         u32::try_from(self.config.nodes.len()).unwrap_or(u32::MAX)
     }

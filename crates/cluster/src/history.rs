@@ -1,9 +1,9 @@
-//! Which logs share which past.
+//! The ancestry of logs: which logs share which past.
 //!
-//! A leader mints a [`Lineage`] when it is promoted and never mints it again, so within a lineage
-//! there is one log and every copy of it is a beginning of that log. A [`History`] lists the
-//! lineages that a log went through; where two histories stop being the same, the logs part.
-//! Positions and epochs alone cannot tell: after a restore they come back, with other events.
+//! A leader mints a new [`Lineage`] when it is promoted. A lineage therefore names one log, and
+//! every copy is a beginning of that log. A [`History`] lists the lineages that a log went through,
+//! and two logs part where their histories differ. Positions and epochs are not enough: after a
+//! restore they can come back with other events.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -12,23 +12,23 @@ use core::fmt;
 
 use everview_core::{Epoch, Position, Rng};
 
-/// A name for one leader's continuation of a log, never used twice.
+/// The name of one leader's continuation of a log, never used twice.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Lineage(u128);
 
 impl Lineage {
-    /// A lineage that was not there before, as surely as 128 random bits can say it.
+    /// Creates a new lineage from 128 random bits.
     pub const fn mint(rng: &mut Rng) -> Self {
         let (high, low) = (rng.next_u64() as u128, rng.next_u64() as u128);
         Self(high << 64 | low)
     }
 
-    /// The lineage with these bits.
+    /// Returns the lineage with these bits.
     pub const fn new(bits: u128) -> Self {
         Self(bits)
     }
 
-    /// Its bits.
+    /// Returns the bits.
     pub const fn get(self) -> u128 {
         self.0
     }
@@ -40,49 +40,49 @@ impl fmt::Display for Lineage {
     }
 }
 
-/// One leader's time over a log.
+/// The time of one leader over a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Term {
-    /// Its name.
+    /// The name of the leader's part of the log.
     pub lineage: Lineage,
-    /// Its fencing token.
+    /// The leader's fencing token.
     pub epoch: Epoch,
-    /// The position of the first event it could accept.
+    /// The position of the first event that the leader could accept.
     pub first: Position,
 }
 
-/// The terms a log went through, the oldest first. Cheap to clone.
+/// The terms that a log went through, the oldest first. Cheap to clone.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct History(Arc<[Term]>);
 
 impl History {
-    /// The terms, the oldest first.
+    /// Returns the terms, the oldest first.
     pub fn terms(&self) -> &[Term] {
         &self.0
     }
 
-    /// The latest term; none when nobody ever led.
+    /// Returns the latest term, or `None` if there was no leader yet.
     pub fn last(&self) -> Option<Term> {
         self.0.last().copied()
     }
 
-    /// The epoch of the latest term; 0 when nobody ever led.
+    /// Returns the epoch of the latest term, or 0 if there was no leader yet.
     pub fn epoch(&self) -> Epoch {
         self.last().map_or(Epoch::default(), |term| term.epoch)
     }
 
-    /// The lineage of the latest term; 0 when nobody ever led.
+    /// Returns the lineage of the latest term, or 0 if there was no leader yet.
     pub fn lineage(&self) -> Lineage {
         self.last().map_or(Lineage::default(), |term| term.lineage)
     }
 
-    /// This history with one more term.
+    /// Returns this history with one more term.
     pub fn followed_by(&self, term: Term) -> Self {
         Self(self.0.iter().copied().chain([term]).collect())
     }
 
-    /// The history of the beginning of the log that ends at `head`: the terms that had begun by
-    /// then. A copy that is behind must not claim later ones, or it would pass for more than it has.
+    /// Returns the history of the log up to `head`: the terms that had begun by then. A copy that
+    /// is behind must not claim later terms, or it would count as more advanced than it is.
     pub fn until(&self, head: Position) -> Self {
         let begun = self.0.partition_point(|term| term.first <= head.next());
         if begun == self.0.len() {
@@ -91,8 +91,8 @@ impl History {
         Self(self.0[..begun].into())
     }
 
-    /// Where a log with this history and `head` parts from the log with the history `other`: the
-    /// last position up to which this log is a beginning of that one.
+    /// Returns the position where two logs part: the last one up to which the log with this history
+    /// and `head` is a beginning of the log with the history `other`.
     pub fn parting(&self, head: Position, other: &Self) -> Position {
         let shared = self.0.iter().zip(other.0.iter()).take_while(|(mine, theirs)| mine == theirs);
         let shared = shared.count();
@@ -110,22 +110,22 @@ impl FromIterator<Term> for History {
     }
 }
 
-/// What a client resumes from.
+/// The place in a log from which a client resumes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Cursor {
     /// The history of the log as the client has it; its latest lineage names the log.
     pub history: History,
-    /// The last event the client has.
+    /// The position of the last event that the client has.
     pub position: Position,
-    /// The id of that event, for checking; none after a rewind, when the client does not know it.
+    /// The id of that event, as a check; `None` after a rewind, when the client does not know it.
     pub event_id: Option<String>,
-    /// The first position that the client can go back to. One that started from a snapshot has nothing
-    /// of what was before.
+    /// The first position that the client can rewind to. After a start from a snapshot, it has no
+    /// events before that.
     pub base: Position,
 }
 
 impl Cursor {
-    /// The log it is a place in.
+    /// Returns the lineage of the client's log.
     pub fn lineage(&self) -> Lineage {
         self.history.lineage()
     }

@@ -1,10 +1,10 @@
-//! The leader lease: one register that at most one node holds at a time.
+//! The leader lease: a register that at most one node holds at a time.
 //!
-//! A node asks for it with a [`LeaseRequest`] and is told with a [`LeaseReply`]. What stands behind it
-//! is any store that can read and compare-and-set one value with a time-to-live, whose revisions only
-//! grow: a [`LeaseRegister`]. The revision of the write that made a node the holder is the epoch.
-//! The lease is for getting on, not for safety: whoever is late with its renewal is fenced by its
-//! epoch, whatever its clock says.
+//! A node asks for the lease with a [`LeaseRequest`] and gets a [`LeaseReply`]. Behind it is a
+//! [`LeaseRegister`]: any store that can compare-and-set one value with a time-to-live, and whose
+//! revisions only grow. The revision of the write that made a node the holder is the epoch. The
+//! lease serves progress, not safety: a holder that renews too late is fenced by its epoch,
+//! whatever its clock shows.
 
 mod memory;
 
@@ -13,48 +13,48 @@ use everview_core::{Epoch, Timestamp};
 use crate::NodeId;
 pub use memory::{MemoryRegister, MemoryRegisterAt};
 
-/// What a node asks of the register.
+/// A node's request to the register.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct LeaseRequest {
-    /// When the node asked, by its own clock. The answer repeats it, and the lease is counted from
-    /// it: never from when the answer arrived.
+    /// When the node asked, by its own clock. The reply repeats this time, and the lease counts
+    /// from it, never from the arrival of the reply.
     pub asked: Timestamp,
-    /// What for.
+    /// The kind of request.
     pub ask: LeaseAsk,
 }
 
-/// What a node can ask of the register.
+/// The kind of a request to the register.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum LeaseAsk {
-    /// To hold it, if it is free (or the node's own) and this is still the latest epoch.
+    /// Acquire the lease, if it is free or the node's own, and this is still the latest epoch.
     Acquire(Epoch),
-    /// To hold it for longer, if the node still holds it at this epoch.
+    /// Extend the lease, if the node still holds it at this epoch.
     Renew(Epoch),
-    /// To let go of it, if the node still holds it at this epoch.
+    /// Release the lease, if the node still holds it at this epoch.
     Release(Epoch),
 }
 
-/// What the register answers.
+/// The register's reply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct LeaseReply {
-    /// The request it answers.
+    /// The time in the request that this answers.
     pub asked: Timestamp,
-    /// What came of it.
+    /// The state of the lease after the request.
     pub lease: Lease,
 }
 
-/// The register as one node is told it.
+/// The state of the lease from one node's point of view.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Lease {
     /// The node holds it at this epoch.
     Yours(Epoch),
     /// The node does not hold it.
     NotYours {
-        /// Who does; none when it is free.
+        /// The holder; `None` if the lease is free.
         holder: Option<NodeId>,
-        /// The latest epoch, or a later revision, to ask with the next time.
+        /// The latest epoch, or a later revision, to send with the next request.
         revision: Epoch,
-        /// How long it will be held if nobody renews it.
+        /// The time until the lease expires unless it is renewed.
         remaining_ms: i64,
     },
 }
@@ -62,38 +62,40 @@ pub enum Lease {
 /// The value of the register.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Grant {
-    /// Who holds it.
+    /// The node that holds the lease.
     pub holder: NodeId,
-    /// Its epoch; none in the write that makes it the holder, whose revision is the epoch.
+    /// The epoch of the lease; `None` in the write that makes the node the holder, because the
+    /// revision of that write is the epoch.
     pub epoch: Option<Epoch>,
 }
 
-/// What is in the register.
+/// The content of the register at a time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Reading {
-    /// The value; none if there is none, or it has run out.
+    /// The value; `None` if there is none or it has expired.
     pub grant: Option<Grant>,
-    /// The revision of the last write, also of one whose value has run out.
+    /// The revision of the last write, even if its value has expired.
     pub revision: Epoch,
-    /// How long the value will be there if it is not set again; 0 if there is none.
+    /// The time until the value expires; 0 if there is none.
     pub remaining_ms: i64,
 }
 
-/// A register that several nodes read and set, as one at a time: it is **linearizable**.
+/// A **linearizable** register that several nodes read and set.
 ///
-/// Behind it can be a key with a time-to-live in a bucket of NATS `JetStream` or in etcd, or a row of
-/// `PostgreSQL`. What it has to keep to:
+/// It can be a key with a time-to-live in etcd or in a bucket of NATS `JetStream`, or a row of
+/// `PostgreSQL`. It has to follow these rules:
 ///
 /// - A read sees every write that was answered before it began; a stale replica must not answer.
-/// - A write that sets a [`Grant`] without an epoch gets a revision above that of every write
-///   before, also across restarts of the store and after values ran out. Others may keep the
-///   revision or get a higher one.
-/// - A value is gone when its time-to-live has passed, and not much before, by the store's own clock.
-///   A store whose clock is wrong costs time, not safety.
-/// - After an error the write may have been made or not. The node is then not answered: it asks again.
+/// - A write that sets a [`Grant`] without an epoch gets a higher revision than all writes before,
+///   also after restarts of the store and after values expired. Other writes may keep the revision
+///   or raise it.
+/// - A value expires after its time-to-live by the store's clock, and not much earlier. A store
+///   whose clock is wrong costs time, not safety.
+/// - After an error, the write may or may not have been made. The node then gets no reply, and asks
+///   again.
 ///
-/// A store that is waited for asynchronously can be given a thread that blocks on it: a node asks three
-/// times a lease.
+/// A store with an asynchronous client can get a thread that blocks: a node asks three times a
+/// lease.
 ///
 /// ```
 /// use everview_cluster::{Grant, Lease, LeaseAsk, LeaseRegister, LeaseRequest, NodeId, Reading};
@@ -143,22 +145,22 @@ pub struct Reading {
 /// assert_eq!(ask(b, LeaseAsk::Acquire(Epoch::new(3))), Lease::Yours(Epoch::new(4)));
 /// ```
 pub trait LeaseRegister {
-    /// What can go wrong when the store is asked.
+    /// The error when the store cannot be asked.
     type Error;
 
-    /// What is in it.
+    /// Returns the content of the register.
     ///
     /// # Errors
     ///
-    /// When the store cannot be asked, or cannot be sure of its answer.
+    /// Returns an error if the store cannot be asked, or cannot be sure of its answer.
     fn read(&mut self) -> Result<Reading, Self::Error>;
 
-    /// Sets the value if the revision is still `expected`, for so long; the new revision, or none
-    /// if it was another. No value is always free.
+    /// Sets the value for the time-to-live, if the revision is still `expected`. Returns the new
+    /// revision, or `None` if it was another one. The value `None` frees the register.
     ///
     /// # Errors
     ///
-    /// When the store cannot be asked, or does not say whether it has set the value.
+    /// Returns an error if the store cannot be asked, or does not say whether it has set the value.
     fn compare_and_set(
         &mut self,
         expected: Epoch,
@@ -166,11 +168,11 @@ pub trait LeaseRegister {
         time_to_live_ms: i64,
     ) -> Result<Option<Epoch>, Self::Error>;
 
-    /// Answers a node; a lease is granted for so long.
+    /// Answers a node's request. `time_to_live_ms` is the length of a lease.
     ///
     /// # Errors
     ///
-    /// Those of the store. The node is then not answered.
+    /// Returns the errors of the store. The node then gets no reply.
     fn ask(
         &mut self,
         node: NodeId,
@@ -190,7 +192,7 @@ pub trait LeaseRegister {
         let revision = self.compare_and_set(found.revision, wanted, time_to_live_ms)?;
         let lease = match (revision, wanted) {
             (Some(revision), Some(grant)) => Lease::Yours(grant.epoch.unwrap_or(revision)),
-            // It was let go of, or another node was quicker.
+            // The lease was released, or another node was faster.
             _ => self.read()?.refused(),
         };
         Ok(LeaseReply { asked, lease })
@@ -198,12 +200,12 @@ pub trait LeaseRegister {
 }
 
 impl Reading {
-    /// The epoch of the holder; the revision when there is none.
+    /// Returns the holder's epoch, or the revision if there is no holder.
     fn epoch(self) -> Epoch {
         self.grant.and_then(|grant| grant.epoch).unwrap_or(self.revision)
     }
 
-    /// Whether a node gets what it asks for.
+    /// Returns true if the request of a node is granted.
     fn allows(self, node: NodeId, ask: LeaseAsk) -> bool {
         let holder = self.grant.map(|grant| grant.holder);
         match ask {

@@ -38,4 +38,4 @@ pub use message::{
 pub use node::{NodeId, Place, Region, Role, ServerId, Timing, Zone};
 pub use server::{Server, ServerConfig, ServerInput, ServerNote, ServerOutput};
 pub use snapshot::{Snapshot, SnapshotRefused};
-use weakness::Weakness;
+use weakness::BrokenRule;

@@ -1,4 +1,4 @@
-//! What nodes say to each other, and what clients and nodes say to each other.
+//! The messages between nodes, and between clients and nodes.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -11,12 +11,12 @@ use everview_core::{Epoch, Event, NewEvent, Position};
 
 use crate::{Cursor, History, Lineage, NodeId, Role, Snapshot};
 
-/// An event in its place in a log, on its own.
+/// An event with its position in a log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// Its place.
+    /// The position in the log.
     pub position: Position,
-    /// The term it was accepted in.
+    /// The epoch of the term in which it was accepted.
     pub epoch: Epoch,
     /// The event.
     pub event: Arc<NewEvent>,
@@ -29,96 +29,96 @@ impl From<Event<'_>> for Entry {
     }
 }
 
-/// What a node tells of itself again and again.
+/// The state that a node repeatedly sends about itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Heartbeat {
     /// The node.
     pub node: NodeId,
-    /// The part it plays.
+    /// The node's role.
     pub role: Role,
     /// The highest epoch it knows.
     pub epoch: Epoch,
     /// The lineage of its log.
     pub lineage: Lineage,
-    /// The last event that it would send now.
+    /// The last position that it would send now.
     pub head: Position,
 }
 
-/// What a node says to another.
+/// A message from one node to another.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PeerMessage {
-    /// It is alive.
+    /// The sender is alive.
     Heartbeat(Heartbeat),
-    /// The lease is mine at this epoch: take nothing from an earlier one, and tell me what you have.
+    /// The sender holds the lease: accept nothing from earlier epochs, and report your log.
     Fence {
         /// The candidate's epoch.
         epoch: Epoch,
     },
-    /// Nothing from an earlier epoch is taken any more; this is what I have.
+    /// The sender has promised to accept nothing from earlier epochs, and reports its log.
     Fenced {
         /// The candidate's epoch.
         epoch: Epoch,
         /// The history of the log.
         history: History,
-        /// The last event of the log.
+        /// The last position of the log.
         head: Position,
     },
-    /// A candidate asks for what it lacks.
+    /// A candidate asks for the events it lacks.
     Fetch {
         /// The candidate's epoch.
         epoch: Epoch,
-        /// The last event that both have.
+        /// The last position that both have.
         after: Position,
     },
-    /// What a candidate lacks.
+    /// The events that a candidate lacks.
     Fetched {
         /// The candidate's epoch.
         epoch: Epoch,
-        /// The event before the first entry.
+        /// The position before the first entry.
         after: Position,
-        /// Events, in order.
+        /// The events, in order.
         entries: Vec<Entry>,
     },
-    /// The leader's log, from `after` on.
+    /// Events of the leader's log after `after`.
     Replicate {
         /// The leader's epoch.
         epoch: Epoch,
         /// The history of the leader's log.
         history: History,
-        /// The event before the first entry.
+        /// The position before the first entry.
         after: Position,
-        /// Events, in order.
+        /// The events, in order.
         entries: Vec<Entry>,
-        /// A quorum has the events up to here.
+        /// The last position that is committed.
         committed: Position,
     },
-    /// My log is a beginning of yours.
+    /// The sender's log is a beginning of the leader's.
     Replicated {
         /// The leader's epoch.
         epoch: Epoch,
-        /// Where it ends.
+        /// The last position of the sender's log.
         head: Position,
     },
-    /// My log is a beginning of yours, and ends before what you sent.
+    /// The sender's log is a beginning of the leader's, and ends before `after`.
     Missing {
         /// The leader's epoch.
         epoch: Epoch,
-        /// Where it ends.
+        /// The last position of the sender's log.
         head: Position,
     },
-    /// You are fenced.
+    /// The recipient is fenced.
     Refused {
-        /// The epoch that fences you.
+        /// The epoch that fences it.
         epoch: Epoch,
     },
-    /// I led at this epoch and have let go of the lease: it is for you to lead.
+    /// The sender led at this epoch and has released the lease: the recipient is to take over.
     TakeOver {
         /// The epoch.
         epoch: Epoch,
     },
 }
 
-/// A client, as nodes tell them apart. Shown as `client`, `client-1`, …
+/// A client, as nodes know it. Shown as `client`, `client-1`, …
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClientId(pub u64);
 
@@ -131,52 +131,52 @@ impl fmt::Display for ClientId {
     }
 }
 
-/// A dispatched command, as its client tells them apart.
+/// The number by which a client matches a reply to its command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub u64);
 
-/// One attempt of a follower to follow; what belongs to an earlier attempt is ignored.
+/// One attempt of a follower to follow a node. Responses to earlier attempts are ignored.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Session(pub u64);
 
-/// What a client asks of a node.
+/// A request of a client to a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Request {
-    /// Send me the events after the cursor.
+    /// Follow the log from a cursor.
     Resume {
         /// The attempt.
         session: Session,
-        /// Where the client is.
+        /// The client's place in the log.
         after: Cursor,
-        /// A node that the client has found silent: it is not sent there again, unless that node
-        /// has been heard since.
+        /// A node that did not answer the client. The client is not sent there again, unless that
+        /// node has been heard since.
         silent: Option<NodeId>,
-        /// Whether the client needs every event, and has no use for a snapshot.
+        /// Whether the client needs every event, so that a snapshot is no use.
         needs_all: bool,
     },
     /// Decide this command.
     Dispatch {
-        /// To tell the reply by.
+        /// Identifies the reply.
         ticket: Ticket,
         /// The command.
         command: Command,
     },
-    /// Append these events to one stream, which were decided on a copy of your log.
+    /// Append events to one stream. They were decided on a copy of the leader's log.
     Append {
-        /// To tell the reply by.
+        /// Identifies the reply.
         ticket: Ticket,
-        /// The epoch of the leader whose log the copy is a beginning of.
+        /// The epoch of the leader whose log was copied.
         epoch: Epoch,
         /// The stream.
         stream: String,
-        /// How many events the stream had.
+        /// The number of events in the stream when they were decided.
         expected_version: u64,
-        /// The events; with none, only that it still has so many is asked for.
+        /// The events. If there are none, the request only checks the version of the stream.
         events: Vec<NewEvent>,
     },
 }
 
-/// What a node tells a client.
+/// A response of a node to a client.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Response {
     /// The answer to [`Request::Resume`].
@@ -199,22 +199,22 @@ pub enum Response {
     Heartbeat {
         /// The attempt.
         session: Session,
-        /// What it tells of itself.
+        /// The node's state.
         heartbeat: Heartbeat,
     },
     /// The reply to [`Request::Dispatch`] or [`Request::Append`].
     Reply {
         /// The command's ticket.
         ticket: Ticket,
-        /// What came of it.
+        /// The outcome.
         reply: Reply,
     },
 }
 
-/// How a node answers a client that wants to follow it.
+/// The answer to a client that wants to follow a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
-    /// Go on from your cursor.
+    /// The client continues from its cursor.
     Continue {
         /// The node's epoch.
         epoch: Epoch,
@@ -223,7 +223,7 @@ pub enum Answer {
         /// The id of the node's event at the cursor, so that the client can check it.
         event_id: Option<String>,
     },
-    /// What you have after this position is not in the log; forget it and go on from there.
+    /// The client's events after this position are not in the log: it rewinds and continues.
     RewindTo {
         /// The node's epoch.
         epoch: Epoch,
@@ -232,35 +232,35 @@ pub enum Answer {
         /// The last position that both have.
         position: Position,
     },
-    /// Events that you lack are not sent any more: take these views, and ask again from there. Nothing
-    /// else is sent before you do.
+    /// The client lacks events that are no longer sent: it restores the snapshot and asks again
+    /// from there. Nothing else is sent before.
     StartFrom {
         /// The node's epoch.
         epoch: Epoch,
         /// The history of the node's log.
         history: History,
-        /// The last position that both have, and that you can go back to.
+        /// The last position that both have and that the client can rewind to.
         shared: Position,
-        /// The views, at a later position of the node's log.
+        /// The views at a later position of the node's log.
         snapshot: Box<Snapshot>,
     },
-    /// This node does not lead, that one does.
+    /// This node does not lead; that one does.
     GoTo(NodeId),
-    /// This node does not lead, and cannot hear of who does. One that can does not answer before it
-    /// has, and sends heartbeats until then.
+    /// This node does not lead, and cannot hear of a leader. A node that can sends heartbeats until
+    /// it knows one, and then answers.
     Unavailable,
 }
 
-/// What became of a command.
+/// The outcome of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reply {
-    /// It was decided, and a quorum has what it was decided on and what came of it.
+    /// The command was decided, and the outcome is final: a quorum has the log up to there.
     Decided(Result<Outcome, DispatchError>),
-    /// It was decided, but the node stopped leading before a quorum had it: send it again, with the
-    /// same idempotency key.
+    /// The command was decided, but the node stopped leading before a quorum had it. Send it again
+    /// with the same idempotency key.
     Unknown,
-    /// Nothing was done: this node does not lead. The one that does, if it is known.
+    /// Nothing was done, because this node does not lead. Names the leader, if it is known.
     NotLeader(Option<NodeId>),
-    /// Nothing was done: no server takes it now. Send it again later.
+    /// Nothing was done, because no server accepts commands now. Send it again later.
     Busy,
 }

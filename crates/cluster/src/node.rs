@@ -1,4 +1,4 @@
-//! Who the nodes are and what part each of them plays.
+//! The identity, place, role and timing of nodes.
 
 use core::fmt;
 
@@ -9,12 +9,12 @@ use crate::Detection;
 pub struct NodeId(u8);
 
 impl NodeId {
-    /// The node with this number, from 0.
+    /// Creates the id of a node from its number, from 0.
     pub const fn new(number: u8) -> Self {
         Self(number)
     }
 
-    /// Its number.
+    /// Returns the number.
     pub const fn get(self) -> u8 {
         self.0
     }
@@ -29,17 +29,17 @@ impl fmt::Display for NodeId {
     }
 }
 
-/// A server beside the nodes, which decides commands and has no log of its own. Shown as `S1`, `S2`, …
+/// A server beside the nodes, which decides commands but stores no log. Shown as `S1`, `S2`, …
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ServerId(u8);
 
 impl ServerId {
-    /// The server with this number, from 0.
+    /// Creates the id of a server from its number, from 0.
     pub const fn new(number: u8) -> Self {
         Self(number)
     }
 
-    /// Its number.
+    /// Returns the number.
     pub const fn get(self) -> u8 {
         self.0
     }
@@ -51,17 +51,17 @@ impl fmt::Display for ServerId {
     }
 }
 
-/// A part of a site that fails as one: a room, a data centre. Shown as `zone 1`, …
+/// A part of a region that fails as a unit: a room, a data centre. Shown as `zone 1`, …
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Zone(u8);
 
 impl Zone {
-    /// The zone with this number, from 1.
+    /// Creates a zone from its number, from 1.
     pub const fn new(number: u8) -> Self {
         Self(number)
     }
 
-    /// Its number.
+    /// Returns the number.
     pub const fn get(self) -> u8 {
         self.0
     }
@@ -73,18 +73,18 @@ impl fmt::Display for Zone {
     }
 }
 
-/// Zones that fail together when a whole region does; where regions have a log each, the site of one.
-/// Shown as `region 1`, …
+/// A group of zones that can fail together. Where each region has its own log, also the site with
+/// that log. Shown as `region 1`, …
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Region(u8);
 
 impl Region {
-    /// The region with this number, from 1.
+    /// Creates a region from its number, from 1.
     pub const fn new(number: u8) -> Self {
         Self(number)
     }
 
-    /// Its number.
+    /// Returns the number.
     pub const fn get(self) -> u8 {
         self.0
     }
@@ -96,30 +96,30 @@ impl fmt::Display for Region {
     }
 }
 
-/// Where a node is.
+/// The region and zone of a node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Place {
     /// The region.
     pub region: Region,
-    /// The zone, whose number no zone of another region has.
+    /// The zone. Its number is unique across regions.
     pub zone: Zone,
 }
 
 impl Place {
-    /// A zone of a region.
+    /// Creates the place from a region and a zone.
     pub const fn new(region: u8, zone: u8) -> Self {
         Self { region: Region(region), zone: Zone(zone) }
     }
 }
 
-/// The part a node plays.
+/// The role of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
-    /// It accepts commands and sends the events on.
+    /// Accepts commands and replicates the log.
     Leader,
-    /// It has the lease and is making sure of the log before it serves.
+    /// Has the lease, and completes its log before it leads.
     Candidate,
-    /// It keeps a copy of the log.
+    /// Keeps a copy of the leader's log.
     Standby,
 }
 
@@ -133,18 +133,18 @@ impl fmt::Display for Role {
     }
 }
 
-/// How long things may take. All of them are for getting on, none for safety.
+/// The intervals and timeouts of a cluster. They affect its progress, never its safety.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
-    /// Between two heartbeats.
+    /// The interval between two heartbeats.
     pub heartbeat_ms: i64,
-    /// A node that has been quiet for this long is taken to be down, whatever else is known of it.
+    /// The longest that a node may be quiet before it counts as down, whatever the detection says.
     pub suspicion_ms: i64,
-    /// How long a lease is granted for.
+    /// The length of a lease.
     pub lease_ms: i64,
-    /// How a node that is down is told from one that is late, sooner than that.
+    /// The way in which a node is detected as down before `suspicion_ms` has passed.
     pub detection: Detection,
-    /// How long before its lease runs out a leader steps down, so that clocks may differ by this.
+    /// How long before its lease expires a leader steps down. Clocks may differ by this much.
     pub drift_ms: i64,
 }
 

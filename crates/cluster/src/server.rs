@@ -1,14 +1,15 @@
-//! A server beside the nodes: it decides commands on a copy of the log, and several may.
+//! A server beside the nodes, which decides commands on a copy of the log. There can be several.
 //!
-//! It has no disk. It follows the log as any client does, decides a command on its copy, and asks the
-//! leader to append what came of it if the stream is still as the copy has it: a leader refuses what
-//! was decided on another version, or in another term. Then the server catches up and decides again. So
-//! of two servers that decide about one stream at once, one is first and the other decides anew.
+//! A server has no disk. It follows the log like any client, decides a command on its copy, and
+//! asks the leader to append the events. The leader refuses them if the stream has another version
+//! than the copy, or if the term has changed. The server then catches up and decides again. If two
+//! servers decide on one stream at once, one succeeds and the other decides again.
 //!
-//! Whatever comes of a command is asked of the leader, a rejection too: that may rest on a copy that
-//! is behind. And since the ids of a command's events follow from its idempotency key, a command that
-//! another server took before is found in the log and answered as there. A rejection leaves nothing in
-//! the log to be found; a server therefore gives a command up before its sender turns to another.
+//! The server checks every outcome with the leader, even a rejection, because its copy may be
+//! behind. The ids of a command's events follow from its idempotency key. So a command that another
+//! server has carried out is found in the log and gets the same answer, and another command with
+//! the same key is refused. A rejection leaves nothing in the log; a server therefore gives a
+//! command up before its sender turns to another server.
 //!
 //! ```text
 //!             decides on its copy            the stream is as expected
@@ -17,142 +18,141 @@
 //!     └── another version or term ─────┘
 //! ```
 //!
-//! It sends nothing and reads no clock: [`Server::step`] is told the time and a [`ServerInput`].
+//! The server sends nothing and reads no clock: [`Server::step`] gets the time and a
+//! [`ServerInput`].
 
 use alloc::collections::BTreeMap;
-use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use everview_core::command::{Command, CommandBus, DispatchError, Outcome, Past};
+use everview_core::command::{Command, CommandBus, DispatchError, Outcome, Past, is_event_of};
 use everview_core::{AppendError, Epoch, Log, Rng, Timestamp};
 
 use crate::{
-    Follower, FollowerConfig, FollowerInput, FollowerOutput, NodeId, Reply, Request, Response,
-    Ticket, Weakness,
+    BrokenRule, Follower, FollowerConfig, FollowerInput, FollowerOutput, NodeId, Reply, Request,
+    Response, Ticket,
 };
 
-/// What a server is told when it is made.
+/// The settings of a server.
 #[derive(Debug, Clone)]
 pub struct ServerConfig {
-    /// The nodes that keep the log, and how it is followed.
+    /// The nodes to follow, and how.
     pub follower: FollowerConfig,
-    /// How long it tries to get a command decided, in milliseconds, before it gives it up. Less than
-    /// its sender waits before the command is sent to another server.
+    /// The time in milliseconds after which the server gives a command up. It must be shorter than
+    /// the time after which the sender tries another server.
     pub patience_ms: i64,
 }
 
-/// What happens to a server.
+/// An input of a server.
 #[derive(Debug, Clone)]
 pub enum ServerInput {
     /// Time has passed.
     Tick,
-    /// A command is to be decided.
+    /// A client sent a command.
     Dispatch {
-        /// To tell the reply by. No two commands have the same.
+        /// Identifies the reply. No two commands have the same ticket.
         ticket: Ticket,
         /// The command.
         command: Command,
     },
-    /// A node answered.
+    /// A node sent a response.
     Response(Response),
 }
 
-/// What a server wants done.
+/// An output of a server.
 #[derive(Debug, Clone)]
 pub enum ServerOutput {
-    /// Ask a node.
+    /// Send a request to a node.
     Send {
-        /// Which one.
+        /// The recipient.
         to: NodeId,
-        /// What.
+        /// The request.
         request: Request,
     },
-    /// Tell who sent a command what came of it.
+    /// Send a reply to the client.
     Reply {
         /// The command's ticket.
         ticket: Ticket,
-        /// What came of it.
+        /// The outcome.
         reply: Reply,
     },
-    /// The copy changed: [`FollowerOutput::Apply`], [`FollowerOutput::Rewind`] and
-    /// [`FollowerOutput::Forget`] only. For views.
+    /// The copy changed, for views to follow: only [`FollowerOutput::Apply`],
+    /// [`FollowerOutput::Rewind`] and [`FollowerOutput::Forget`].
     Changed(FollowerOutput),
-    /// Something that an observer may want to know.
+    /// A note for observers.
     Note(ServerNote),
-    /// Step again at this time, if nothing happens before. Every step ends with one.
+    /// Step again at this time, if nothing happens before. Every step ends with one of these.
     WaitUntil(Timestamp),
 }
 
 /// Something that a server noticed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ServerNote {
-    /// Another was faster: the command is decided again.
+    /// Another server was faster, so the command is decided again.
     Conflict {
         /// The stream.
         stream: String,
-        /// How many events it had in the copy.
+        /// The number of events that the stream had in the copy.
         expected: u64,
-        /// How many it has.
+        /// The number of events that it has.
         found: u64,
     },
-    /// The leader has changed since: the command is decided again.
+    /// There is another leader, so the command is decided again.
     OtherTerm,
-    /// The command's events are in the log: it was taken before, here or elsewhere.
+    /// The command's events are already in the log: it was carried out before, here or elsewhere.
     Known(Ticket),
     /// The command was given up.
     GivenUp(Ticket),
 }
 
-/// Decides commands for a log that nodes keep.
+/// Decides commands for a log that is stored by nodes.
 #[derive(Debug)]
 pub struct Server {
     follower: Follower,
     patience_ms: i64,
-    weakness: Option<Weakness>,
+    weakness: BrokenRule,
     log: Log,
     bus: CommandBus,
-    /// The commands that are not decided yet, by the tickets of those who sent them.
-    open: BTreeMap<Ticket, Open>,
-    /// The latest ticket with which the leader was asked.
+    /// The commands without a final outcome, by their clients' tickets.
+    open: BTreeMap<Ticket, OpenCommand>,
+    /// The ticket of the last request to the leader.
     asked: u64,
 }
 
 #[derive(Debug)]
-struct Open {
+struct OpenCommand {
     command: Command,
-    /// When it is given up.
     until: Timestamp,
     stage: Stage,
 }
 
 #[derive(Debug)]
 enum Stage {
-    /// It is decided once the stream has so many events, or at that time.
+    /// It is decided once the stream has this version, or at this time.
     Waiting { version: u64, until: Timestamp },
-    /// The leader was asked; when nothing comes of it, it is decided again then.
-    Asked { ticket: Ticket, leader: (NodeId, Epoch), decided: Decided, until: Timestamp },
+    /// The leader was asked. Without an answer, the command is decided again at this time.
+    Asked { ticket: Ticket, leader: (NodeId, Epoch), decided: Decision, until: Timestamp },
 }
 
-/// What was decided on the copy.
+/// A decision on the copy.
 #[derive(Debug)]
-enum Decided {
-    /// Something happens: where, the leader says.
+enum Decision {
+    /// There are events to append. The leader returns their positions.
     Events,
-    /// Nothing does, or it did before.
+    /// There are no events to append: the command was rejected, or carried out before.
     Nothing(Result<Outcome, DispatchError>),
 }
 
 impl Server {
-    /// A server that starts at `now` with nothing, and decides with `bus`.
+    /// Creates a server that starts at `now` with an empty copy, and decides with `bus`.
     ///
     /// # Panics
     ///
-    /// If there are no nodes to follow.
+    /// Panics if there are no nodes to follow.
     pub fn new(config: ServerConfig, bus: CommandBus, now: Timestamp) -> Self {
         let seed = config.follower.seed;
-        // A command is decided on all events of its stream.
+        // A decision needs all events of the stream.
         let follower = FollowerConfig { needs_all: true, ..config.follower };
         Self {
             patience_ms: config.patience_ms,
@@ -161,27 +161,28 @@ impl Server {
             log: Log::new(),
             bus,
             open: BTreeMap::new(),
-            // Answers to whoever ran here before are not taken for answers to this one.
+            // Starts at a random ticket, so that answers to an earlier process here are not
+            // mistaken for its own.
             asked: Rng::new(seed).next_u64() >> 1,
         }
     }
 
-    /// Its copy of the log.
+    /// Returns the copy of the log.
     pub const fn log(&self) -> &Log {
         &self.log
     }
 
-    /// What follows the log for it.
+    /// Returns the follower that keeps the copy.
     pub const fn follower(&self) -> &Follower {
         &self.follower
     }
 
-    /// How many commands it has that are not decided yet.
+    /// Returns the number of commands without a final outcome.
     pub fn waiting(&self) -> usize {
         self.open.len()
     }
 
-    /// Takes one input at `now` and adds to `out` what is to be done.
+    /// Handles an input at `now` and adds to `out` what is to be done.
     pub fn step(&mut self, now: Timestamp, input: ServerInput, out: &mut Vec<ServerOutput>) {
         self.give_up(now, out);
         match input {
@@ -189,7 +190,7 @@ impl Server {
             ServerInput::Dispatch { ticket, command } => {
                 let until = now.plus_millis(self.patience_ms);
                 let stage = Stage::Waiting { version: 0, until: now };
-                self.open.insert(ticket, Open { command, until, stage });
+                self.open.insert(ticket, OpenCommand { command, until, stage });
             }
             ServerInput::Response(response) => self.hear(now, response, out),
         }
@@ -198,7 +199,8 @@ impl Server {
         self.follow(outputs, out);
         self.decide_due(now, out);
         let has_leader = self.follower.node().is_some();
-        let due = |open: &Open| if has_leader { open.until.min(open.due()) } else { open.until };
+        let due =
+            |open: &OpenCommand| if has_leader { open.until.min(open.due()) } else { open.until };
         out.extend(self.open.values().map(due).min().map(ServerOutput::WaitUntil));
     }
 
@@ -218,7 +220,7 @@ impl Server {
         }
     }
 
-    /// Does to the copy what the follower says, and passes the rest on.
+    /// Applies the follower's outputs to the copy, and passes them on.
     fn follow(&mut self, outputs: Vec<FollowerOutput>, out: &mut Vec<ServerOutput>) {
         for output in outputs {
             match &output {
@@ -233,19 +235,19 @@ impl Server {
                     out.push(ServerOutput::WaitUntil(*at));
                     continue;
                 }
-                // One that the log does not take leaves the copy behind, and what is decided on it
-                // is refused.
+                // If the log refuses an event, the copy is behind, and the leader refuses whatever
+                // is decided on it.
                 FollowerOutput::Apply(entry) => drop(self.log.append(entry.epoch, &entry.event)),
                 FollowerOutput::Rewind(to) => self.log.truncate(*to),
                 FollowerOutput::Forget => self.log = Log::new(),
-                // It asks for every event, so nobody's snapshot is used.
+                // The server asks for every event, so it uses no snapshots.
                 FollowerOutput::Restore(_) | FollowerOutput::Refuse { .. } => continue,
             }
             out.push(ServerOutput::Changed(output));
         }
     }
 
-    /// Decides every command whose time has come, if there is a leader to ask.
+    /// Decides every command that is due, if there is a leader.
     fn decide_due(&mut self, now: Timestamp, out: &mut Vec<ServerOutput>) {
         let Some(node) = self.follower.node() else { return };
         let leader = (node, self.follower.epoch());
@@ -255,16 +257,13 @@ impl Server {
                 continue;
             }
             let head = log.head();
-            let forgetful = self.weakness == Some(Weakness::NoDeduplication);
-            let command = &mut open.command;
-            if forgetful && let Some(key) = &mut command.idempotency_key {
-                *key = format!("{key}@{head}");
-            }
+            self.weakness.change_key(&mut open.command, head);
+            let command = &open.command;
             let mut copy = Past::new(log, head);
             let decided = bus.decide(&mut copy, leader.1, now, command);
             let events = copy.into_events();
             let decided =
-                if events.is_empty() { Decided::Nothing(decided) } else { Decided::Events };
+                if events.is_empty() { Decision::Nothing(decided) } else { Decision::Events };
             *asked += 1;
             let request = Request::Append {
                 ticket: Ticket(*asked),
@@ -282,7 +281,6 @@ impl Server {
         }
     }
 
-    /// A leader has appended what was decided, or says why it did not.
     fn hear_reply(
         &mut self,
         now: Timestamp,
@@ -290,12 +288,11 @@ impl Server {
         reply: Reply,
         out: &mut Vec<ServerOutput>,
     ) {
-        let is_it =
-            |open: &Open| matches!(open.stage, Stage::Asked { ticket, .. } if ticket == asked);
+        let is_it = |open: &OpenCommand| matches!(open.stage, Stage::Asked { ticket, .. } if ticket == asked);
         let Some((&ticket, open)) = self.open.iter_mut().find(|(_, open)| is_it(open)) else {
             return;
         };
-        // As long as a message may take: another leader is then followed, or the copy is on its way.
+        // Long enough for a message: by then, another leader is followed or the copy has caught up.
         let later = now.plus_millis(self.patience_ms / 6);
         let (version, note) = match reply {
             Reply::Decided(Err(DispatchError::Conflict { stream, expected, found })) => {
@@ -305,14 +302,14 @@ impl Server {
                 (u64::MAX, Some(ServerNote::OtherTerm))
             }
             Reply::Decided(appended) => {
-                let Some(Open { stage: Stage::Asked { decided, .. }, .. }) =
+                let Some(OpenCommand { command, stage: Stage::Asked { decided, .. }, .. }) =
                     self.open.remove(&ticket)
                 else {
                     return;
                 };
                 let decided = match (appended, decided) {
-                    (Ok(_), Decided::Nothing(decided)) => decided,
-                    (appended, _) => appended,
+                    (Ok(_), Decision::Nothing(decided)) => decided,
+                    (appended, _) => appended.map_err(|error| of_append(error, &command)),
                 };
                 out.push(ServerOutput::Reply { ticket, reply: Reply::Decided(decided) });
                 return;
@@ -324,7 +321,19 @@ impl Server {
     }
 }
 
-/// What it noticed, for a transcript.
+/// Turns the leader's refusal into the command's error. If the leader has events with the command's
+/// ids that the copy lacked, the key was used before.
+fn of_append(error: DispatchError, command: &Command) -> DispatchError {
+    match (error, &command.idempotency_key) {
+        (DispatchError::Append(AppendError::Duplicate { id, .. }), Some(key))
+            if is_event_of(key, &id) =>
+        {
+            DispatchError::KeyReused { key: key.clone() }
+        }
+        (error, _) => error,
+    }
+}
+
 impl fmt::Display for ServerNote {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -338,7 +347,7 @@ impl fmt::Display for ServerNote {
     }
 }
 
-impl Open {
+impl OpenCommand {
     const fn due(&self) -> Timestamp {
         match self.stage {
             Stage::Waiting { until, .. } | Stage::Asked { until, .. } => until,
@@ -354,8 +363,8 @@ impl Open {
     }
 }
 
-impl Decided {
-    /// Whether the command was taken before.
+impl Decision {
+    /// Returns true if the command was carried out before.
     fn is_known(&self) -> bool {
         matches!(self, Self::Nothing(Ok(Outcome::Accepted { positions, .. })) if !positions.is_empty())
     }

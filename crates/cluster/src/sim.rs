@@ -1,9 +1,9 @@
-//! A cluster in a box: nodes, links, a lease register and a client, with a clock that is told.
+//! A simulated cluster: nodes, links, a lease register and clients, on a simulated clock.
 //!
-//! The nodes and the follower are the ones that run in production; only clocks, links and machines
-//! are simulated. The same seed, workload and faults give the same history, byte for byte, on every
-//! platform. Everything the nodes and the follower do is held against the promises they make, and a
-//! [`Violation`] stops the simulation where it was broken.
+//! The nodes and followers are the production code; only clocks, links and machines are simulated.
+//! The same seed, workload and faults give the same history, byte for byte, on every platform.
+//! Everything is checked against the promises of the cluster, and a broken one stops the simulation
+//! with a [`Violation`].
 
 mod agenda;
 pub mod bank;
@@ -39,9 +39,9 @@ use everview_core::command::{Command, CommandBus};
 use everview_core::{Log, Position, Rng, Timestamp};
 
 use crate::{
-    ClientId, FollowerConfig, FollowerOutput, LeaseReply, LeaseRequest, MemoryRegister, NodeId,
-    PeerMessage, Place, Replication, Request, Response, Serve, Server, ServerId, Snapshot, Ticket,
-    Timing,
+    BrokenRule, ClientId, FollowerConfig, FollowerOutput, LeaseReply, LeaseRequest, MemoryRegister,
+    NodeId, PeerMessage, Place, Replication, Request, Response, Serve, Server, ServerId, Snapshot,
+    Ticket, Timing,
 };
 use agenda::Agenda;
 use checker::Checker;
@@ -68,39 +68,40 @@ pub use service::Service;
 pub use status::{FollowerStatus, NodeStatus, PeerStatus, ServerStatus, Status};
 pub use trace::{TraceEvent, TraceLine};
 
-/// What a simulation is made of.
+/// The settings of a simulation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SimConfig {
-    /// Where all its randomness starts from.
+    /// The seed of all randomness.
     pub seed: u64,
-    /// When it starts.
+    /// The time at which it starts.
     pub start: Timestamp,
-    /// Where each node is.
+    /// The place of each node.
     pub places: Vec<Place>,
-    /// Where each server is. Without any, clients send their commands to the leader; with some, to a
-    /// balancer, and the servers decide them. Either way clients follow the nodes.
+    /// The place of each server. With servers, clients send their commands to a balancer, without
+    /// them to the leader. Clients always follow the nodes.
     pub servers: Vec<Place>,
-    /// How commands are spread over the servers.
+    /// The way in which commands are spread over the servers.
     pub balance: Balance,
-    /// How many clients there are; at least 1. The first one is a person's too.
+    /// The number of clients, at least 1. The first one also sends the commands of
+    /// [`Simulation::submit`].
     pub clients: usize,
-    /// How long things may take.
+    /// The intervals and timeouts.
     pub timing: Timing,
-    /// How the links behave.
+    /// The behaviour of the links.
     pub network: NetworkConfig,
-    /// Who has to have an event before its client is told.
+    /// The nodes that must have an event before its client is told.
     pub replication: Replication,
-    /// Which events clients are sent.
+    /// The events that clients are sent.
     pub serve: Serve,
-    /// How many of the latest events nodes send clients, at least: at every so many a snapshot is
-    /// made, and who lacks more starts from it. None if they send all.
+    /// The number of latest events that nodes send clients at least. A snapshot is made each time
+    /// the log has grown by this number, for clients that lack more. `None` sends all events.
     pub retain: Option<u64>,
     /// The most events in one message; at least 1.
     pub batch: usize,
-    /// Whether time in which there are only signs of life is skipped: a year then takes no longer
-    /// than what happens in it. With servers, nothing is skipped.
+    /// Whether time is skipped in which there are only heartbeats. A simulated year then costs only
+    /// what happens in it. With servers, nothing is skipped.
     pub skips_idle: bool,
-    /// A rule for nodes or followers to break, so that tests can see that it is needed.
+    /// A rule that nodes and followers break, so that tests can show that it is needed.
     pub weakness: Option<Weakness>,
 }
 
@@ -126,9 +127,9 @@ impl Default for SimConfig {
     }
 }
 
-/// Commands that arrive by themselves.
+/// A source of commands.
 pub trait Workload {
-    /// The next command and when it is dispatched, which is not before `now`; none when it ends.
+    /// Returns the next command and the time to send it, at least `now`, or `None` at the end.
     fn next(&mut self, now: Timestamp) -> Option<(Timestamp, Command)>;
 }
 
@@ -138,7 +139,7 @@ impl<F: FnMut(Timestamp) -> Option<(Timestamp, Command)>> Workload for F {
     }
 }
 
-/// A cluster with its clients, at a moment.
+/// A simulated cluster with its clients.
 pub struct Simulation {
     config: SimConfig,
     now: Timestamp,
@@ -149,9 +150,8 @@ pub struct Simulation {
     disk_rng: Rng,
     clients: Vec<Client>,
     hosts: Vec<Host>,
-    /// The balancer, if there are servers.
     front: Option<Front>,
-    /// How many commands the workload has sent.
+    /// The number of commands that the workload has sent.
     arrived: usize,
     workload: Box<dyn Workload>,
     new_bus: Box<dyn Fn() -> CommandBus>,
@@ -159,10 +159,10 @@ pub struct Simulation {
     failovers: Failovers,
     snapshots: Snapshots,
     coverage: Coverage,
-    /// How many faults have happened.
+    /// The number of faults so far.
     faults: u64,
-    /// When something last happened that is more than a sign of life.
-    stirred: Timestamp,
+    /// When something other than a heartbeat last happened.
+    last_activity: Timestamp,
     trace: VecDeque<TraceLine>,
     violation: Option<Violation>,
 }
@@ -174,7 +174,7 @@ enum Happening {
     WakeClient(ClientId),
     StartServer(ServerId),
     WakeServer(ServerId),
-    /// The balancer looks after the servers.
+    /// The balancer checks the servers' health.
     Probe,
     Arrival(Command),
     Synced(NodeId, u64),
@@ -184,29 +184,29 @@ enum Happening {
     Delivery {
         from: Endpoint,
         to: Endpoint,
-        letter: Letter,
+        packet: Packet,
     },
 }
 
-/// What travels over a link.
+/// A message on a link.
 #[derive(Debug, Clone)]
-enum Letter {
+enum Packet {
     Peer(PeerMessage),
     Ask(LeaseRequest),
     Lease(LeaseReply),
     Request(Request),
     Response(Response),
-    /// A health check, and the answer to it.
+    /// A health check, or the answer to it.
     Probe(u64),
 }
 
 impl Simulation {
-    /// A cluster about to start, with commands from `workload` and a bus from `new_bus` for each
-    /// start of a node.
+    /// Creates a cluster that is about to start. `workload` gives the commands, and `new_bus` the
+    /// command bus for each start of a node.
     ///
     /// # Panics
     ///
-    /// If there are no places or no clients, or more than 256 places or servers.
+    /// Panics if there are no places or no clients, or more than 256 places or servers.
     pub fn new(
         config: SimConfig,
         workload: impl Workload + 'static,
@@ -217,12 +217,12 @@ impl Simulation {
         let machine = |(id, &place)| Machine::new(id, place, config.start);
         let machines: Vec<_> = ids.zip(&config.places).map(machine).collect();
         assert_eq!(machines.len(), config.places.len(), "there are at most 256 nodes");
-        assert!(!machines.is_empty() && config.clients > 0, "somebody has to serve somebody");
+        assert!(!machines.is_empty() && config.clients > 0, "there must be a node and a client");
         let nodes: Vec<_> = machines.iter().map(|machine| machine.id).collect();
         let clients = (0..).map(ClientId).take(config.clients).map(|id| {
             let follower = FollowerConfig {
                 timing: config.timing,
-                weakness: config.weakness,
+                weakness: BrokenRule(config.weakness),
                 ..FollowerConfig::new(nodes.clone(), rng.next_u64())
             };
             Client::new(id, follower, config.start, !config.servers.is_empty())
@@ -260,7 +260,7 @@ impl Simulation {
             snapshots: Snapshots::default(),
             coverage: Coverage::default(),
             faults: 0,
-            stirred: config.start,
+            last_activity: config.start,
             trace: VecDeque::new(),
             violation: None,
             machines,
@@ -286,11 +286,11 @@ impl Simulation {
         self.plan_arrival();
     }
 
-    /// Lets everything happen that happens until `to`.
+    /// Runs the simulation until `to`.
     ///
     /// # Errors
     ///
-    /// When a promise is broken, now or before; the simulation stays at that moment.
+    /// Returns the first broken promise, now and on every later call. The simulation stops there.
     pub fn advance(&mut self, to: Timestamp) -> Result<(), Violation> {
         while self.violation.is_none()
             && let Some((at, happening)) = self.next_happening(to)
@@ -313,78 +313,78 @@ impl Simulation {
         self.agenda.take(to)
     }
 
-    /// The time.
+    /// Returns the current time.
     pub const fn now(&self) -> Timestamp {
         self.now
     }
 
-    /// When it started.
+    /// Returns the time at which the simulation started.
     pub const fn start_time(&self) -> Timestamp {
         self.config.start
     }
 
-    /// The moment when so much time has passed since the start.
+    /// Returns the start time plus `passed`.
     pub const fn after_start(&self, passed: Timestamp) -> Timestamp {
         Timestamp::from_micros(self.config.start.micros().saturating_add(passed.micros()))
     }
 
-    /// Dispatches a command of a person. [`Simulation::decided`] tells what came of it.
+    /// Sends a command from the first client. [`Simulation::decided`] returns the outcome.
     pub fn submit(&mut self, command: Command) -> Ticket {
         let ticket = self.clients[0].submit(self.now, command, Asker::Person);
         self.wake_client(ClientId(0), self.now);
         ticket
     }
 
-    /// What came of a submitted command, once a quorum has it.
+    /// Returns the outcome of a submitted command, once it is known.
     pub fn decided(&self, ticket: Ticket) -> Option<&Decided> {
         self.clients[0].decided(ticket)
     }
 
-    /// What the first client's follower wants done to the views, in order, since the last call:
+    /// Returns the changes for the first client's views since the last call, in order: only
     /// [`FollowerOutput::Apply`], [`FollowerOutput::Rewind`], [`FollowerOutput::Forget`] and
-    /// [`FollowerOutput::Restore`] only.
+    /// [`FollowerOutput::Restore`].
     pub fn drain(&mut self) -> impl Iterator<Item = FollowerOutput> {
         self.clients[0].changes.drain(..)
     }
 
-    /// The same of any client; nothing of one that is not there.
+    /// Does the same as [`Simulation::drain`] for any client. An unknown client has no changes.
     pub fn drain_of(&mut self, client: ClientId) -> impl Iterator<Item = FollowerOutput> {
         let client = usize::try_from(client.0).ok().and_then(|index| self.clients.get_mut(index));
         client.into_iter().flat_map(|client| client.changes.drain(..))
     }
 
-    /// Which of the states that a swarm must reach were reached.
+    /// Returns the states that were reached, of those that a swarm must reach.
     pub const fn coverage(&self) -> Coverage {
         self.coverage
     }
 
-    /// How many faults have happened.
+    /// Returns the number of faults so far.
     pub const fn faults(&self) -> u64 {
         self.faults
     }
 
-    /// From now on, two events that say the same of the same are a [`Violation`]: the workload asks
-    /// for nothing twice.
+    /// Declares that the workload asks for nothing twice. From now on, two events with the same
+    /// subject and data are a [`Violation`].
     pub fn expect_distinct(&mut self) {
         self.checker.expect_distinct();
     }
 
-    /// The events that were committed, as an onlooker who sees everything knows them.
+    /// Returns the log of all committed events.
     pub const fn committed_log(&self) -> &Log {
         self.checker.committed()
     }
 
-    /// The failovers, the oldest first; the last one may still be going on.
+    /// Returns the failovers, the oldest first. The last one may be unfinished.
     pub fn failovers(&self) -> Vec<Failover> {
         self.failovers.all()
     }
 
-    /// Whether everybody has the same log and all clients know all of it. For when everything was
-    /// mended and some time has passed.
+    /// Checks that all logs are equal and every client has all events. Call it some time after all
+    /// faults were mended.
     ///
     /// # Errors
     ///
-    /// Who does not.
+    /// Returns a node, server or client that differs.
     pub fn check_settled(&self) -> Result<(), Violation> {
         let head = |machine: &Machine| machine.durable().log().head();
         let there = self.machines.iter().filter(|machine| !machine.is_destroyed());

@@ -1,4 +1,4 @@
-//! Views as they were at a position, for whoever lacks the events before it.
+//! Snapshots of views, for clients that lack earlier events.
 
 use alloc::sync::Arc;
 use core::fmt;
@@ -7,7 +7,7 @@ use everview_core::{Digest, Engine, Epoch, Position, RestoreError};
 
 use crate::{Cursor, History};
 
-/// The views of an engine at the end of a log's beginning. Cheap to clone.
+/// The views of an engine at a position of a log. Cheap to clone.
 ///
 /// ```
 /// use everview_cluster::{History, Snapshot};
@@ -23,39 +23,39 @@ use crate::{Cursor, History};
 /// ```
 #[derive(Clone, PartialEq, Eq)]
 pub struct Snapshot {
-    /// The place in a log that they are true at, and that is gone on from.
+    /// The position of the views in the log. The next event comes after it.
     pub at: Cursor,
     /// The digest of all views.
     pub digest: Digest,
-    /// The views, as [`Engine::snapshot`] gives them.
+    /// The views, in the format of [`Engine::snapshot_of_views`].
     pub bytes: Arc<[u8]>,
 }
 
 impl Snapshot {
-    /// The views of an engine at its head, which has folded a beginning of the log with this history.
+    /// Takes a snapshot at the head of an engine. `history` is that of its log, or of a longer one.
     pub fn of(engine: &mut Engine, history: &History) -> Self {
         let (playhead, head) = (engine.position(), engine.head());
         engine.seek(head);
         let digest = engine.digest();
-        let bytes = engine.snapshot().into();
+        let bytes = engine.snapshot_of_views().into();
         engine.seek(playhead);
         let event_id = engine.log().get(head).map(|event| event.id.into());
         let at = Cursor { history: history.until(head), position: head, event_id, base: head };
         Self { at, digest, bytes }
     }
 
-    /// Lets an engine with the same views go on from here.
+    /// Restores the views into an engine with the same definitions, which then continues from here.
     ///
     /// # Errors
     ///
-    /// When the bytes are damaged, or other views or of another position than is said here; the engine
-    /// is as it was.
+    /// Returns an error if the bytes are damaged, or are of other views or another position than
+    /// stated. The engine is then unchanged.
     pub fn restore(&self, engine: &mut Engine) -> Result<(), RestoreError> {
         engine.resume_at(&self.bytes, self.at.position, self.digest)
     }
 }
 
-/// The views themselves are left out.
+/// Leaves out the views.
 impl fmt::Debug for Snapshot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { at, digest, bytes } = self;
@@ -68,43 +68,43 @@ impl fmt::Debug for Snapshot {
     }
 }
 
-/// Why a follower does not start from a snapshot that a node sent.
+/// The reason why a follower refused a snapshot.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SnapshotRefused {
-    /// The follower needs every event, and said so.
+    /// The follower needs every event, and has said so.
     #[error("expected events, found a snapshot at {found}")]
     Unasked {
-        /// Where the snapshot is.
+        /// The position of the snapshot.
         found: Position,
     },
-    /// It comes from a leader that was deposed.
+    /// The snapshot comes from a deposed leader.
     #[error("expected a snapshot from a leader of {expected} or later, found one of {found}")]
     LowerEpoch {
-        /// The highest epoch that the follower has heard of.
+        /// The highest epoch that the follower knows.
         expected: Epoch,
-        /// The leader's.
+        /// The leader's epoch.
         found: Epoch,
     },
-    /// It is not of a beginning of the leader's log.
+    /// The snapshot is not of the leader's log.
     #[error(
         "expected a snapshot of the leader's log, found one at {found} that parts from it after {shared}"
     )]
     OtherLog {
-        /// Where the snapshot is.
+        /// The position of the snapshot.
         found: Position,
         /// The last position up to which the two logs are the same.
         shared: Position,
     },
-    /// The follower has all that is in it.
-    #[error("expected a snapshot after {expected}, which is there, found one at {found}")]
+    /// The follower already has everything in the snapshot.
+    #[error("expected a snapshot with events after {expected}, found one at {found}")]
     Older {
-        /// The last position that the follower shares with the leader, and can go on from.
+        /// The last position that the follower shares with the leader and can continue from.
         expected: Position,
-        /// Where the snapshot is.
+        /// The position of the snapshot.
         found: Position,
     },
-    /// The views could not be restored from it.
+    /// The views could not be restored.
     #[error("{0}")]
     Unusable(#[from] RestoreError),
 }

@@ -1,39 +1,48 @@
-//! Which design keeps the promise: many seeded years of several configurations, compared.
+//! A study of availability: which design meets the objective, compared over many simulated years.
 //!
-//! A year is told as outages, not as messages: machines, zones, networks, regions and releases fail
-//! and are repaired at random ([`Rates`]), and what that means for the requests of clients follows
-//! from the [`Configuration`].
+//! A year consists of outages, not of messages: machines, zones, networks, regions and releases
+//! fail and are repaired at random ([`Rates`]). The effect on the requests of clients follows from
+//! the [`Configuration`].
 //!
 //! # What is measured
 //!
-//! How long it takes to go on is not made up: it comes from the real state machines in the simulator
-//! ([`Recovery::measured`]). Of active-passive, the phases of a failover until clients follow the new
-//! leader; of active-active over one log, and of each region of several, the phases until servers behind
-//! a balancer have something decided again, and how long the balancer still sends to a server that died.
+//! Recovery times are measured in the simulator, with the production state machines
+//! ([`Recovery::measured`]). For active-passive, these are the phases of a failover until clients
+//! follow the new leader. For active-active, in each region's log, they are the phases until
+//! servers behind a balancer have a command decided again, and the time for which the balancer
+//! still sends to a dead server.
 //!
-//! A [`Study`] runs one year of one configuration at a time, so it can be paused, shown as it goes
-//! and given up. Every configuration lives through the same failures of a seed, as far as it has
+//! A [`Study`] runs one year of one configuration at a time, so it can be paused, shown in progress
+//! and cancelled. All configurations go through the same failures of a seed, as far as they have
 //! the parts. The same seed gives the same year on every platform.
 //!
 //! # What is modelled
 //!
-//! - Outages of each part at exponentially distributed times, with exponentially distributed
-//!   repairs, each part by itself. What takes several parts down at once is a part of its own: the
-//!   zone, its network, the region, the release.
-//! - The leader of each region's log: failover when it is lost, waiting when there is no quorum.
-//! - The share of the requests that goes to a dead server until it is missed, capacity that is missing,
-//!   and the time until clients of a lost region are sent to another ([`Load::reroute_after`], which no
-//!   simulator measures). A server that is back takes its share at once.
+//! - Outages of each part on its own, with exponentially distributed times between failures and to
+//!   repair. Whatever takes several parts down at once is a part, too: the zone, its network, the
+//!   region, the release.
+//! - The leader of each region's log: a failover when it is lost, and waiting when there is no
+//!   quorum.
+//! - The share of requests that goes to a dead server until it is missed, missing capacity, and the
+//!   time until clients of a lost region are sent to another one ([`Load::reroute_after`], which no
+//!   simulator measures). A server that is back gets its share at once.
 //! - Acknowledged writes that an asynchronous promotion loses, writes that are stuck in a lost
-//!   region until it is back, and conflicts: how many are to be expected, not drawn.
+//!   region until it is back, and the expected number of conflicts.
 //!
 //! # What is not
 //!
-//! The balancer and the name service themselves, clients' own networks, disks that are destroyed
-//! for good, overload by a surge of requests, slow parts that are not down, wrong code that answers
-//! wrongly, restarts for upkeep (a planned switchover loses no request), and failures that come in
-//! bursts. A zone whose network is cut is as good as down. So a study is kinder than the world: it
-//! tells designs apart, it does not promise a figure.
+//! The balancer and the name service, clients' own networks, disks that are lost for good, surges
+//! of requests, slow parts that are not down, code that answers wrongly, restarts for maintenance
+//! (a planned switchover loses no request), and failures in bursts. A zone that is cut off counts
+//! as down. So a study is kinder than reality: it compares designs, but does not promise a figure.
+//!
+//! # On paper
+//!
+//! [`Availability::of_repair`] and [`Availability::at_least`] compute the availability of
+//! independent parts from their mean times, without simulated years. They leave out failovers.
+//!
+//! [`Availability::of_repair`]: crate::availability::Availability::of_repair
+//! [`Availability::at_least`]: crate::availability::Availability::at_least
 //!
 //! ```
 //! use everview_cluster::study::{Recovery, Study, StudyConfig};
@@ -73,27 +82,27 @@ pub use recovery::{Measuring, Recovery};
 pub use summary::{Spread, Summary, Verdict, Year};
 pub use table::{conditions, table};
 
-/// What a study is made of.
+/// The settings of a study.
 #[derive(Debug, Clone)]
 pub struct StudyConfig {
-    /// What is compared.
+    /// The designs to compare.
     pub configurations: Vec<Configuration>,
-    /// How often parts fail.
+    /// The failure rates of the parts.
     pub rates: Rates,
-    /// How long failovers take.
+    /// The recovery times to draw from.
     pub recovery: Recovery,
-    /// What clients do.
+    /// The behaviour of clients.
     pub load: Load,
-    /// What is to be reached.
+    /// The objective to reach.
     pub objective: Objective,
-    /// The seed of the first year; the others follow.
+    /// The seed of the first year. The others follow it.
     pub first_seed: u64,
-    /// How many years of each configuration.
+    /// The number of years for each configuration.
     pub years: u32,
 }
 
 impl StudyConfig {
-    /// A hundred years of [`Configuration::standard`], with the defaults of everything else.
+    /// Compares [`Configuration::standard`] over a hundred years, with defaults for the rest.
     pub fn new(recovery: Recovery) -> Self {
         Self {
             configurations: Configuration::standard(),
@@ -107,48 +116,48 @@ impl StudyConfig {
     }
 }
 
-/// A study that is under way: an iterator that runs a year with each step.
+/// A study in progress: an iterator that runs one year with each step.
 #[derive(Debug, Clone)]
 pub struct Study {
     config: StudyConfig,
-    /// Of each configuration.
+    /// For each configuration.
     years: Vec<Vec<Year>>,
     done: u64,
 }
 
-/// How far a study is.
+/// The progress of a study.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {
-    /// Years that were run.
+    /// The number of years that were run.
     pub done: u64,
-    /// Years that there are to run.
+    /// The number of years to run.
     pub total: u64,
 }
 
 impl Study {
-    /// A study that is about to begin.
+    /// Creates a study.
     ///
     /// # Errors
     ///
-    /// If a configuration makes no sense.
+    /// Returns an error if a configuration is invalid.
     pub fn new(config: StudyConfig) -> Result<Self, ConfigurationError> {
         config.configurations.iter().try_for_each(Configuration::check)?;
         let years = config.configurations.iter().map(|_| Vec::new()).collect();
         Ok(Self { config, years, done: 0 })
     }
 
-    /// How far it is.
+    /// Returns the progress.
     pub fn progress(&self) -> Progress {
         let total = u64::from(self.config.years) * self.config.configurations.len() as u64;
         Progress { done: self.done, total }
     }
 
-    /// What it is made of.
+    /// Returns the settings.
     pub const fn config(&self) -> &StudyConfig {
         &self.config
     }
 
-    /// What was found so far, for each configuration of which a year was run.
+    /// Returns the results so far, for each configuration with at least one year.
     pub fn summaries(&self) -> Vec<Summary> {
         let all = self.config.configurations.iter().zip(&self.years);
         let begun = all.filter(|(_, years)| !years.is_empty());
@@ -159,7 +168,7 @@ impl Study {
 impl Iterator for Study {
     type Item = Progress;
 
-    /// Runs the next year: one of each configuration in turn.
+    /// Runs the next year, with the configurations in turn.
     fn next(&mut self) -> Option<Progress> {
         let Progress { done, total } = self.progress();
         if total <= done {

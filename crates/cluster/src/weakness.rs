@@ -1,58 +1,64 @@
-//! Rules to break on purpose, so that tests can see that their checks notice.
+//! Rules that a simulated cluster can break on purpose, to show that the checks notice.
 
+use alloc::format;
 use core::fmt;
 
-/// A rule that a simulated cluster can be told to break.
+use everview_core::Position;
+use everview_core::command::Command;
+
+use crate::Replication;
+
+/// A rule that a simulated cluster can break on purpose.
 ///
-/// Only the simulator can tell a node or a follower to: a server has no way to set it.
+/// Only the simulator can set one. A real node, follower or server has no way to do so.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Weakness {
-    /// Writes of deposed leaders are taken.
+    /// Nodes accept writes of deposed leaders.
     NoFencing,
-    /// Events count as committed when the leader alone has them.
+    /// An event counts as committed when only the leader has it.
     AckBeforeQuorum,
-    /// Messages go out before what they promise is on disk.
+    /// Messages are sent before the state that they promise is on disk.
     AckBeforeSync,
-    /// A command that comes again is decided again.
+    /// A repeated command is decided again.
     NoDeduplication,
-    /// A candidate takes the longest log, also one of an older term.
+    /// A candidate adopts the longest log, even of an older term.
     OldLogAdopted,
-    /// A confirmation of an older term counts for the present one.
+    /// A confirmation from an older term counts for the current one.
     StaleAckCounted,
-    /// What was taken over counts as committed before a quorum has all of it.
+    /// Events of earlier terms count as committed before a quorum has all of them.
     OldTermCounted,
-    /// A restarted node has forgotten what it promised.
+    /// A restarted node has forgotten its promise.
     PromiseForgotten,
-    /// A candidate leads without what a quorum has and it lacks.
+    /// A candidate leads without the events that it lacks.
     NoCatchUp,
-    /// A candidate leads without any promise of the others.
+    /// A candidate leads without any promise.
     NoPromise,
-    /// A standby keeps events that its leader does not have.
+    /// A standby keeps events that its leader lacks.
     TailKept,
     /// A torn write counts as whole after a restart.
     TornWriteKept,
-    /// A follower takes an event though the one before it is missing.
+    /// A follower accepts an event although the one before it is missing.
     GapSkipped,
-    /// A follower takes an event that it has already.
+    /// A follower accepts an event that it already has.
     RepeatTaken,
-    /// A follower keeps events that its leader does not have.
+    /// A follower keeps events that its leader lacks.
     RewindIgnored,
-    /// A region puts changes of others at the end of its merged log, as they come.
+    /// A region appends changes of others to its merged log in the order of arrival.
     MergedByArrival,
-    /// A region takes in a change though something that it had seen is missing.
+    /// A region accepts a change although one of its causes is missing.
     CausesIgnored,
-    /// A synchronous primary confirms what half of its replicas have.
+    /// A synchronous leader commits events that half of the replicas have.
     FewerReplicas,
-    /// What a server decided is appended though the stream has changed since.
+    /// A server's events are appended although the stream has changed since its decision.
     VersionIgnored,
-    /// A node lets a client go on that lacks events which are not sent any more.
+    /// A node lets a client continue although it no longer sends the events that the client lacks.
     HorizonIgnored,
-    /// A client goes on from a snapshot that could not be restored.
+    /// A client continues from a snapshot that could not be restored.
     DamagedSnapshotTaken,
 }
 
 impl Weakness {
-    /// All of them.
+    /// All rules.
     pub const ALL: [Self; 21] = [
         Self::NoFencing,
         Self::AckBeforeQuorum,
@@ -77,7 +83,7 @@ impl Weakness {
         Self::DamagedSnapshotTaken,
     ];
 
-    /// Its name in reports.
+    /// Returns the name used in reports.
     pub const fn name(self) -> &'static str {
         match self {
             Self::NoFencing => "no fencing",
@@ -93,15 +99,103 @@ impl Weakness {
             Self::TailKept => "a standby's tail kept",
             Self::TornWriteKept => "a torn write kept",
             Self::GapSkipped => "a gap skipped",
-            Self::RepeatTaken => "a repeated event taken",
+            Self::RepeatTaken => "a repeated event accepted",
             Self::RewindIgnored => "a rewind ignored",
-            Self::MergedByArrival => "changes merged as they come",
+            Self::MergedByArrival => "changes merged in order of arrival",
             Self::CausesIgnored => "a change before its causes",
             Self::FewerReplicas => "fewer replicas than promised",
-            Self::VersionIgnored => "an append decided on another version taken",
-            Self::HorizonIgnored => "events that are not sent any more left out",
-            Self::DamagedSnapshotTaken => "a damaged snapshot taken",
+            Self::VersionIgnored => "an append for another version accepted",
+            Self::HorizonIgnored => "events skipped that are no longer sent",
+            Self::DamagedSnapshotTaken => "a damaged snapshot used",
         }
+    }
+}
+
+/// The rule that a node, a follower, a server or a region breaks; outside of the simulator, none.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct BrokenRule(pub(crate) Option<Weakness>);
+
+impl BrokenRule {
+    fn is(self, rule: Weakness) -> bool {
+        self.0 == Some(rule)
+    }
+
+    pub(crate) fn accepts_deposed_leader(self) -> bool {
+        self.is(Weakness::NoFencing)
+    }
+
+    /// Returns how many of `nodes` must have an event, the leader included.
+    pub(crate) const fn confirmations(self, replication: Replication, nodes: usize) -> usize {
+        match self.0 {
+            Some(Weakness::AckBeforeQuorum) => 1,
+            Some(Weakness::FewerReplicas) => Replication::Quorum.confirmations(nodes),
+            _ => replication.confirmations(nodes),
+        }
+    }
+
+    /// Changes a command's idempotency key, so that a repeated command is decided again.
+    pub(crate) fn change_key(self, command: &mut Command, head: Position) {
+        if self.is(Weakness::NoDeduplication)
+            && let Some(key) = &mut command.idempotency_key
+        {
+            *key = format!("{key}@{head}");
+        }
+    }
+
+    pub(crate) fn adopts_longest_log(self) -> bool {
+        self.is(Weakness::OldLogAdopted)
+    }
+
+    pub(crate) fn counts_old_confirmation(self) -> bool {
+        self.is(Weakness::StaleAckCounted)
+    }
+
+    pub(crate) fn commits_old_term_early(self) -> bool {
+        self.is(Weakness::OldTermCounted)
+    }
+
+    pub(crate) fn leads_without_catching_up(self) -> bool {
+        self.is(Weakness::NoCatchUp)
+    }
+
+    pub(crate) fn leads_without_promises(self) -> bool {
+        self.is(Weakness::NoPromise)
+    }
+
+    pub(crate) fn keeps_tail(self) -> bool {
+        self.is(Weakness::TailKept)
+    }
+
+    pub(crate) fn accepts_gap(self) -> bool {
+        self.is(Weakness::GapSkipped)
+    }
+
+    pub(crate) fn accepts_repeated_event(self) -> bool {
+        self.is(Weakness::RepeatTaken)
+    }
+
+    pub(crate) fn ignores_rewind(self) -> bool {
+        self.is(Weakness::RewindIgnored)
+    }
+
+    pub(crate) fn merges_by_arrival(self) -> bool {
+        self.is(Weakness::MergedByArrival)
+    }
+
+    pub(crate) fn ignores_causes(self) -> bool {
+        self.is(Weakness::CausesIgnored)
+    }
+
+    pub(crate) fn ignores_version(self) -> bool {
+        self.is(Weakness::VersionIgnored)
+    }
+
+    pub(crate) fn skips_events(self) -> bool {
+        self.is(Weakness::HorizonIgnored)
+    }
+
+    pub(crate) fn uses_damaged_snapshot(self) -> bool {
+        self.is(Weakness::DamagedSnapshotTaken)
     }
 }
 

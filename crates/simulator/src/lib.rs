@@ -1,7 +1,6 @@
-//! The npm package's module `everview/simulator`: clusters in a box, whose nodes and followers run the
-//! code that real ones run.
-//!
-//! It is a module of its own, so that who wants views does not load it.
+//! The npm module `everview/simulator`: simulated clusters, whose nodes and followers run the
+//! production code.
+//! It is a separate module, so that a program that only needs views does not load it.
 
 mod shape;
 mod study;
@@ -22,13 +21,13 @@ use wasm_bindgen::prelude::wasm_bindgen;
 use shape::{Change, Failover, Status};
 pub use study::Study;
 
-/// Runs once, when the module is loaded: panics then say on the console what happened.
+/// Runs once when the module is loaded, and makes panics readable on the console.
 #[wasm_bindgen(start)]
 pub fn start() {
     console_error_panic_hook::set_once();
 }
 
-/// What happens in a scenario from its beginning to its end, as text: the same on every machine.
+/// Runs a scenario and returns its transcript as text, the same on every machine.
 ///
 /// Throws `scenario-invalid`.
 #[wasm_bindgen]
@@ -36,20 +35,20 @@ pub fn transcript(scenario: &str) -> Result<String, JsValue> {
     Ok(parse(scenario)?.transcript())
 }
 
-/// A simulated cluster with its clients, at a moment.
+/// A simulated cluster with its clients.
 #[wasm_bindgen]
 #[derive(Debug)]
 pub struct Simulation {
     script: Script,
     cluster: sim::Simulation,
-    /// The next step of the script that is still to happen.
+    /// The index of the next step in the script.
     next: usize,
 }
 
 #[wasm_bindgen]
 impl Simulation {
-    /// The cluster of a scenario, about to start. Scenarios are written as in the dashboard: a line
-    /// such as `at 1 s kill leader for 2 s` for each thing that happens.
+    /// Creates the cluster of a scenario, ready to start. The text is the same as in the dashboard:
+    /// a line such as `at 1 s kill leader for 2 s` for each step.
     ///
     /// Throws `scenario-invalid`, with the line.
     #[wasm_bindgen(constructor)]
@@ -63,8 +62,9 @@ impl Simulation {
         Ok(Self { script, cluster, next: 0 })
     }
 
-    /// Says which views the nodes' snapshots are of, in a definitions file: those of the engine that a
-    /// client's changes go into. Only a scenario such as `retain 200 events` has snapshots.
+    /// Sets the views that the nodes' snapshots contain, as the text of a definitions file. Use the
+    /// definitions of the engine that applies a client's changes. Only a scenario with a line such
+    /// as `retain 200 events` has snapshots.
     ///
     /// Throws `definitions-invalid`.
     pub fn define(&mut self, definitions: &str) -> Result<(), JsValue> {
@@ -74,33 +74,33 @@ impl Simulation {
         self.cluster.define(&definitions).map_err(|problem| invalid(&problem))
     }
 
-    /// Milliseconds since the start.
+    /// The milliseconds since the start.
     #[wasm_bindgen(getter)]
     pub fn now(&self) -> f64 {
         shape::share(self.passed().micros(), 1_000)
     }
 
-    /// The milliseconds after which the scenario ends.
+    /// The milliseconds from the start to the end of the scenario.
     #[wasm_bindgen(getter)]
     pub fn until(&self) -> f64 {
         shape::share(self.script.until.micros(), 1_000)
     }
 
-    /// Lets so many milliseconds pass, with all that the scenario says happens in them.
+    /// Runs the simulation for some milliseconds, with the steps of the scenario in that time.
     ///
-    /// Throws `promise-broken` if the cluster breaks one of its promises; it stays at that moment.
+    /// Throws `promise-broken` if the cluster breaks one of its promises, and stops there. Throws
+    /// `argument-invalid` if the time is infinite.
     pub fn advance(&mut self, milliseconds: f64) -> Result<(), JsValue> {
+        if milliseconds.is_infinite() {
+            return Err(error("argument-invalid", "expected milliseconds, found Infinity"));
+        }
         #[expect(clippy::cast_possible_truncation, reason = "a float becomes the nearest in range")]
         let to = self.passed().plus_millis(milliseconds.max(0.0) as i64);
-        while let Some(step) = self.script.steps.get(self.next).filter(|step| step.at <= to) {
-            self.cluster.advance(self.cluster.after_start(step.at)).map_err(broken)?;
-            step.happen(&mut self.cluster).map_err(broken)?;
-            self.next += 1;
-        }
+        self.script.play_steps(&mut self.cluster, &mut self.next, to).map_err(broken)?;
         self.cluster.advance(self.cluster.after_start(to)).map_err(broken)
     }
 
-    /// Lets something happen now that is written as in a scenario, such as `kill leader for 2 s`. It
+    /// Carries out a step now, written as in a scenario, such as `kill leader for 2 s`. The step
     /// becomes a part of the scenario.
     ///
     /// Throws `scenario-invalid` and `promise-broken`.
@@ -113,25 +113,25 @@ impl Simulation {
         Ok(())
     }
 
-    /// The scenario as text, with all that was injected: played again, the same happens.
+    /// The scenario as text, with all injected steps. Running it again gives the same result.
     #[wasm_bindgen(getter)]
     pub fn scenario(&self) -> String {
         self.script.to_string()
     }
 
-    /// How everybody is, as an onlooker who sees everything would say.
+    /// Returns the status of all nodes, servers and followers.
     pub fn status(&self) -> Result<Ts<Status>, JsValue> {
         out(&Status::of(&self.cluster.status()))
     }
 
-    /// The failovers so far, each with how long its phases took.
+    /// Returns the failovers so far, with the length of their phases.
     pub fn failovers(&self) -> Result<Vec<Ts<Failover>>, JsValue> {
         let start = self.cluster.start_time();
         let failovers = self.cluster.failovers();
         failovers.iter().map(|failover| out(&Failover::of(failover, start))).collect()
     }
 
-    /// What happened since this was last asked, a line each; of a long time the latest 10,000.
+    /// Returns what happened since the last call, one line each, at most the latest 10,000.
     #[wasm_bindgen(js_name = drainTranscript)]
     pub fn drain_transcript(&mut self) -> Vec<String> {
         let start = self.cluster.start_time();
@@ -139,12 +139,12 @@ impl Simulation {
         self.cluster.drain_trace().map(line).collect()
     }
 
-    /// What a client's follower wants done to its views since this was last asked, in order: events to
-    /// be taken in, as `engine.read` takes them, positions for `engine.rewind`, snapshots for
-    /// `engine.resume` (see `define`), and `engine.clear`. Clients count from 0.
+    /// Returns the changes for a client's views since the last call, in order: events for
+    /// `engine.read`, positions for `engine.rewind`, snapshots for `engine.resume` (see `define`),
+    /// and `engine.clear`. Clients count from 0.
     #[wasm_bindgen(js_name = drainChanges)]
-    pub fn drain_changes(&mut self, client: Option<u32>) -> Result<Vec<Ts<Change>>, JsValue> {
-        let client = ClientId(client.unwrap_or(0).into());
+    pub fn drain_changes(&mut self, client: Option<f64>) -> Result<Vec<Ts<Change>>, JsValue> {
+        let client = ClientId(client.map_or(0, shape::count));
         let changes = self.cluster.drain_of(client).filter_map(|output| match output {
             FollowerOutput::Apply(entry) => Some(Change::Event {
                 position: entry.position.get(),
@@ -165,7 +165,7 @@ impl Simulation {
 }
 
 impl Simulation {
-    /// The time since the start.
+    /// Returns the time since the start.
     fn passed(&self) -> Timestamp {
         let start = self.cluster.start_time();
         Timestamp::from_micros(self.cluster.now().micros() - start.micros())
@@ -187,7 +187,7 @@ pub(crate) fn out<T: Tsify + Serialize>(value: &T) -> Result<Ts<T>, JsValue> {
     value.into_ts().map_err(|problem| error("answer-invalid", &problem.to_string()))
 }
 
-/// An `Error` with a code.
+/// Creates an `Error` with a code.
 pub(crate) fn error(code: &str, message: &str) -> JsValue {
     let error = Error::new(message);
     // Setting a property of a fresh object cannot fail.

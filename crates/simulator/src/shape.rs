@@ -1,4 +1,4 @@
-//! What crosses to JavaScript. Times are milliseconds since the start.
+//! The objects that are returned to JavaScript. Times are milliseconds since the start.
 
 use everview_cluster::sim::{self, MachineState};
 use everview_cluster::{Health, NodeId};
@@ -6,100 +6,100 @@ use everview_core::{Epoch, Timestamp};
 use serde::{Deserialize, Serialize, Serializer};
 use tsify::Tsify;
 
-/// A cluster and its clients at a moment.
+/// The status of a cluster and its clients.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Status {
-    /// The node that serves.
+    /// The node that leads.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub leader: Option<String>,
-    /// The highest epoch a node has led at.
+    /// The highest epoch that a node has led at.
     pub epoch: u64,
-    /// The last event that a quorum is known to have.
+    /// The last committed position.
     pub committed: u64,
     /// The nodes.
     pub nodes: Vec<Node>,
-    /// The servers behind the balancer; none where clients send their commands to the leader.
+    /// The servers behind the balancer. Without any, clients send their commands to the leader.
     pub servers: Vec<Server>,
-    /// How many commands the balancer sent nowhere.
+    /// The number of commands that the balancer refused.
     pub shed: u64,
     /// The followers of the clients.
     pub followers: Vec<Follower>,
-    /// The share of its time in which the first client followed a leader that it heard, from 0 to 1.
+    /// The share of its time in which the first client followed a live leader, from 0 to 1.
     pub available: f64,
-    /// Events that clients were told of and that an asynchronous promotion lost.
+    /// The number of events that clients were told of and that an asynchronous promotion lost.
     pub lost: u64,
 }
 
-/// A node at a moment.
+/// The status of a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Node {
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// Whether its machine runs.
+    /// Whether its machine is running.
     #[tsify(type = "\"up\" | \"frozen\" | \"down\"")]
     pub state: String,
-    /// The part it plays.
+    /// The role.
     #[tsify(type = "\"leader\" | \"candidate\" | \"standby\"")]
     pub role: String,
-    /// The highest epoch it knows.
+    /// The highest epoch that it knows.
     pub epoch: u64,
-    /// The end of its log.
+    /// The last position of its log.
     pub head: u64,
-    /// The last event that it knows a quorum to have.
+    /// The last position that it knows to be committed.
     pub committed: u64,
-    /// Who leads, as far as it knows.
+    /// The node that leads, as far as it knows.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub leader: Option<String>,
 }
 
-/// A server at a moment.
+/// The status of a server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Server {
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// Whether its machine runs.
+    /// Whether its machine is running.
     #[tsify(type = "\"up\" | \"frozen\" | \"down\"")]
     pub state: String,
-    /// Whether the balancer sends it commands, and why not.
+    /// Whether the balancer sends it commands, and if not, why.
     #[tsify(
         type = "\"serving\" | \"warming up\" | \"ejected\" | \"unwell\" | \"draining\" | \"drained\""
     )]
     pub standing: String,
-    /// Its share, measured by the others'.
+    /// Its share of the commands, relative to the other servers.
     pub weight: u8,
-    /// How many commands it has.
+    /// The number of commands that it is working on.
     pub in_flight: u32,
-    /// How many commands it was sent.
+    /// The number of commands that it was sent.
     pub picked: u64,
-    /// How many of them it did not answer, or could not do.
+    /// The number of those that it failed to answer.
     pub failed: u64,
     /// The node it follows.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub node: Option<String>,
-    /// The end of its copy of the log.
+    /// The last position of its copy of the log.
     pub position: u64,
 }
 
-/// A client's follower at a moment.
+/// The status of a client's follower.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Follower {
-    /// How far it can be relied on to be current.
+    /// How current the follower is.
     #[tsify(type = "\"live\" | \"stale\" | \"reconnecting\" | \"restoring\"")]
     pub health: String,
     /// The node it follows.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub node: Option<String>,
-    /// The highest epoch it has heard of.
+    /// The highest epoch that it knows.
     pub epoch: u64,
-    /// The last event it has.
+    /// The last position that it has.
     pub position: u64,
 }
 
@@ -107,17 +107,17 @@ pub struct Follower {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Failover {
-    /// When the old leader was hit, or stopped leading.
+    /// When a fault hit the old leader, or it stopped leading.
     pub start: f64,
     /// The old leader.
     pub from: String,
-    /// Its epoch.
+    /// The epoch of the old leader.
     pub from_epoch: u64,
     /// The new leader, once a node has the lease.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub to: Option<String>,
-    /// Its epoch.
+    /// The epoch of the new leader.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub to_epoch: Option<u64>,
@@ -125,45 +125,45 @@ pub struct Failover {
     pub phases: Vec<Phase>,
 }
 
-/// A part of a failover.
+/// A phase of a failover.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Phase {
-    /// Its name.
+    /// The name.
     #[tsify(type = "\"detect\" | \"elect\" | \"fence\" | \"catch up\" | \"reroute\"")]
     pub name: String,
-    /// How long it took.
+    /// The length in milliseconds.
     pub milliseconds: f64,
 }
 
-/// What is to be done to the views of a client.
+/// A change for the views of a client.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Tsify)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum Change {
-    /// This event comes next.
+    /// The next event.
     Event {
-        /// Its place in the log.
+        /// The position in the log.
         position: u64,
-        /// The term it was accepted in.
+        /// The epoch of the leader that accepted it.
         epoch: u64,
-        /// The event as a line of NDJSON, without its end.
+        /// The event as a line of NDJSON, without the line break.
         line: String,
     },
-    /// The events after a position are to be forgotten.
+    /// Removes the events after a position.
     Rewind {
         /// The position.
         position: u64,
     },
-    /// The views go on from a snapshot instead of what is there.
+    /// Replaces the views by a snapshot.
     Resume {
-        /// The position that they are true at.
+        /// The position of the snapshot.
         position: u64,
         /// The views, for `engine.resume`.
         #[serde(serialize_with = "bytes")]
         #[tsify(type = "Uint8Array")]
         snapshot: Vec<u8>,
     },
-    /// All events are to be forgotten, and the first one comes next.
+    /// Removes all events. The first one comes next.
     Clear,
 }
 
@@ -245,7 +245,17 @@ impl Failover {
     }
 }
 
-/// A quotient for people to read: nothing is decided by it.
+/// Returns the nearest count in range.
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "a float becomes the nearest integer in range"
+)]
+pub(crate) fn count(number: f64) -> u64 {
+    number as u64
+}
+
+/// Returns a quotient to show. Nothing is decided by it.
 #[expect(clippy::cast_precision_loss, reason = "far below 2^53")]
 pub(crate) fn share(part: i64, whole: i64) -> f64 {
     if whole == 0 { 0.0 } else { part as f64 / whole as f64 }

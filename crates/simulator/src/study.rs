@@ -1,4 +1,4 @@
-//! Studies: years of designs, and which of them keeps the promise.
+//! Studies: designs compared over many simulated years.
 
 use everview_cluster::availability::{Availability, Objective};
 use everview_cluster::study::{self, Recovery, StudyConfig};
@@ -7,89 +7,89 @@ use tsify::{Ts, Tsify};
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use crate::shape::share;
+use crate::shape::{count, share};
 use crate::{broken, error, out};
 
-/// How many failovers are simulated to draw from, as `everview study` does.
+/// The number of simulated failovers to draw from, as in `everview study`.
 const FAILOVERS: u32 = 50;
 
-/// Digits after the point of availabilities, which are rounded down.
+/// The decimal places of availabilities, which are rounded down.
 const DIGITS: usize = 6;
 
-/// How far a study is.
+/// The progress of a study.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 pub struct Progress {
-    /// Years that were run, of all designs together.
+    /// The number of years that were run, of all designs together.
     pub done: u64,
-    /// Years that there are to run.
+    /// The number of years to run.
     pub total: u64,
 }
 
-/// What was found for a design.
+/// The results of a design.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Summary {
-    /// The design.
+    /// The name of the design.
     pub name: String,
-    /// How many machines are paid for.
+    /// The number of machines to pay for.
     pub machines: u32,
-    /// Which share of them answered requests, as a percentage.
+    /// The percentage of machine time in which requests were answered.
     pub used: String,
-    /// How many years were run.
+    /// The number of years.
     pub years: u64,
-    /// How available they were: percentages, rounded down.
+    /// The availability of the years, as percentages, rounded down.
     pub availability: Spread<String>,
-    /// How many years met the objective.
+    /// The number of years that met the objective.
     pub met: u64,
     /// Whether the objective is met: in 19 of 20 years, in half of them, or not.
     #[tsify(type = "\"yes\" | \"in most years\" | \"no\"")]
     pub verdict: String,
-    /// How many failovers there were.
+    /// The number of failovers.
     pub failovers: u64,
-    /// The milliseconds that they took.
+    /// The length of the failovers in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub recovery: Option<Spread<f64>>,
-    /// Acknowledged writes that were lost in a year.
+    /// The number of acknowledged writes that were lost in a year.
     pub writes_lost: Spread<u64>,
-    /// Conflicts to be expected in a year.
+    /// The expected number of conflicts in a year.
     pub conflicts: Spread<u64>,
 }
 
-/// A figure over all years.
+/// The percentiles of a figure.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 pub struct Spread<T> {
-    /// One in twenty is at most this.
+    /// The 5th percentile: one value in twenty is at most this.
     pub low: T,
-    /// Half are at most this.
+    /// The median.
     pub median: T,
-    /// One in twenty is at least this.
+    /// The 95th percentile: one value in twenty is at least this.
     pub high: T,
 }
 
-/// A study that compares active-passive, active-active and several regions, under way.
+/// A study in progress that compares active-passive, active-active and several regions.
 #[wasm_bindgen]
 #[derive(Debug)]
 pub struct Study(study::Study);
 
 #[wasm_bindgen]
 impl Study {
-    /// A study of so many years of each design, the first of them with this seed (0 unless it is said),
-    /// against an objective such as `99.99` (percent).
+    /// Creates a study of a number of years for each design. The years count their seeds from
+    /// `seed` (0 by default). The objective is a percentage such as `99.99`.
     ///
-    /// Throws `study-invalid`, and `promise-broken` if a failover breaks one.
+    /// Throws `study-invalid`, or `promise-broken` if a simulated failover breaks one.
     #[wasm_bindgen(constructor)]
-    pub fn new(years: u32, seed: Option<u32>, objective: Option<String>) -> Result<Study, JsValue> {
+    pub fn new(years: f64, seed: Option<f64>, objective: Option<String>) -> Result<Study, JsValue> {
         let mut objectives = Objective::default();
         if let Some(text) = objective {
             let parsed: Result<Availability, _> = text.parse();
             objectives.availability =
                 parsed.map_err(|problem| error("study-invalid", &problem.to_string()))?;
         }
-        let seed = u64::from(seed.unwrap_or(0));
+        let seed = seed.map_or(0, count);
         let recovery = Recovery::measured(seed, FAILOVERS).map_err(broken)?;
         let config = StudyConfig {
-            years,
+            years: u32::try_from(count(years)).unwrap_or(u32::MAX),
             first_seed: seed,
             objective: objectives,
             ..StudyConfig::new(recovery)
@@ -98,14 +98,14 @@ impl Study {
         study.map(Self).map_err(|problem| error("study-invalid", &problem.to_string()))
     }
 
-    /// Runs so many more years, fewer if it ends before; how far it is then.
-    pub fn run(&mut self, years: u32) -> Result<Ts<Progress>, JsValue> {
-        self.0.by_ref().take(years as usize).for_each(drop);
+    /// Runs a number of further years, or as many as are left. Returns the progress.
+    pub fn run(&mut self, years: f64) -> Result<Ts<Progress>, JsValue> {
+        self.0.by_ref().take(usize::try_from(count(years)).unwrap_or(usize::MAX)).for_each(drop);
         let study::Progress { done, total } = self.0.progress();
         out(&Progress { done, total })
     }
 
-    /// What was found so far, for each design of which a year was run.
+    /// Returns the results so far, for each design with at least one year.
     pub fn summaries(&self) -> Result<Vec<Ts<Summary>>, JsValue> {
         self.0.summaries().iter().map(|summary| out(&Summary::of(summary))).collect()
     }

@@ -1,4 +1,4 @@
-//! Clusters in a box, as JavaScript sees them.
+//! Simulated clusters, as seen from JavaScript.
 
 use everview_simulator::{Simulation, Study, transcript};
 use js_sys::{Error, Reflect};
@@ -12,7 +12,7 @@ const SNAPSHOTS: &str = include_str!("../../cluster/tests/scenarios/beyond_its_s
 
 const SERVERS: &str = include_str!("../../cluster/tests/scenarios/server_is_drained.txt");
 
-/// A scenario and what happens in it.
+/// Returns a scenario and its transcript.
 fn golden(scenario: &'static str) -> (&'static str, &'static str) {
     scenario.split_once("----\n").unwrap()
 }
@@ -47,7 +47,7 @@ fn a_cluster_can_be_stopped_anywhere_and_looked_at() {
     assert_eq!(kinds(&mut simulation), ["event", "event", "event", "rewind", "event"]);
 }
 
-/// What kinds of changes a client's views go through.
+/// Returns the kinds of the changes to a client's views.
 fn kinds(simulation: &mut Simulation) -> Vec<String> {
     let changes = simulation.drain_changes(None).unwrap();
     let kind = |change: JsValue| Reflect::get(&change, &"kind".into()).unwrap();
@@ -94,20 +94,20 @@ fn what_is_no_scenario_is_refused_with_its_place() {
 
 #[wasm_bindgen_test]
 fn a_study_runs_in_pieces_and_comes_to_the_same() {
-    let in_pieces = |pieces: &[u32]| {
-        let mut study = Study::new(3, Some(5), None).unwrap();
+    let in_pieces = |pieces: &[f64]| {
+        let mut study = Study::new(3.0, Some(5.0), None).unwrap();
         for years in pieces {
             study.run(*years).unwrap();
         }
-        let progress = study.run(0).unwrap().to_rust().unwrap();
+        let progress = study.run(0.0).unwrap().to_rust().unwrap();
         assert_eq!(progress.done, progress.total);
         let summaries = study.summaries().unwrap();
         summaries.iter().map(|summary| summary.to_rust().unwrap()).collect::<Vec<_>>()
     };
-    let whole = in_pieces(&[1_000]);
+    let whole = in_pieces(&[1_000.0]);
     assert!(whole.len() > 2 && whole.iter().all(|summary| summary.years == 3), "{whole:?}");
-    assert_eq!(in_pieces(&[1, 2, 3, 1_000]), whole);
+    assert_eq!(in_pieces(&[1.0, 2.0, 3.0, 1_000.0]), whole);
     assert!(
-        text(&Study::new(1, None, Some("most".into())).unwrap_err()).starts_with("study-invalid")
+        text(&Study::new(1.0, None, Some("most".into())).unwrap_err()).starts_with("study-invalid")
     );
 }

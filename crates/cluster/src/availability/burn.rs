@@ -1,4 +1,4 @@
-//! How fast an error budget is being spent, and when that is too fast.
+//! The speed at which an error budget is spent, and the alerts for when it is too high.
 
 use core::fmt;
 use core::time::Duration;
@@ -6,26 +6,26 @@ use core::time::Duration;
 use super::{Availability, Meter, Objective, Tally, WHOLE, micros, narrow};
 use everview_core::Timestamp;
 
-/// How many times faster than allowed the budget is being spent, in millionths, rounded down: at a
-/// rate of 1 all of it is spent at the end of the period.
+/// The speed at which an error budget is spent, as a multiple of the allowed speed in millionths,
+/// rounded down. At a rate of 1 the budget lasts exactly for the period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct BurnRate(u64);
 
 const UNIT: u64 = 1_000_000;
 
 impl BurnRate {
-    /// The rate of so many millionths.
+    /// Creates a rate from millionths.
     pub const fn from_millionths(millionths: u64) -> Self {
         Self(millionths)
     }
 
-    /// How many millionths it is.
+    /// Returns the rate in millionths.
     pub const fn millionths(self) -> u64 {
         self.0
     }
 
-    /// The rate at which a budget was spent while `tally` was counted; none when nothing was. If
-    /// nothing is allowed to be bad and something was, it is the highest there is.
+    /// Returns the rate at which the budget was spent while `tally` was counted, or `None` if it is
+    /// empty. If the objective allows nothing bad but something was, the rate is the maximum.
     ///
     /// ```
     /// use everview_cluster::availability::{BurnRate, Objective, Tally};
@@ -45,7 +45,7 @@ impl BurnRate {
         let highest = if bad == 0 { 0 } else { u128::MAX };
         let rate = match bad.checked_mul(lift) {
             Some(bad) => bad.checked_div(allowed),
-            // Beyond what there is room for, the last digits do not count.
+            // The exact product does not fit, so the last digits are dropped.
             None => (bad * u128::from(WHOLE)).checked_div(allowed.div_ceil(u128::from(UNIT))),
         };
         Some(Self(narrow(rate.unwrap_or(highest))))
@@ -62,7 +62,7 @@ impl fmt::Display for BurnRate {
     }
 }
 
-/// How an alert reaches people.
+/// The way in which an alert reaches people.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
     /// Somebody should look at it within days.
@@ -71,24 +71,24 @@ pub enum Severity {
     Page,
 }
 
-/// A rate that must not be reached in a long and in a short window at once: in the long one so that
-/// it matters, in the short one so that it still goes on.
+/// A burn rate that must not be reached in a long and in a short window at once. The long window
+/// makes sure that it matters, the short one that it is still going on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Alert {
     /// The long window.
     pub long: Duration,
     /// The short window.
     pub short: Duration,
-    /// The rate.
+    /// The burn rate at which the alert fires.
     pub rate: BurnRate,
-    /// How it reaches people.
+    /// The way in which the alert reaches people.
     pub severity: Severity,
 }
 
 impl Alert {
-    /// The three that the Site Reliability Workbook (Google, 2018, chapter 5, "Alerting on SLOs")
-    /// recommends to begin with. They fire when 2 %, 5 % and 10 % of a budget of 30 days are spent;
-    /// [`Alert::budget_share`] says how much that is of another period's.
+    /// The three alerts that the Site Reliability Workbook (Google, 2018, chapter 5, "Alerting on
+    /// SLOs") recommends to begin with. They fire when 2 %, 5 % and 10 % of the budget of 30 days
+    /// are spent; for another period, see [`Alert::budget_share`].
     pub const WORKBOOK: [Self; 3] = [
         Self {
             long: Duration::from_hours(1),
@@ -110,7 +110,7 @@ impl Alert {
         },
     ];
 
-    /// The rates in its long and in its short window; none where nothing was counted.
+    /// Returns the burn rates in the long and in the short window, `None` for an empty one.
     pub fn rates(
         &self,
         objective: Objective,
@@ -120,13 +120,13 @@ impl Alert {
         [self.long, self.short].map(|window| BurnRate::of(objective, meter.window(now, window)))
     }
 
-    /// Whether the rate is reached in both windows.
+    /// Returns true if the rate is reached in both windows.
     pub fn fires(&self, objective: Objective, meter: &Meter, now: Timestamp) -> bool {
         self.rates(objective, meter, now).iter().all(|rate| Some(self.rate) <= *rate)
     }
 
-    /// How much of the budget of a period is spent when the rate was kept up for the long window,
-    /// at most all of it.
+    /// Returns the share of the budget of `period` that is spent when the rate lasts for the long
+    /// window, at most 100 %.
     pub fn budget_share(&self, period: Duration) -> Availability {
         let spent = u128::from(self.rate.0) * u128::from(micros(self.long)) / u128::from(UNIT);
         Availability::ratio(narrow(spent), micros(period)).unwrap_or(Availability::ALWAYS)

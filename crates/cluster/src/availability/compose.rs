@@ -1,4 +1,4 @@
-//! What parts that fail independently come to together.
+//! The availability of a design, computed from that of its parts.
 //!
 //! | parts | is up when | availability |
 //! |---|---|---|
@@ -6,7 +6,7 @@
 //! | in parallel | one is up | 1 − (1−a₁) · (1−a₂) · … |
 //! | k of n | k of them are up | the sum over all sets of at least k |
 //!
-//! The formulas hold for parts that fail independently. What two parts share (a rack, a zone, a
+//! The formulas hold for parts that fail independently. Whatever two parts share (a rack, a zone, a
 //! release) is a part of its own, in series with both.
 
 use alloc::vec;
@@ -15,7 +15,7 @@ use core::time::Duration;
 use super::{Availability, WHOLE, micros, narrow};
 
 impl Availability {
-    /// All of the parts are needed. Of no parts, none is missing.
+    /// Returns the availability of a design that needs all of its parts. Without parts it is 100 %.
     ///
     /// ```
     /// use everview_cluster::availability::Availability;
@@ -30,15 +30,15 @@ impl Availability {
         Self::at_least(parts.len(), parts)
     }
 
-    /// One of the parts is enough. Of no parts, none is up.
+    /// Returns the availability of a design that needs one of its parts. Without parts it is 0 %.
     pub fn in_parallel(parts: &[Self]) -> Self {
         Self::at_least(1, parts)
     }
 
-    /// `needed` of the parts are enough. It is rounded down, by less than two parts of 10^18 for
-    /// each step of the sum.
+    /// Returns the availability of a design that needs `needed` of its parts. It is rounded down,
+    /// by less than two parts of 10^18 for each step of the sum.
     pub fn at_least(needed: usize, parts: &[Self]) -> Self {
-        // The chance that so many parts are up: rounded down, and rounded up.
+        // The probability that exactly `index` parts are up, rounded down and rounded up.
         let (mut low, mut high) = (vec![0; parts.len() + 1], vec![0; parts.len() + 1]);
         (low[0], high[0]) = (WHOLE, WHOLE);
         for part in parts {
@@ -50,19 +50,19 @@ impl Availability {
                 high[up] = part.over(came).saturating_add(part.unavailability().over(was));
             }
         }
-        // Neither sum is too high a result; of the two, the one with less rounding is the higher.
+        // Both results are rounded down, so the higher one is closer.
         let enough: u64 = low.iter().skip(needed).sum();
         let short = high.iter().take(needed).fold(0_u64, |sum, chance| sum.saturating_add(*chance));
         Self(enough.max(WHOLE.saturating_sub(short)))
     }
 
-    /// This share of `amount`, rounded up.
+    /// Returns this share of `amount`, rounded up.
     fn over(self, amount: u64) -> u64 {
         narrow((u128::from(amount) * u128::from(self.0)).div_ceil(u128::from(WHOLE)))
     }
 
-    /// The availability of a part that works for `between_failures` on average until it fails, and
-    /// is then repaired within `to_repair` on average; none if both are 0.
+    /// Returns the availability of a part from its mean time between failures and its mean time to
+    /// repair, or `None` if both are 0.
     ///
     /// ```
     /// use core::time::Duration;
@@ -79,15 +79,15 @@ impl Availability {
         Self::ratio(up, up.saturating_add(down))
     }
 
-    /// How quickly a part that fails so often has to be repaired on average to reach this
-    /// availability, rounded down; none for [`Availability::NEVER`], which any time reaches.
+    /// Returns the mean time to repair that reaches this availability, rounded down, or `None` for
+    /// [`Availability::NEVER`], which any time reaches.
     pub fn time_to_repair(self, between_failures: Duration) -> Option<Duration> {
         let down = u128::from(micros(between_failures)) * u128::from(self.unavailability().0);
         Some(Duration::from_micros(narrow(down.checked_div(u128::from(self.0))?)))
     }
 
-    /// How long a part has to work on average, if its repair takes so long, to reach this
-    /// availability, rounded up; none for [`Availability::ALWAYS`], which no time reaches.
+    /// Returns the mean time between failures that reaches this availability, rounded up, or `None`
+    /// for [`Availability::ALWAYS`], which no time reaches.
     pub fn time_between_failures(self, to_repair: Duration) -> Option<Duration> {
         let missing = u128::from(self.unavailability().0);
         let up = u128::from(micros(to_repair)) * u128::from(self.0);

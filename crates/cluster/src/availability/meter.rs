@@ -1,4 +1,4 @@
-//! Tallies over time, so that the last hour can be told from the last three days.
+//! Tallies by time slot, so that the last hour can be told from the last three days.
 
 use alloc::collections::BTreeMap;
 use core::time::Duration;
@@ -9,8 +9,8 @@ use super::{Tally, micros};
 
 /// Counts what is good and bad, and remembers it for a while.
 ///
-/// It counts in slots of one width, so a window is a number of slots: the one that `now` is in and
-/// those before it, which begin less than the window's length before the end of that one.
+/// All slots have the same width. A window consists of the slot that contains `now` and as many
+/// before it as its length needs.
 ///
 /// ```
 /// use core::time::Duration;
@@ -34,15 +34,14 @@ pub struct Meter {
 }
 
 impl Meter {
-    /// A meter with slots of `width`, at least a microsecond, that remembers them for `kept`.
+    /// Creates a meter that remembers slots of `width`, at least a microsecond, for `kept`.
     pub fn new(width: Duration, kept: Duration) -> Self {
         let slot_micros = signed(width).max(1);
         let kept = slots(kept, slot_micros);
         Self { slot_micros, kept, slots: BTreeMap::new(), total: Tally::default() }
     }
 
-    /// Counts what was good and bad at a moment. What is older than the meter remembers counts for
-    /// the total only.
+    /// Counts a tally at a time. One older than the meter remembers adds to the total only.
     pub fn count(&mut self, at: Timestamp, tally: Tally) {
         self.total = self.total.plus(tally);
         let slot = self.slot(at);
@@ -57,13 +56,13 @@ impl Meter {
         }
     }
 
-    /// Counts the time from `from` to `to` as good or as bad, each slot its part.
+    /// Counts the time from `from` to `to` as good or as bad, split over the slots.
     pub fn count_time(&mut self, from: Timestamp, to: Timestamp, good: bool) {
         let mut at = from.micros();
         while at < to.micros() {
             let slot_end =
                 (self.slot(Timestamp::from_micros(at)) + 1).saturating_mul(self.slot_micros);
-            // What is older than the meter will remember need not be told apart.
+            // Time that falls out of the meter's memory need not be split.
             let forgotten = to.micros().saturating_sub(self.kept.saturating_mul(self.slot_micros));
             let end = slot_end.max(forgotten).min(to.micros());
             let length = (end - at).unsigned_abs();
@@ -73,7 +72,7 @@ impl Meter {
         }
     }
 
-    /// What was counted in the window of that length which ends with the slot of `now`.
+    /// Returns the tally of the window of that length which ends with the slot of `now`.
     pub fn window(&self, now: Timestamp, length: Duration) -> Tally {
         let last = self.slot(now);
         let first = last - slots(length, self.slot_micros) + 1;
@@ -83,12 +82,12 @@ impl Meter {
         self.slots.range(first..=last).map(|(_, tally)| *tally).sum()
     }
 
-    /// All that was ever counted.
+    /// Returns everything that was ever counted.
     pub const fn total(&self) -> Tally {
         self.total
     }
 
-    /// The slots that are remembered and not empty: when each begins, and what was counted in it.
+    /// Returns the start and the tally of each remembered slot that is not empty.
     pub fn slots(&self) -> impl Iterator<Item = (Timestamp, Tally)> {
         let begin = |slot: &i64| Timestamp::from_micros(slot.saturating_mul(self.slot_micros));
         self.slots.iter().map(move |(slot, tally)| (begin(slot), *tally))
@@ -103,7 +102,7 @@ fn signed(time: Duration) -> i64 {
     i64::try_from(micros(time)).unwrap_or(i64::MAX)
 }
 
-/// How many slots a time takes, begun ones included, but never so many that numbering them overflows.
+/// Returns the number of slots that a time begins, limited so that slot numbers cannot overflow.
 fn slots(time: Duration, slot_micros: i64) -> i64 {
     let micros = signed(time).min(i64::MAX / 4);
     micros / slot_micros + i64::from(micros % slot_micros != 0)

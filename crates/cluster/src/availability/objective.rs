@@ -1,4 +1,4 @@
-//! What is promised, and how much may still go wrong before the promise is broken.
+//! The promised availability, and the error budget that it leaves.
 
 use core::fmt;
 use core::time::Duration;
@@ -7,12 +7,12 @@ use super::{Availability, Tally, WHOLE, micros};
 
 const DAY: Duration = Duration::from_hours(24);
 
-/// The availability to be reached in a period.
+/// An availability to be reached in a period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Objective {
-    /// How much has to be good.
+    /// The share that has to be good.
     pub availability: Availability,
-    /// In how long a time.
+    /// The period.
     pub period: Duration,
 }
 
@@ -24,24 +24,24 @@ impl Default for Objective {
 }
 
 impl Objective {
-    /// How long nobody may be served in the period, rounded down to a microsecond.
+    /// Returns the time in the period that may be bad, rounded down to a microsecond.
     pub fn allowed_time(self) -> Duration {
         self.availability.downtime(self.period)
     }
 
-    /// Whether what was counted reaches the availability, exactly. Where nothing was counted,
-    /// nothing is broken.
+    /// Returns true if the tally reaches the availability, computed exactly. An empty tally does.
     pub fn is_met_by(self, tally: Tally) -> bool {
         let allowed = u128::from(tally.total()) * u128::from(self.availability.unavailability().0);
         u128::from(tally.bad) * u128::from(WHOLE) <= allowed
     }
 
-    /// The budget of the period in microseconds, of which `down` are spent.
+    /// Returns the budget of the period in microseconds, of which `down` is spent.
     pub fn budget_of_time(self, down: Duration) -> Budget {
         Budget { allowed: micros(self.allowed_time()), spent: micros(down) }
     }
 
-    /// The budget of these requests: how many of them may be bad, rounded down, and how many were.
+    /// Returns the budget of these requests: the number that may be bad, rounded down, and the
+    /// number that was.
     pub fn budget_of_requests(self, requests: Tally) -> Budget {
         let allowed = self.availability.unavailability().of(requests.total());
         Budget { allowed, spent: requests.bad }
@@ -60,7 +60,7 @@ impl fmt::Display for Objective {
     }
 }
 
-/// How much may be bad, in requests or in microseconds, and how much was.
+/// An error budget in requests or microseconds: the amount that may be bad, and that was.
 ///
 /// ```
 /// use core::time::Duration;
@@ -72,30 +72,30 @@ impl fmt::Display for Objective {
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Budget {
-    /// How much may be bad.
+    /// The amount that may be bad.
     pub allowed: u64,
-    /// How much was.
+    /// The amount that was bad.
     pub spent: u64,
 }
 
 impl Budget {
-    /// What may still be bad; nothing when it is overspent.
+    /// Returns the amount that may still be bad, 0 if the budget is overspent.
     pub const fn left(self) -> u64 {
         self.allowed.saturating_sub(self.spent)
     }
 
-    /// What is left of a budget in microseconds.
+    /// Returns what is left of a budget in microseconds.
     pub const fn time_left(self) -> Duration {
         Duration::from_micros(self.left())
     }
 
-    /// What was bad beyond what was allowed.
+    /// Returns the amount by which the budget is overspent.
     pub const fn overspent(self) -> u64 {
         self.spent.saturating_sub(self.allowed)
     }
 
-    /// The share that is spent, rounded down, at most all of it. A budget of nothing is spent with
-    /// the first that is bad.
+    /// Returns the share that is spent, rounded down, at most 100 %. A budget of 0 is spent by the
+    /// first bad request or microsecond.
     pub fn spent_share(self) -> Availability {
         let all = if self.spent == 0 { Availability::NEVER } else { Availability::ALWAYS };
         Availability::ratio(self.spent, self.allowed).unwrap_or(all)

@@ -1,10 +1,10 @@
-//! What was good and what was bad.
+//! Counts of good and bad.
 
 use core::time::Duration;
 
 use super::{Availability, micros};
 
-/// What was good and what was bad, in requests or in microseconds.
+/// A count of good and bad, in requests or in microseconds.
 ///
 /// ```
 /// use core::time::Duration;
@@ -18,29 +18,29 @@ use super::{Availability, micros};
 pub struct Tally {
     /// Requests that were answered as promised, or microseconds in which they would have been.
     pub good: u64,
-    /// The others.
+    /// All other requests or microseconds.
     pub bad: u64,
 }
 
 impl Tally {
-    /// A tally in microseconds.
+    /// Creates a tally in microseconds.
     pub fn of_time(up: Duration, down: Duration) -> Self {
         Self { good: micros(up), bad: micros(down) }
     }
 
-    /// Both together.
+    /// Returns the sum of good and bad.
     pub const fn total(self) -> u64 {
         self.good.saturating_add(self.bad)
     }
 
-    /// What two tallies counted.
+    /// Returns the sum of two tallies.
     pub const fn plus(self, other: Self) -> Self {
         let (good, bad) =
             (self.good.saturating_add(other.good), self.bad.saturating_add(other.bad));
         Self { good, bad }
     }
 
-    /// The share that was good, rounded down; none when nothing was counted.
+    /// Returns the share that was good, rounded down, or `None` if the tally is empty.
     pub fn availability(self) -> Option<Availability> {
         Availability::ratio(self.good, self.total())
     }

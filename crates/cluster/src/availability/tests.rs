@@ -39,7 +39,7 @@ fn a_percentage_is_shown_as_it_was_read_and_never_rounded_up() {
 }
 
 #[test]
-fn what_is_no_percentage_is_refused() {
+fn a_text_that_is_not_a_percentage_is_refused() {
     for text in ["", "%", "-1", "100.1", "four nines", "0.00000000000000001", "1e99", "99,9"] {
         assert!(text.parse::<Availability>().is_err(), "{text}");
     }
@@ -57,7 +57,7 @@ fn an_objective_is_met_up_to_the_last_request() {
 }
 
 #[test]
-fn a_budget_says_what_is_left_and_what_is_over() {
+fn a_budget_knows_what_is_left_and_what_is_overspent() {
     let objective = Objective::default();
     let overspent = objective.budget_of_time(Duration::from_hours(1));
 
@@ -78,7 +78,7 @@ fn the_workbooks_alerts_fire_at_2_5_and_10_percent_of_a_month() {
     assert_eq!(shares, ["2 %", "5 %", "10 %"]);
 }
 
-/// Counts a request a second, of which one in `one_in` is bad, from `from` until `to`.
+/// Counts a request a second from `from` until `to`; every `one_in`-th is bad.
 fn count_requests(meter: &mut Meter, from: i64, to: i64, one_in: i64) {
     for second in from..to {
         let bad = u64::from(second % one_in == 0);
@@ -124,7 +124,7 @@ fn a_burn_rate_without_a_budget_is_the_highest_and_without_requests_unknown() {
 }
 
 #[test]
-fn parts_on_paper_come_to_what_the_formulas_say() {
+fn composed_availabilities_follow_the_formulas() {
     let part = percent("99.9");
 
     assert_eq!(Availability::in_series(&[part; 3]).to_string(), "99.7002999 %");
@@ -137,7 +137,7 @@ fn parts_on_paper_come_to_what_the_formulas_say() {
 }
 
 #[test]
-fn what_is_not_known_is_neither_up_nor_down() {
+fn unknown_time_is_neither_up_nor_down() {
     let mut watch = Watch::new(Meter::new(Duration::from_mins(1), DAY));
     let looks = [(10, Seen::Up), (20, Seen::Unknown), (50, Seen::Down), (55, Seen::Down)];
     for (second, seen) in looks {
@@ -199,7 +199,7 @@ proptest! {
         let worst = parts.iter().min().unwrap();
         let best = parts.iter().max().unwrap();
         prop_assert!(found[parts.len()] <= *worst && *best <= found[1]);
-        // Up to the rounding, which is always down.
+        // Rounding is always down, so the results may differ by a few parts.
         prop_assert!(found.windows(2).all(|pair| pair[1].parts() <= pair[0].parts() + 64));
     }
 

@@ -1,4 +1,4 @@
-//! Whether clients are served, as somebody sees it who looks again and again.
+//! Uptime and outages, from repeated observations.
 
 use core::time::Duration;
 
@@ -6,21 +6,21 @@ use everview_core::Timestamp;
 
 use super::{Meter, Tally};
 
-/// What somebody saw who looked.
+/// The result of an observation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Seen {
     /// Clients are served.
     Up,
     /// They are not.
     Down,
-    /// It cannot be told.
+    /// The observer could not tell.
     Unknown,
 }
 
-/// Turns what was seen at moments into time up and time down, and counts the outages.
+/// Turns observations into time up and time down, and counts the outages.
 ///
-/// What was seen holds until the next look. Time before the first look, and time of which nothing
-/// is known, is neither up nor down.
+/// An observation holds until the next one. Time before the first observation, and time whose state
+/// is unknown, is neither up nor down.
 ///
 /// ```
 /// use core::time::Duration;
@@ -43,12 +43,12 @@ pub struct Watch {
 }
 
 impl Watch {
-    /// A watch that counts microseconds in `meter`.
+    /// Creates a watch that counts microseconds in `meter`.
     pub const fn new(meter: Meter) -> Self {
         Self { meter, last: None, outages: 0 }
     }
 
-    /// Notes what is seen at `now`. A look that is earlier than the one before it is ignored.
+    /// Records what is seen at `now`. An observation earlier than the one before it is ignored.
     pub fn see(&mut self, now: Timestamp, seen: Seen) {
         if let Some((since, held)) = self.last {
             if now < since {
@@ -63,22 +63,22 @@ impl Watch {
         self.last = Some((now, seen));
     }
 
-    /// The time that was counted, up to the last look.
+    /// Returns the meter with the time counted up to the last observation.
     pub const fn meter(&self) -> &Meter {
         &self.meter
     }
 
-    /// How many outages began.
+    /// Returns the number of outages that began.
     pub const fn outages(&self) -> u64 {
         self.outages
     }
 
-    /// The time up for each outage; none before the first.
+    /// Returns the uptime divided by the number of outages, or `None` before the first outage.
     pub fn mean_time_between_failures(&self) -> Option<Duration> {
         self.mean(self.meter.total().good)
     }
 
-    /// The time down for each outage; none before the first.
+    /// Returns the downtime divided by the number of outages, or `None` before the first outage.
     pub fn mean_time_to_repair(&self) -> Option<Duration> {
         self.mean(self.meter.total().bad)
     }

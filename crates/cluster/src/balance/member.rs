@@ -1,60 +1,60 @@
-//! A target as the balancer knows it.
+//! A target with the balancer's state about it.
 
 use everview_core::Timestamp;
 
 use super::{BalancerConfig, Outcome, Target};
 use crate::ServerId;
 
-/// How many health checks in a row it takes.
+/// The number of equal health checks in a row that change a target's health.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HealthCheck {
-    /// So many that fail make a target unwell.
+    /// The number of failed checks that make a target unwell.
     pub unwell_after: u32,
-    /// So many that pass make it well again.
+    /// The number of passed checks that make it well again.
     pub well_after: u32,
 }
 
 impl Default for HealthCheck {
-    /// Two that fail, two that pass.
+    /// Two checks each.
     fn default() -> Self {
         Self { unwell_after: 2, well_after: 2 }
     }
 }
 
-/// What a health check found.
+/// The result of a health check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Probe {
     /// The target is well.
     Passed,
-    /// It is not, or did not answer.
+    /// The target is unwell, or did not answer.
     Failed,
 }
 
-/// Whether a target gets requests, and why not.
+/// Whether a target gets requests, and if not, why.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Standing {
-    /// It gets its share.
+    /// It gets its whole share.
     Serving,
-    /// It gets that percentage of its share, which grows.
+    /// It gets a part of its share, which grows.
     WarmingUp {
-        /// From 10 to 99.
+        /// The part in percent, from 10 to 99.
         percent: u8,
     },
-    /// Its answers were bad; it gets requests again then.
+    /// It failed too often and gets no requests for a while.
     Ejected {
-        /// When.
+        /// When it gets requests again.
         until: Timestamp,
     },
-    /// Health checks failed.
+    /// Its health checks failed.
     Unwell,
-    /// It ends what it has in flight and gets nothing more.
+    /// It gets no new requests, and finishes those in flight.
     Draining,
-    /// It has nothing in flight and gets nothing: it can be stopped.
+    /// It gets no new requests and has none in flight, so it can be stopped.
     Drained,
 }
 
 impl Standing {
-    /// How it is, in a word or two.
+    /// Returns the standing in a word or two.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Serving => "serving",
@@ -66,12 +66,12 @@ impl Standing {
         }
     }
 
-    /// Whether it gets requests.
+    /// Returns true if the target gets requests.
     pub const fn serves(self) -> bool {
         matches!(self, Self::Serving | Self::WarmingUp { .. })
     }
 
-    /// How much of its share it gets.
+    /// Returns the percentage of its share that the target gets.
     const fn percent(self) -> u8 {
         match self {
             Self::Serving => 100,
@@ -81,44 +81,43 @@ impl Standing {
     }
 }
 
-/// How a target is.
+/// The status of a target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TargetStatus {
     /// The target.
     pub target: Target,
     /// Whether it gets requests.
     pub standing: Standing,
-    /// How many requests it has in flight.
+    /// The number of requests in flight.
     pub in_flight: u32,
-    /// How many requests it got.
+    /// The number of requests it was picked for.
     pub picked: u64,
-    /// How many of them failed.
+    /// The number of those that failed.
     pub failed: u64,
 }
 
-/// A target with what is known of it.
 #[derive(Debug, Clone)]
 pub(super) struct Member {
     pub(super) target: Target,
     pub(super) in_flight: u32,
     pub(super) is_draining: bool,
     is_well: bool,
-    /// Health checks in a row that said the opposite of `is_well`.
+    /// The number of health checks in a row that contradict `is_well`.
     dissent: u32,
-    /// Since when it has served without a break; none when it did from the beginning.
+    /// When it last began to serve; `None` if it has served from the beginning.
     since: Option<Timestamp>,
     pub(super) ejected_until: Option<Timestamp>,
-    /// How many times it was ejected lately.
+    /// The number of ejections that have not been forgiven yet.
     pub(super) ejections: u32,
     pub(super) failures_in_a_row: u32,
-    /// Of this interval.
+    /// Of the current interval, as are `failures`.
     pub(super) answers: u32,
     pub(super) failures: u32,
     picked: u64,
     failed: u64,
-    /// The number of the pick that chose it last.
+    /// The number of the last pick that chose it.
     pub(super) last_turn: u64,
-    /// What smooth weighting owes it.
+    /// The credit of smooth weighted round-robin.
     pub(super) credit: i64,
 }
 
@@ -171,7 +170,7 @@ impl Member {
         Standing::WarmingUp { percent: u8::try_from(percent.max(10)).unwrap_or(99) }
     }
 
-    /// Its share in hundredths of its weight.
+    /// Returns its share in hundredths of its weight.
     pub(super) fn share(&self, now: Timestamp, config: &BalancerConfig) -> u32 {
         u32::from(self.target.weight) * u32::from(self.standing(now, config).percent())
     }
@@ -206,13 +205,13 @@ impl Member {
             self.is_well = !self.is_well;
             self.dissent = 0;
             if self.is_well {
-                self.began(now);
+                self.begin_serving(now);
             }
         }
     }
 
-    /// It serves again, and what happened before does not count any more.
-    pub(super) const fn began(&mut self, now: Timestamp) {
+    /// Marks that it serves again. Its earlier failures no longer count.
+    pub(super) const fn begin_serving(&mut self, now: Timestamp) {
         self.since = Some(now);
         self.failures_in_a_row = 0;
     }

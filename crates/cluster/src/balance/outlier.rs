@@ -1,4 +1,4 @@
-//! Leaving out a target whose answers are worse than they should be, for a while.
+//! Outlier ejection: a target that fails too often gets no requests for a while.
 
 use alloc::vec::Vec;
 
@@ -8,33 +8,39 @@ use super::Balancer;
 use super::member::Member;
 use crate::ServerId;
 
-/// When a target is left out because of its answers, and for how long: the rules and, where it has
-/// them, the defaults of Envoy's outlier detection (`consecutive_5xx`, `failure_percentage`).
+/// When a target is ejected because of its failures, and for how long.
 ///
-/// Other than there, no time is spent on comparing success rates by their standard deviation, the
-/// last target that serves is never ejected, and requests are never sent to targets that are
-/// known to be unwell ("panic mode"): they are refused.
+/// The rules are two of Envoy's outlier detection, `consecutive_5xx` and `failure_percentage`, with
+/// its numbers. They differ from Envoy's defaults:
+///
+/// - A target is ejected by its failure percentage too, with any number of targets. Envoy does that
+///   only with `enforcing_failure_percentage`, and from five hosts on.
+/// - One target may always be ejected, as with Envoy's `always_eject_one_host`, but never the last
+///   that serves.
+/// - Success rates are not compared with each other (`enforcing_success_rate`).
+/// - Requests are never sent to unwell targets ("panic mode"): they are refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ejection {
-    /// So many failures in a row eject it. With 0, none do.
+    /// The number of failures in a row that ejects a target. With 0 there is no such rule.
     pub failures_in_a_row: u32,
-    /// How often the answers of an interval are looked at.
+    /// The length of the interval over which failures are counted.
     pub interval_ms: i64,
-    /// So many failures in a hundred answers of an interval eject it. With 0, none do.
+    /// The percentage of failed answers in an interval that ejects a target. With 0, none does.
     pub failure_percent: u8,
-    /// If there were at least so many answers in the interval.
+    /// The fewest answers in an interval for which that percentage counts.
     pub least_answers: u32,
-    /// How long it is left out the first time. The second time in a row is twice as long, and so on.
+    /// The length of the first ejection. The second in a row is twice as long, the third three
+    /// times, and so on.
     pub base_ms: i64,
-    /// The longest that it is left out.
+    /// The length of the longest ejection.
     pub longest_ms: i64,
-    /// The most targets that are left out at once, in a hundred. One always may be.
+    /// The largest percentage of targets that are ejected at once. One always may be.
     pub most_percent: u8,
 }
 
 impl Default for Ejection {
-    /// Five failures in a row, or 85 % of at least 50 answers in 10 s; left out for 30 s, 60 s, … up
-    /// to 5 minutes; at most a tenth of the targets.
+    /// Five failures in a row, or 85 % of at least 50 answers in 10 s. Ejections last 30 s, 60 s, …
+    /// up to 5 minutes, and hit at most a tenth of the targets.
     fn default() -> Self {
         Self {
             failures_in_a_row: 5,
@@ -49,18 +55,18 @@ impl Default for Ejection {
 }
 
 impl Balancer {
-    /// Looks at the answers of the interval, if one has ended. For each interval that a target was
-    /// not ejected in, it is forgiven one ejection.
-    pub(super) fn sweep(&mut self, now: Timestamp) {
+    /// Applies the percentage rule if an interval has ended. A target is forgiven one ejection for
+    /// each interval in which it was not ejected.
+    pub(super) fn end_interval(&mut self, now: Timestamp) {
         let interval_ms = self.config.ejection.interval_ms.max(1);
-        let due = *self.sweep_at.get_or_insert(now.plus_millis(interval_ms));
+        let due = *self.interval_ends.get_or_insert(now.plus_millis(interval_ms));
         if now < due {
             return;
         }
         let begun = due.plus_millis(-interval_ms);
         let ended = begun.plus_millis(now.millis_since(begun) / interval_ms * interval_ms);
-        self.sweep_at = Some(ended.plus_millis(interval_ms));
-        let failing = self.members.iter().filter(|member| self.fails(member));
+        self.interval_ends = Some(ended.plus_millis(interval_ms));
+        let failing = self.members.iter().filter(|member| self.fails_too_often(member));
         let failing: Vec<ServerId> = failing.map(Member::server).collect();
         for member in &mut self.members {
             (member.answers, member.failures) = (0, 0);
@@ -74,7 +80,7 @@ impl Balancer {
         }
     }
 
-    fn fails(&self, member: &Member) -> bool {
+    fn fails_too_often(&self, member: &Member) -> bool {
         let Ejection { failure_percent, least_answers, .. } = self.config.ejection;
         let (answers, failures) = (u64::from(member.answers), u64::from(member.failures));
         0 < failure_percent
@@ -82,14 +88,14 @@ impl Balancer {
             && u64::from(failure_percent) * answers <= 100 * failures
     }
 
-    /// Whether `server` has failed too many times in a row.
+    /// Returns true if `server` has failed too many times in a row.
     pub(super) fn is_outlier(&self, server: ServerId) -> bool {
         let limit = self.config.ejection.failures_in_a_row;
         let member = self.members.iter().find(|member| member.server() == server);
         0 < limit && member.is_some_and(|member| limit <= member.failures_in_a_row)
     }
 
-    /// Leaves `server` out for a while, unless too many are or no other serves.
+    /// Ejects `server`, unless too many targets are ejected or no other one serves.
     pub(super) fn eject(&mut self, now: Timestamp, server: ServerId) {
         let (config, ejection) = (self.config, self.config.ejection);
         let is_out = |member: &Member| member.ejected_until.is_some_and(|until| now < until);

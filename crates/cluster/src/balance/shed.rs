@@ -1,51 +1,50 @@
-//! Refusing some requests so that the others are answered.
+//! Load shedding: refusing some requests so that the others are answered.
 //!
-//! What the serving targets can carry shrinks when one is lost. Requests are then refused in the
-//! order of their priority: of each priority, requests are admitted up to its share of the
-//! capacity, so the last part is there for the critical ones alone.
+//! The capacity shrinks when a serving target is lost. Requests of each priority may fill only
+//! their share of it, so the last part is left for critical ones.
 
-/// How much a request matters. What matters less is refused first.
+/// The importance of a request. The least important are refused first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum Priority {
-    /// Nobody waits for it: prefetching, reports, backfills. Refused first.
+    /// Nobody waits for it: prefetching, reports, backfills.
     Sheddable,
-    /// Somebody waits for it. Refused next.
+    /// Somebody waits for it.
     #[default]
     Normal,
-    /// Others depend on it: payments, health of the cluster. Refused last.
+    /// Others depend on it: payments, the health of the cluster.
     Critical,
 }
 
-/// How much of the capacity requests of each priority may fill, in a hundred.
+/// The percentage of the capacity that requests of each priority may fill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Shares {
-    /// Admitted while less than this is in flight.
+    /// For [`Priority::Sheddable`].
     pub sheddable: u8,
-    /// Admitted while less than this is in flight.
+    /// For [`Priority::Normal`].
     pub normal: u8,
-    /// Admitted while less than this is in flight.
+    /// For [`Priority::Critical`].
     pub critical: u8,
 }
 
 impl Default for Shares {
-    /// 70 %, 90 % and all of it.
+    /// 70 %, 90 % and 100 %.
     fn default() -> Self {
         Self { sheddable: 70, normal: 90, critical: 100 }
     }
 }
 
-/// A request was not sent anywhere. Nothing has changed.
+/// The reason why a request was not sent to any target. The balancer's state is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// No target serves, or none has a share.
+    /// No target serves, or every serving one has weight 0.
     #[error("no target serves")]
     NoTarget,
-    /// The targets that serve have too much to do for a request of this priority.
+    /// The serving targets are too busy for a request of this priority.
     #[error("expected fewer than {limit} requests in flight, found {in_flight}")]
     Overloaded {
-        /// How many there may be for this priority.
+        /// The number of requests in flight from which on this priority is refused.
         limit: u64,
-        /// How many there are.
+        /// The number of requests in flight.
         in_flight: u64,
     },
 }
@@ -60,13 +59,13 @@ impl Shares {
     }
 }
 
-/// Whether there is room for a request, given how many are in flight and how many can be.
+/// Admits a request or refuses it. `load` is the number of requests in flight and the capacity.
 pub(super) fn admit(shares: Shares, priority: Priority, load: (u64, u64)) -> Result<(), Refusal> {
     let (in_flight, capacity) = load;
     if capacity == 0 {
         return Err(Refusal::NoTarget);
     }
-    // Rounded up: a target that can carry one request carries one of any priority.
+    // Rounded up, so that a target with room for one request takes any priority.
     let limit = (capacity * u64::from(shares.of(priority).min(100))).div_ceil(100);
     if limit <= in_flight { Err(Refusal::Overloaded { limit, in_flight }) } else { Ok(()) }
 }

@@ -1,4 +1,4 @@
-//! Which of several targets gets a request.
+//! The strategies for choosing a target.
 
 use core::cmp::Reverse;
 
@@ -8,31 +8,31 @@ use super::BalancerConfig;
 use super::member::Member;
 use crate::ServerId;
 
-/// How a target is chosen among those that serve and have room.
+/// The way a target is chosen among those that serve and have room.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Strategy {
-    /// Each in turn, whatever its weight.
+    /// Each target in turn, whatever its weight.
     #[default]
     RoundRobin,
-    /// Each in turn, as often as its weight says and evenly spread: weights of 3 and 1 give
+    /// Each target in turn, as often as its weight says and evenly spread: weights of 3 and 1 give
     /// `A A B A`, not `A A A B`.
     Weighted,
-    /// The one with the fewest requests in flight for its weight, the one that had to wait longest
-    /// among equals.
+    /// The target with the fewest requests in flight relative to its weight. Among equals, the one
+    /// that was picked longest ago.
     LeastLoaded,
-    /// The same one for the same key (rendezvous hashing): each target draws lots for the key, as
-    /// many as its weight, and the highest wins. When a target goes, only its keys move; when one
-    /// comes, only the keys that it gets. A target without room passes a key on to the next. A
-    /// request without a key goes by weight.
+    /// The same target for the same key (rendezvous hashing). Each target draws as many lots for
+    /// the key as its weight, and the highest lot wins. When a target goes, only its keys move;
+    /// when one comes, only the keys that it wins. A target without room passes a key on to the
+    /// next one. Requests without a key are spread by weight.
     Affinity,
 }
 
 impl Strategy {
-    /// All of them.
+    /// All strategies.
     pub const ALL: [Self; 4] =
         [Self::RoundRobin, Self::Weighted, Self::LeastLoaded, Self::Affinity];
 
-    /// Its name, as scenarios have it.
+    /// Returns the name used in scenarios.
     pub const fn name(self) -> &'static str {
         match self {
             Self::RoundRobin => "round-robin",
@@ -42,8 +42,7 @@ impl Strategy {
         }
     }
 
-    /// The place of the one chosen in `candidates`, all of which have a share; none if there are
-    /// none.
+    /// Returns the index of the chosen candidate, all of which must have a share.
     pub(super) fn choose(
         self,
         now: Timestamp,
@@ -56,10 +55,10 @@ impl Strategy {
         match (self, key) {
             (Self::RoundRobin, _) => in_turn(candidates, |member| share(member) / weight(member)),
             (Self::LeastLoaded, _) => {
-                let places = 0..candidates.len();
-                places.min_by(|a, b| {
+                let indices = 0..candidates.len();
+                indices.min_by(|a, b| {
                     let (a, b) = (&*candidates[*a], &*candidates[*b]);
-                    // (in flight + 1) / share, crosswise.
+                    // Compares (in flight + 1) / share by cross-multiplication.
                     let load = |one: &Member, other: &Member| {
                         u64::from(one.in_flight + 1) * u64::from(share(other))
                     };
@@ -71,16 +70,16 @@ impl Strategy {
                     let lots = share(member).div_ceil(100);
                     (0..lots).map(|lot| draw(key, member.server(), lot)).max()
                 };
-                let places = 0..candidates.len();
-                places.max_by_key(|place| (lot(candidates[*place]), Reverse(*place)))
+                let indices = 0..candidates.len();
+                indices.max_by_key(|index| (lot(candidates[*index]), Reverse(*index)))
             }
             (Self::Weighted | Self::Affinity, _) => in_turn(candidates, share),
         }
     }
 }
 
-/// Smooth weighting: everybody is credited with its share, the one with the most credit is chosen
-/// and pays what all were credited with.
+/// Smooth weighted round-robin: every candidate is credited with its share, and the one with the
+/// most credit is chosen and pays the sum of all shares.
 fn in_turn(candidates: &mut [&mut Member], share: impl Fn(&Member) -> u32) -> Option<usize> {
     let mut total = 0;
     for member in &mut *candidates {
@@ -88,13 +87,13 @@ fn in_turn(candidates: &mut [&mut Member], share: impl Fn(&Member) -> u32) -> Op
         member.credit += share;
         total += share;
     }
-    let places = 0..candidates.len();
-    let best = places.max_by_key(|place| (candidates[*place].credit, Reverse(*place)))?;
+    let indices = 0..candidates.len();
+    let best = indices.max_by_key(|index| (candidates[*index].credit, Reverse(*index)))?;
     candidates[best].credit -= total;
     Some(best)
 }
 
-/// One of the lots that a server draws for a key.
+/// Returns one of the lots that a server draws for a key.
 const fn draw(key: u64, server: ServerId, lot: u32) -> u64 {
     let ticket = (server.get() as u64 + 1) << 32 | lot as u64;
     Rng::new(Rng::new(key).next_u64() ^ Rng::new(ticket).next_u64()).next_u64()

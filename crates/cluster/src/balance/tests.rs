@@ -21,7 +21,7 @@ fn at(millis: i64) -> Timestamp {
     Timestamp::from_millis(millis)
 }
 
-/// A balancer over targets from `A` on with these weights and room for 1,000 requests each.
+/// Creates a balancer over targets from `A` on, with these weights and room for 1,000 requests.
 fn balancer(strategy: Strategy, weights: &[u8]) -> Balancer {
     let config = BalancerConfig { strategy, ..BalancerConfig::default() };
     Balancer::new(config, targets(weights, 1_000))
@@ -32,7 +32,7 @@ fn targets(weights: &[u8], capacity: u32) -> impl Iterator<Item = Target> {
     servers.zip(weights).map(move |(server, &weight)| Target { server, weight, capacity })
 }
 
-/// The targets of the next requests, which all end at once.
+/// Returns the targets of the next requests, each of which ends at once.
 fn picks(balancer: &mut Balancer, now: i64, count: usize) -> Vec<ServerId> {
     let mut pick = || {
         let server = balancer.pick(at(now), Ask::default()).unwrap();
@@ -211,7 +211,7 @@ fn when_capacity_is_lost_what_matters_least_is_refused_first() {
     }
     balancer.drain(at(0), B);
 
-    // A alone has room for 10 and 4 in flight: 7 sheddable ones may be, 9 normal ones, 10 critical.
+    // `A` has room for 10 and has 4 in flight. The limits are 7 sheddable, 9 normal, 10 critical.
     for _ in 0..3 {
         ask(&mut balancer, Priority::Sheddable).unwrap();
     }
@@ -232,7 +232,7 @@ fn when_capacity_is_lost_what_matters_least_is_refused_first() {
     assert_eq!(ask(&mut balancer, Priority::Critical), Err(Refusal::NoTarget));
 }
 
-/// Where each of 4,000 streams goes.
+/// Returns the target of each of 4,000 streams.
 fn homes(balancer: &mut Balancer) -> BTreeMap<u64, ServerId> {
     (0..4_000)
         .map(|stream| {
@@ -279,7 +279,7 @@ fn a_busy_target_passes_a_key_on_to_the_next() {
 }
 
 #[test]
-fn an_unknown_node_is_ignored_and_of_two_targets_for_a_node_the_last_counts() {
+fn an_unknown_server_is_ignored_and_the_last_target_of_a_server_counts() {
     let twice = [1, 3].map(|capacity| Target { server: A, weight: 1, capacity });
     let mut balancer = Balancer::new(BalancerConfig::default(), twice);
     balancer.finish(at(0), C, Outcome::Failed);
@@ -289,7 +289,7 @@ fn an_unknown_node_is_ignored_and_of_two_targets_for_a_node_the_last_counts() {
     assert_eq!(status.iter().map(|one| one.target.capacity).collect::<Vec<_>>(), [3]);
 }
 
-/// Does something to a balancer, and says what it chose if it was asked.
+/// Does something random to a balancer, and returns its choice if that was a pick.
 fn act(balancer: &mut Balancer, rng: &mut Rng, now: i64) -> Option<Result<ServerId, Refusal>> {
     let server = ServerId::new(u8::try_from(rng.below(5)).unwrap());
     let outcome = if rng.chance(400_000) { Outcome::Failed } else { Outcome::Answered };

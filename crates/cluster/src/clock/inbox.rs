@@ -1,11 +1,11 @@
-//! Taking in what other regions made, in an order in which causes come before effects.
+//! Causal delivery: events of other regions are handed out after their causes.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::{Region, Stamp, VersionVector};
 
-/// Holds back what arrives before something that it had seen.
+/// Holds events back until everything that their regions had seen before them has arrived.
 ///
 /// ```
 /// use everview_cluster::clock::{Inbox, Region, Stamp, VersionVector};
@@ -28,49 +28,51 @@ pub struct Inbox<T> {
     limit: usize,
 }
 
-/// Too much is held back, and this would have been, too. It was not taken: ask for it again, after
-/// what is missing.
+/// Too many events are held back, and this one would have been, too. It was not accepted: ask for
+/// it again, once the missing events are here.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("expected {expected} of {region} before, found {found}, and {waiting} wait already")]
+#[error(
+    "expected number {expected} of {region} first, found {found}, and {waiting} others already wait"
+)]
 pub struct InboxFull {
     /// The region.
     pub region: Region,
-    /// The number that comes next from there.
+    /// The next number from there.
     pub expected: u64,
-    /// The number that came.
+    /// The number that arrived.
     pub found: u64,
-    /// How many are held back.
+    /// The number of events held back.
     pub waiting: usize,
 }
 
 impl<T> Inbox<T> {
-    /// An inbox that has seen nothing and holds back at most `limit` at once.
+    /// Creates an inbox that has seen nothing and holds back at most `limit` events.
     pub const fn new(limit: usize) -> Self {
         Self { seen: VersionVector::new(), waiting: BTreeMap::new(), limit }
     }
 
-    /// What was given out, or made here.
+    /// Returns which events were handed out or made here.
     pub const fn seen(&self) -> &VersionVector {
         &self.seen
     }
 
-    /// How many are held back.
+    /// Returns the number of events held back.
     pub fn waiting(&self) -> usize {
         self.waiting.len()
     }
 
-    /// Makes an event of `region` here: its number, and what it has seen.
+    /// Records a new event of `region`, made here. Returns its number and what was seen before it.
     pub fn make(&mut self, region: Region) -> (u64, VersionVector) {
         let seen = self.seen.clone();
         (self.seen.advance(region), seen)
     }
 
-    /// Takes in what came, and adds to `ready` what can be given out now. What came before is
-    /// ignored.
+    /// Takes an event that arrived, and adds to `ready` all events that can be handed out now. An
+    /// event that is here already is ignored.
     ///
     /// # Errors
     ///
-    /// If it would have to be held back and there is no room.
+    /// Returns an error if the event would have to be held back and there is no room.
     pub fn offer(
         &mut self,
         stamp: Stamp,
@@ -96,7 +98,8 @@ impl<T> Inbox<T> {
         Ok(())
     }
 
-    /// Whether it is the next of its region, and all that it had seen of the others was given out.
+    /// Returns true if the event is the next one of its region, and every event of other regions
+    /// that it had seen was handed out.
     fn is_ready(&self, region: Region, number: u64, seen: &VersionVector) -> bool {
         number == self.seen.get(region) + 1
             && seen.iter().all(|(other, last)| other == region || last <= self.seen.get(other))

@@ -1,4 +1,4 @@
-//! The logs of all regions as one.
+//! The logs of all regions merged into one.
 
 use alloc::collections::BTreeMap;
 
@@ -6,8 +6,8 @@ use super::Stamp;
 
 /// The events of all regions in the order of their stamps.
 ///
-/// An event that comes late goes to its place, before others that were there already. Whoever folds
-/// the log rewinds by as many as follow it, and replays.
+/// A late event is inserted before events that were there already. Whoever folds the log rewinds by
+/// the number of events that follow it, and replays.
 ///
 /// ```
 /// use everview_cluster::clock::{HybridTime, MergedLog, Region, Stamp};
@@ -34,7 +34,7 @@ impl<T> Default for MergedLog<T> {
 }
 
 impl<T> MergedLog<T> {
-    /// Puts an event in its place, and says how many events follow it; none if it is there already.
+    /// Inserts an event. Returns the number of events after it, or `None` if it is there already.
     pub fn insert(&mut self, stamp: Stamp, event: T) -> Option<usize> {
         if self.0.contains_key(&stamp) {
             return None;
@@ -43,22 +43,22 @@ impl<T> MergedLog<T> {
         Some(self.from(stamp).count() - 1)
     }
 
-    /// The events in order.
+    /// Returns the events in order.
     pub fn iter(&self) -> impl Iterator<Item = (&Stamp, &T)> {
         self.0.iter()
     }
 
-    /// The events from this stamp on, in order.
+    /// Returns the events from this stamp on, in order.
     pub fn from(&self, from: Stamp) -> impl Iterator<Item = (&Stamp, &T)> {
         self.0.range(from..)
     }
 
-    /// How many events there are.
+    /// Returns the number of events.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether there are none.
+    /// Returns true if there are no events.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

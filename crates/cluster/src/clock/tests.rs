@@ -118,15 +118,15 @@ fn vectors() -> impl Strategy<Value = VersionVector> {
     prop::collection::vec(0_u64..4, 0..4).prop_map(|numbers| vector(&numbers))
 }
 
-/// Something that a region made.
+/// An event that a region made.
 #[derive(Debug, Clone)]
 struct Made {
     stamp: Stamp,
     seen: VersionVector,
 }
 
-/// What three regions make whose clocks differ by up to two seconds, and which hear of each other
-/// now and then.
+/// Returns the events of three regions that hear of each other now and then. Their clocks differ by
+/// up to two seconds.
 fn history(seed: u64) -> Vec<Made> {
     let mut rng = Rng::new(seed);
     let regions = [1, 2, 3].map(Region::new);
@@ -135,21 +135,21 @@ fn history(seed: u64) -> Vec<Made> {
     let mut inboxes = regions.map(|_| Inbox::new(1_000));
     let mut all: Vec<Made> = Vec::new();
     for step in 0..60 {
-        let place = usize::try_from(rng.below(3)).unwrap();
-        let now = at(step * 50 + skews[place]);
+        let index = usize::try_from(rng.below(3)).unwrap();
+        let now = at(step * 50 + skews[index]);
         if rng.chance(500_000) {
-            let (number, known) = inboxes[place].make(regions[place]);
-            let time = clocks[place].tick(now);
-            all.push(Made { stamp: Stamp { time, region: regions[place], number }, seen: known });
+            let (number, known) = inboxes[index].make(regions[index]);
+            let time = clocks[index].tick(now);
+            all.push(Made { stamp: Stamp { time, region: regions[index], number }, seen: known });
         } else {
-            // All that there is reaches the region, in any order.
+            // All events so far reach the region, in random order.
             let (mut ready, mut letters) = (vec![], all.clone());
             letters.sort_by_cached_key(|_| rng.next_u64());
             for made in letters {
-                clocks[place].hear(now, made.stamp.time).unwrap();
-                inboxes[place].offer(made.stamp, made.seen, made.stamp, &mut ready).unwrap();
+                clocks[index].hear(now, made.stamp.time).unwrap();
+                inboxes[index].offer(made.stamp, made.seen, made.stamp, &mut ready).unwrap();
             }
-            assert_eq!(inboxes[place].waiting(), 0);
+            assert_eq!(inboxes[index].waiting(), 0);
         }
     }
     all

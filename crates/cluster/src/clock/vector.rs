@@ -1,4 +1,4 @@
-//! How much of each region's log somebody has.
+//! Version vectors: the part of each region's log that is known.
 
 use alloc::collections::BTreeMap;
 use core::cmp::Ordering;
@@ -6,17 +6,17 @@ use core::fmt;
 
 use super::{Region, Stamp};
 
-/// The number of the last event of each region that was seen.
+/// The number of the last event seen of each region.
 ///
-/// It grows by whole beginnings of logs: who has seen an event has seen all earlier ones of its
-/// region, and all that these had seen. [`super::Inbox`] sees to that.
+/// Only whole beginnings of logs are seen: with an event, all earlier ones of its region are seen,
+/// and everything that those had seen. [`super::Inbox`] makes sure of that.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct VersionVector(
-    /// No region with 0, so that equal vectors are equal maps.
+    /// Without regions at 0, so that equal vectors are equal maps.
     BTreeMap<Region, u64>,
 );
 
-/// How two things stand to each other in cause and effect.
+/// The relation of two things in cause and effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Causality {
     /// The other had seen this one.
@@ -30,41 +30,41 @@ pub enum Causality {
 }
 
 impl VersionVector {
-    /// Nothing was seen.
+    /// Creates a vector that has seen nothing.
     pub const fn new() -> Self {
         Self(BTreeMap::new())
     }
 
-    /// The number of the last event of `region` that was seen; 0 if none was.
+    /// Returns the number of the last event seen of `region`, or 0.
     pub fn get(&self, region: Region) -> u64 {
         self.0.get(&region).copied().unwrap_or(0)
     }
 
-    /// Sees the next event of `region`, and says which number it has.
+    /// Marks the next event of `region` as seen and returns its number.
     pub fn advance(&mut self, region: Region) -> u64 {
         let number = self.0.entry(region).or_default();
         *number += 1;
         *number
     }
 
-    /// Sees the events of `region` up to this number.
+    /// Marks the events of `region` up to this number as seen.
     pub fn see(&mut self, region: Region, number: u64) {
         if self.get(region) < number {
             self.0.insert(region, number);
         }
     }
 
-    /// Whether an event was seen.
+    /// Returns true if the event was seen.
     pub fn has_seen(&self, stamp: &Stamp) -> bool {
         stamp.number <= self.get(stamp.region)
     }
 
-    /// Whether everything that `other` has seen was seen.
+    /// Returns true if everything that `other` has seen was seen here, too.
     pub fn includes(&self, other: &Self) -> bool {
         other.0.iter().all(|(region, number)| *number <= self.get(*region))
     }
 
-    /// How this one stands to the other.
+    /// Returns the relation of this vector to `other`.
     pub fn compare(&self, other: &Self) -> Causality {
         match (other.includes(self), self.includes(other)) {
             (true, true) => Causality::Equal,
@@ -74,14 +74,14 @@ impl VersionVector {
         }
     }
 
-    /// Sees what `other` has seen.
+    /// Adds everything that `other` has seen.
     pub fn merge(&mut self, other: &Self) {
         for (&region, &number) in &other.0 {
             self.see(region, number);
         }
     }
 
-    /// Forgets what `other` has not seen, so that what is left was seen by both.
+    /// Keeps only what `other` has seen, too.
     pub fn meet(&mut self, other: &Self) {
         self.0.retain(|region, number| {
             *number = (*number).min(other.get(*region));
@@ -89,14 +89,14 @@ impl VersionVector {
         });
     }
 
-    /// The regions of which anything was seen, in order.
+    /// Returns the regions of which anything was seen, in order, with the last number.
     pub fn iter(&self) -> impl Iterator<Item = (Region, u64)> {
         self.0.iter().map(|(region, number)| (*region, *number))
     }
 }
 
 impl PartialOrd for VersionVector {
-    /// None if they are concurrent.
+    /// Returns `None` if they are concurrent.
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         match self.compare(other) {
             Causality::Before => Some(Ordering::Less),
@@ -118,7 +118,7 @@ impl FromIterator<(Region, u64)> for VersionVector {
 }
 
 impl fmt::Display for VersionVector {
-    /// As `{1: 3, 2: 5}`.
+    /// Writes `{1: 3, 2: 5}`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut map = f.debug_map();
         for (region, number) in &self.0 {

@@ -1,4 +1,4 @@
-//! Changes by region, and which of them nobody knew of yet.
+//! Changes grouped by region, to find those that are in conflict.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -7,15 +7,15 @@ use alloc::vec::Vec;
 use super::Change;
 use crate::clock::{Region, VersionVector};
 
-/// Some of the changes of a row: those of each region, in the order it made them.
+/// Some changes of a row, by region and in the order in which each region made them.
 ///
-/// A region knows its own changes, so of each region only the last one can be unknown to all others.
-/// That is why looking for conflicts takes time for the regions, not for the changes.
+/// A region has seen its own changes, so only the last one of each region can be unseen by all
+/// others. That is why the search for conflicts depends on the number of regions, not of changes.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Lines<'a>(BTreeMap<Region, Vec<&'a Arc<Change>>>);
 
 impl<'a> FromIterator<&'a Arc<Change>> for Lines<'a> {
-    /// From changes that come in the order of each region.
+    /// Expects the changes of each region in order.
     fn from_iter<I: IntoIterator<Item = &'a Arc<Change>>>(changes: I) -> Self {
         let mut lines = Self::default();
         for change in changes {
@@ -26,12 +26,11 @@ impl<'a> FromIterator<&'a Arc<Change>> for Lines<'a> {
 }
 
 impl<'a> Lines<'a> {
-    /// All of them, by region.
     pub(super) fn iter(&self) -> impl Iterator<Item = &'a Arc<Change>> {
         self.0.values().flatten().copied()
     }
 
-    /// Those that were not seen by `seen`, by region.
+    /// Returns the changes that `seen` does not include, by region.
     pub(super) fn unseen_by(&self, seen: &VersionVector) -> impl Iterator<Item = &'a Arc<Change>> {
         self.0.iter().flat_map(move |(region, line)| {
             let known = seen.get(*region);
@@ -39,7 +38,7 @@ impl<'a> Lines<'a> {
         })
     }
 
-    /// Of those within `horizon`, the ones that no other one had seen, in the agreed order.
+    /// Returns the changes within `horizon` that no other one within it had seen, in agreed order.
     pub(super) fn tips(&self, horizon: Option<&VersionVector>) -> Vec<&'a Arc<Change>> {
         let last = |(region, line): (&Region, &Vec<&'a Arc<Change>>)| {
             let known = horizon.map_or(u64::MAX, |seen| seen.get(*region));

@@ -1,4 +1,4 @@
-//! What a view does about conflicts.
+//! The policies and rules for resolving conflicts.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -10,39 +10,40 @@ use everview_core::Value;
 use super::{Change, Deed, Version, Write};
 use crate::clock::Region;
 
-/// What a view's rows show when changes are in conflict.
+/// The way the rows of a view are resolved.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Policy {
-    /// The whole row is the last writer's. Its fields can only be [`Write::Put`].
+    /// The last writer wins the whole row. Its fields can only be [`Write::Put`].
     LastWriterWins,
     /// Each field is resolved on its own.
     ByField {
-        /// By this rule.
+        /// The rule for all other fields.
         rule: Rule,
-        /// But these by theirs.
+        /// The rules of single fields.
         fields: BTreeMap<Arc<str>, Rule>,
     },
 }
 
-/// What a field shows when writes to it are in conflict.
+/// The way a field is resolved when writes to it are in conflict.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Rule {
-    /// What was written last in the agreed order.
+    /// The last write in the agreed order wins.
     LastWriterWins,
-    /// Writes only [`Write::Add`], so all of them count (a PN-counter).
+    /// The sum of all amounts (a PN-counter). Accepts only [`Write::Add`].
     Counter,
-    /// Writes only [`Write::Insert`] and [`Write::Remove`]; a remove takes away what it had seen, so
-    /// an insert that it had not seen stays (an OR-set).
+    /// The set of inserted values (an OR-set). Accepts only [`Write::Insert`] and
+    /// [`Write::Remove`]. A remove takes away the inserts it had seen; others stay.
     Set,
-    /// What a function makes of the versions.
+    /// A function decides.
     Custom(Custom),
-    /// What was there before them, until somebody writes knowing of all of them.
+    /// A person decides. The value from before the conflict shows until somebody who has seen all
+    /// versions writes again.
     Open,
 }
 
-/// A function that resolves conflicts, with the name that it is shown by.
+/// A function that resolves conflicts, with a name to show.
 ///
-/// It is given the versions in the agreed order and must look at nothing else, or regions differ.
+/// It gets the versions in the agreed order, and must depend on nothing else, or regions differ.
 #[derive(Clone)]
 pub struct Custom {
     name: Arc<str>,
@@ -51,51 +52,50 @@ pub struct Custom {
 
 type Resolve = dyn Fn(&str, &[Version]) -> Resolution + Send + Sync;
 
-/// What a [`Custom`] function makes of versions.
+/// The decision of a [`Custom`] function.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Resolution {
-    /// The one at this place prevails. If there is none, it is as [`Resolution::Open`].
+    /// The version with this index prevails. If there is none, the conflict stays open.
     Keep(usize),
-    /// This takes the place of all of them.
+    /// This value replaces all versions.
     Value(Value),
     /// A person has to decide.
     Open,
 }
 
-/// A change was not taken. The row is as it was.
+/// The reason why a change was refused. The row is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ChangeError {
-    /// It does what the policy has no rule for.
+    /// The policy has no rule for what the change does.
     #[error("expected the field `{field}` to be {expected}, found it {found}")]
     Rule {
         /// The field.
         field: Arc<str>,
-        /// What can be done to it.
+        /// The operations that its rule allows.
         expected: &'static str,
-        /// What the change does to it.
+        /// The operation of the change.
         found: &'static str,
     },
-    /// It claims to have been made knowing of itself, or of what its region made later.
+    /// The change claims to have seen itself, or a later change of its region.
     #[error("expected to have seen fewer than {expected} of {region}, found {found}")]
     SeesItself {
         /// The region that made it.
         region: Region,
         /// Its own number.
         expected: u64,
-        /// How many of its region's it claims to have seen.
+        /// The number of changes of its region that it claims to have seen.
         found: u64,
     },
 }
 
 impl Policy {
-    /// Each field by itself, the last writer wins.
+    /// Each field on its own; the last writer wins.
     pub const fn by_field() -> Self {
         Self::ByField { rule: Rule::LastWriterWins, fields: BTreeMap::new() }
     }
 
-    /// This policy, with a rule of its own for a field. A policy for the whole row becomes one by
-    /// field.
+    /// Adds a rule for a field. A policy for the whole row becomes one by field.
     pub fn with(self, field: &str, rule: Rule) -> Self {
         let (others, mut fields) = match self {
             Self::LastWriterWins => (Rule::LastWriterWins, BTreeMap::new()),
@@ -112,7 +112,7 @@ impl Policy {
         }
     }
 
-    /// Whether the change does only what there are rules for.
+    /// Checks that the policy has a rule for everything the change does.
     pub(crate) fn check(&self, change: &Change) -> Result<(), ChangeError> {
         let (region, expected) = (change.stamp.region, change.stamp.number);
         let found = change.seen.get(region);
@@ -154,7 +154,7 @@ impl Write {
 }
 
 impl Custom {
-    /// A function under a name.
+    /// Creates a rule from a name and a function.
     ///
     /// ```
     /// use everview_cluster::conflict::{Custom, Policy, Resolution, Rule};
@@ -177,7 +177,7 @@ impl Custom {
         (self.resolve)(field, versions)
     }
 
-    /// The name that it is shown by.
+    /// Returns the name.
     pub fn name(&self) -> String {
         (*self.name).into()
     }
@@ -190,7 +190,7 @@ impl fmt::Debug for Custom {
 }
 
 impl PartialEq for Custom {
-    /// By name: what a function does cannot be compared.
+    /// Compares names, since functions cannot be compared.
     fn eq(&self, other: &Self) -> bool {
         self.name == other.name
     }

@@ -1,4 +1,4 @@
-//! What was in conflict and how it ended, for people.
+//! Conflicts and their outcomes, as shown to people.
 
 use alloc::format;
 use alloc::string::String;
@@ -11,19 +11,18 @@ use everview_core::Value;
 use super::Change;
 use crate::clock::Stamp;
 
-/// Changes that were made without knowing of each other and touched the same.
+/// Concurrent changes that touched the same data.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Conflict {
-    /// The field they wrote to; none if it is about the whole row.
+    /// The field they wrote to; `None` if the conflict is about the whole row.
     pub field: Option<Arc<str>>,
-    /// What was written, in the agreed order: two at least.
+    /// The versions in conflict, at least two, in the agreed order.
     pub versions: Vec<Version>,
-    /// By what it was decided.
+    /// The rule that decided it.
     pub basis: Basis,
-    /// How.
+    /// The decision.
     pub outcome: Outcome,
-    /// The first change that was made knowing of all of them. A conflict that was left open is
-    /// closed by it.
+    /// The first change that had seen all versions. It closes a conflict that was left open.
     pub settled: Option<Stamp>,
 }
 
@@ -32,41 +31,41 @@ pub struct Conflict {
 pub struct Version {
     /// The change.
     pub change: Arc<Change>,
-    /// What it wrote to the field; none if the conflict is about the whole row.
+    /// The value that it wrote to the field; `None` if the conflict is about the whole row.
     pub value: Option<Value>,
 }
 
-/// By what a conflict was decided.
+/// The rule that decided a conflict.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Basis {
     /// The last one in the agreed order prevails.
     LastWriterWins,
-    /// A delete leaves alone what it had not seen.
+    /// A delete does not remove what it had not seen.
     UnseenByDelete,
-    /// A function with this name.
+    /// The function with this name.
     Custom(Arc<str>),
-    /// It is left to a person.
+    /// A person has to decide.
     Person,
 }
 
-/// How a conflict was decided.
+/// The decision about a conflict.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
-    /// These prevail.
+    /// These versions prevail.
     Kept(Vec<Stamp>),
-    /// This took the place of all of them.
+    /// This value replaced all versions.
     Merged(Value),
-    /// It was not.
+    /// It was not decided.
     Open,
 }
 
 impl Conflict {
-    /// Whether a person still has to decide.
+    /// Returns true if a person still has to decide.
     pub fn is_open(&self) -> bool {
         self.outcome == Outcome::Open && self.settled.is_none()
     }
 
-    /// The versions that do not show, in the agreed order: none as long as nothing was decided.
+    /// Returns the versions that do not show, in the agreed order; none before a decision.
     pub fn overruled(&self) -> impl Iterator<Item = &Version> {
         self.versions.iter().filter(|version| match &self.outcome {
             Outcome::Kept(kept) => !kept.contains(&version.change.stamp),
@@ -75,7 +74,7 @@ impl Conflict {
         })
     }
 
-    /// Why it was decided so.
+    /// Returns the reason for the decision in words.
     pub fn reason(&self) -> String {
         let count = self.versions.len();
         let kept = match &self.outcome {

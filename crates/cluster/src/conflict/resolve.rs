@@ -1,4 +1,4 @@
-//! From the changes of a row to what it shows.
+//! Computes what a row shows from its changes.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
@@ -16,13 +16,13 @@ use crate::clock::{Causality, Stamp, VersionVector};
 
 type Tips<'a> = Vec<&'a Arc<Change>>;
 
-/// The whole row is the last writer's: what it had seen, in the same way, and its change.
+/// Resolves the whole row: the last writer's change, on top of what that writer had seen.
 pub(super) fn whole(lines: &Lines<'_>) -> Resolved {
     let mut chain = Vec::new();
     let mut last = lines.tips(None).pop();
     while let Some(change) = last {
         chain.push(change);
-        // Whatever a change claims to have seen, the chain goes back in time only.
+        // This ends whatever a change claims to have seen, since the chain only goes back in time.
         last = lines.tips(Some(&change.seen)).pop().filter(|earlier| earlier.stamp < change.stamp);
     }
     let mut fields: Option<BTreeMap<Arc<str>, Field>> = None;
@@ -39,12 +39,13 @@ pub(super) fn whole(lines: &Lines<'_>) -> Resolved {
             }
         }
     }
-    let conflicts = meetings(lines).into_iter().filter_map(|(tips, settled)| {
+    let conflicts = find_conflicts(lines).into_iter().filter_map(|(tips, settled)| {
         let kept = *tips.last()?;
         let horizon = settled.map(|by| &by.seen);
         let within =
             |change: &&Arc<Change>| horizon.is_none_or(|seen| seen.has_seen(&change.stamp));
-        // With the last one of a region all went that it was the last of.
+        // Together with the last change of a region, everything before it is overruled that the
+        // winner had not seen.
         let mut versions: Vec<_> =
             lines.unseen_by(&kept.seen).filter(within).map(whole_row).collect();
         versions.sort_by_key(|version| version.change.stamp);
@@ -59,9 +60,8 @@ pub(super) fn whole(lines: &Lines<'_>) -> Resolved {
     Resolved { fields, conflicts: in_order(conflicts.collect()) }
 }
 
-/// Each field on its own.
 pub(super) fn by_field(policy: &Policy, lines: &Lines<'_>) -> Resolved {
-    // What a delete had seen is gone.
+    // Everything that a delete had seen is removed.
     let (mut gone, mut conflicts) = (VersionVector::new(), Vec::new());
     for delete in lines.iter().filter(|change| change.is_delete()) {
         gone.merge(&delete.seen);
@@ -84,9 +84,9 @@ pub(super) fn by_field(policy: &Policy, lines: &Lines<'_>) -> Resolved {
             Rule::Set => Some(set(&name, &writes)),
             rule => {
                 let lines = writes.into_iter().collect();
-                let met = meetings(&lines);
+                let met = find_conflicts(&lines);
                 conflicts.extend(met.iter().map(|(tips, by)| decide(&name, rule, tips, *by)));
-                shown(&name, rule, &lines)
+                put_field(&name, rule, &lines)
             }
         };
         fields.extend(shown.map(|shown| (name, shown)));
@@ -94,9 +94,9 @@ pub(super) fn by_field(policy: &Policy, lines: &Lines<'_>) -> Resolved {
     Resolved { fields: is_there.then_some(fields), conflicts: in_order(conflicts) }
 }
 
-/// Where changes met that had not seen each other: before somebody who knew of them all made the
-/// next change, or nobody has yet.
-fn meetings<'a>(lines: &Lines<'a>) -> Vec<(Tips<'a>, Option<&'a Arc<Change>>)> {
+/// Finds all conflicts: sets of changes that had not seen each other. With each comes the first
+/// later change that had seen all of them, if there is one.
+fn find_conflicts<'a>(lines: &Lines<'a>) -> Vec<(Tips<'a>, Option<&'a Arc<Change>>)> {
     let mut met: BTreeMap<Vec<Stamp>, (Tips<'a>, Option<&'a Arc<Change>>)> = BTreeMap::new();
     let mut knowing: Vec<_> = lines.iter().collect();
     knowing.sort_by_key(|change| change.stamp);
@@ -110,7 +110,7 @@ fn meetings<'a>(lines: &Lines<'a>) -> Vec<(Tips<'a>, Option<&'a Arc<Change>>)> {
     met.into_values().collect()
 }
 
-/// The conflict of a delete with what it had not seen, if there is one.
+/// Returns the conflict of a delete with the changes it had not seen, if there are any.
 fn against_delete(lines: &Lines<'_>, delete: &Arc<Change>) -> Option<Conflict> {
     let is_unseen = |change: &&Arc<Change>| {
         !change.is_delete() && delete.compare(change) == Causality::Concurrent
@@ -130,7 +130,6 @@ fn against_delete(lines: &Lines<'_>, delete: &Arc<Change>) -> Option<Conflict> {
     Some(Conflict { field: None, versions, basis, outcome, settled })
 }
 
-/// How the writes to a field that met are decided.
 fn decide(name: &Arc<str>, rule: &Rule, tips: &Tips<'_>, by: Option<&Arc<Change>>) -> Conflict {
     let value = |change: &Arc<Change>| put(change, name).cloned();
     let version =
@@ -149,15 +148,15 @@ fn decide(name: &Arc<str>, rule: &Rule, tips: &Tips<'_>, by: Option<&Arc<Change>
             };
             (Basis::Custom(custom.name().into()), outcome)
         }
-        // The others are not decided here: they have no conflicts.
+        // Counters and sets have no conflicts.
         _ => (Basis::LastWriterWins, Outcome::Kept(last.into_iter().collect())),
     };
     let settled = by.map(|by| by.stamp);
     Conflict { field: Some(name.clone()), versions, basis, outcome, settled }
 }
 
-/// What a field shows that is put.
-fn shown(name: &Arc<str>, rule: &Rule, lines: &Lines<'_>) -> Option<Field> {
+/// Returns the value of a field under a rule that is not a counter or a set.
+fn put_field(name: &Arc<str>, rule: &Rule, lines: &Lines<'_>) -> Option<Field> {
     let mut horizon: Option<VersionVector> = None;
     let chosen = loop {
         let tips = lines.tips(horizon.as_ref());
@@ -169,7 +168,7 @@ fn shown(name: &Arc<str>, rule: &Rule, lines: &Lines<'_>) -> Option<Field> {
             Outcome::Kept(kept) => {
                 break tips.iter().find(|change| kept.contains(&change.stamp)).copied();
             }
-            // What all of them had seen is not disputed, unless it was by others before.
+            // An open conflict shows what all versions had seen, unless that is in conflict, too.
             Outcome::Open => {
                 let common = horizon.get_or_insert_with(|| tips[0].seen.clone());
                 for change in tips {
@@ -188,7 +187,6 @@ fn put<'a>(change: &'a Change, name: &str) -> Option<&'a Value> {
     }
 }
 
-/// The sum of all that was added.
 fn counter(name: &str, writes: &Tips<'_>) -> Field {
     let added = |change: &&Arc<Change>| match change.write(name) {
         Some(Write::Add(amount)) => i128::from(*amount),
@@ -199,7 +197,7 @@ fn counter(name: &str, writes: &Tips<'_>) -> Field {
     Field::Value(i64::try_from(sum).map_or_else(|_| large(), Value::Int))
 }
 
-/// What was inserted, but for what a remove had seen.
+/// Returns the inserted values without those whose insert a remove had seen.
 fn set(name: &str, writes: &Tips<'_>) -> Field {
     let mut removed: BTreeMap<&Value, VersionVector> = BTreeMap::new();
     for change in writes {

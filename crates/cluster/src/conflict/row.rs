@@ -1,4 +1,4 @@
-//! A row with all that was done to it.
+//! A row with all changes made to it.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
@@ -10,26 +10,26 @@ use everview_core::Value;
 use super::{Change, ChangeError, Conflict, Policy};
 use crate::clock::Region;
 
-/// A row of a view that several regions write to: the changes that they made to it.
+/// A row of a view that several regions write to, as the set of their changes.
 ///
-/// It keeps all of them: as long as a region may still send something that had not seen a change,
-/// that change may come to be in conflict.
+/// The row keeps every change. A region may still send one that had not seen it, and the two are
+/// then in conflict.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Row {
     policy: Arc<Policy>,
     changes: BTreeMap<(Region, u64), Arc<Change>>,
 }
 
-/// What a row shows, and what it does not.
+/// The resolved state of a row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Resolved {
-    /// The fields; none if there is no row.
+    /// The fields; `None` if the row does not exist.
     pub fields: Option<BTreeMap<Arc<str>, Field>>,
-    /// What is or was in conflict, the earliest in the agreed order first.
+    /// All conflicts, open or decided, in the agreed order.
     pub conflicts: Vec<Conflict>,
 }
 
-/// What a field shows.
+/// The resolved state of a field.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Field {
     /// A value.
@@ -55,16 +55,17 @@ impl fmt::Display for Field {
 }
 
 impl Row {
-    /// A row that nothing was done to.
+    /// Creates a row without changes.
     pub const fn new(policy: Arc<Policy>) -> Self {
         Self { policy, changes: BTreeMap::new() }
     }
 
-    /// Takes in a change. One that is there already is ignored.
+    /// Adds a change. One that the row already has is ignored.
     ///
     /// # Errors
     ///
-    /// If the change does to a field what its rule does not allow, or cannot have seen what it says.
+    /// Returns an error if the rule of a field does not allow the change, or if the change claims
+    /// to have seen itself.
     pub fn insert(&mut self, change: Change) -> Result<(), ChangeError> {
         self.policy.check(&change)?;
         let key = (change.stamp.region, change.stamp.number);
@@ -72,19 +73,19 @@ impl Row {
         Ok(())
     }
 
-    /// Takes in what another region knows of the row, which has the same policy.
+    /// Adds all changes that another region has of the same row. Both must have the same policy.
     pub fn merge(&mut self, other: &Self) {
         for (key, change) in &other.changes {
             self.changes.entry(*key).or_insert_with(|| change.clone());
         }
     }
 
-    /// The changes, by region and in the order it made them.
+    /// Returns the changes by region, each region's in order.
     pub fn changes(&self) -> impl Iterator<Item = &Arc<Change>> {
         self.changes.values()
     }
 
-    /// What the row shows, and what is or was in conflict.
+    /// Resolves the row and its conflicts.
     pub fn resolve(&self) -> Resolved {
         let lines = self.changes.values().collect();
         match &*self.policy {

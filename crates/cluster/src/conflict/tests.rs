@@ -14,8 +14,8 @@ use super::{
 };
 use crate::clock::{Causality, HybridTime, Region, Stamp};
 
-/// The number `number` of a region, made at `number` times ten plus the region, having seen so many
-/// of region 1 and 2.
+/// Creates a change of a region. Its time is ten times its number plus the region, and `seen` is
+/// the number of changes seen of regions 1 and 2.
 fn change(region: u8, number: u64, seen: [u64; 2], deed: Deed) -> Change {
     let wall = Timestamp::from_millis(i64::try_from(number).unwrap() * 10 + i64::from(region));
     let stamp = Stamp { time: HybridTime { wall, count: 0 }, region: Region::new(region), number };
@@ -43,7 +43,7 @@ fn row(policy: Policy, changes: impl IntoIterator<Item = Change>) -> Row {
     row
 }
 
-/// The fields as texts.
+/// Returns the fields as text.
 fn fields(resolved: &Resolved) -> Option<Vec<String>> {
     let shown = |(name, field): (&Arc<str>, &Field)| match field {
         Field::Value(value) => alloc::format!("{name} {value}"),
@@ -60,7 +60,8 @@ fn shows(resolved: &Resolved, expected: &[&str]) {
     assert_eq!(fields(resolved), Some(expected));
 }
 
-/// Each conflict: its field, its versions as region and value, and why it was decided so.
+/// Returns each conflict as text: its field, its versions as region, number and value, and the
+/// reason for the decision.
 fn told(resolved: &Resolved) -> Vec<String> {
     let told = resolved.conflicts.iter().map(|conflict| {
         let field = conflict.field.as_deref().unwrap_or("row");

@@ -1,11 +1,11 @@
-//! When a node was heard, and how long it may be quiet after that.
+//! The intervals between a node's heartbeats, and how long it may be quiet after the last one.
 
 use alloc::collections::VecDeque;
 
 use super::phi;
 use crate::Timing;
 
-/// The times between the last heartbeats of a node, in microseconds.
+/// The last intervals between heartbeats of a node, in microseconds.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Arrivals {
     intervals: VecDeque<u32>,
@@ -13,11 +13,11 @@ pub(crate) struct Arrivals {
     squares: u64,
 }
 
-/// The longest time between two heartbeats that counts: a thousand squares of it can be added.
+/// Longer intervals count as this one. The squares of a thousand of them still fit into a `u64`.
 const LONGEST_MICROS: u32 = 60_000_000;
 
 impl Arrivals {
-    /// As if two heartbeats had come about when they should.
+    /// Begins with two intervals around the configured one, which give a mean and a deviation.
     pub(crate) fn new(timing: &Timing) -> Self {
         let mut arrivals = Self::default();
         if timing.phi().is_some() {
@@ -29,9 +29,9 @@ impl Arrivals {
         arrivals
     }
 
-    /// The node was heard so long after the last time.
+    /// Records that the node was heard `micros` after the last time.
     pub(crate) fn note(&mut self, timing: &Timing, micros: i64) {
-        // What comes between two heartbeats says nothing of how late one of them can be.
+        // Messages between two heartbeats tell nothing about how late a heartbeat can be.
         let is_heartbeat = timing.heartbeat_ms.saturating_mul(500) <= micros;
         if let Some(phi) = timing.phi().filter(|_| is_heartbeat) {
             self.push(micros, usize::from(phi.window.max(2)));
@@ -52,7 +52,7 @@ impl Arrivals {
         }
     }
 
-    /// For how many milliseconds the node may be quiet before it is taken to be down.
+    /// Returns the milliseconds for which the node may be quiet before it counts as down.
     pub(crate) fn patience_ms(&self, timing: &Timing) -> i64 {
         let ceiling = timing.suspicion_ms;
         let Some(z_milli) = timing.phi().and_then(|phi| phi::z_milli(phi.threshold_milli)) else {
@@ -64,16 +64,16 @@ impl Arrivals {
         (expected.saturating_add(late) / 1_000 + 1).clamp(0, ceiling.max(0))
     }
 
-    /// Thousandths of φ after so many microseconds of quiet; none where deadlines alone decide.
+    /// Returns φ in thousandths after `quiet` microseconds, or `None` if only deadlines count.
     pub(crate) fn phi_milli(&self, timing: &Timing, quiet: i64) -> Option<u32> {
         timing.phi()?;
         let (expected, deviation) = self.spread(timing);
         let z_milli = (i128::from(quiet) - i128::from(expected)) * 1_000 / i128::from(deviation);
-        let ends = if z_milli < 0 { i64::MIN } else { i64::MAX };
-        Some(phi::phi_milli(i64::try_from(z_milli).unwrap_or(ends)))
+        let limit = if z_milli < 0 { i64::MIN } else { i64::MAX };
+        Some(phi::phi_milli(i64::try_from(z_milli).unwrap_or(limit)))
     }
 
-    /// When a heartbeat is expected at the latest, and the standard deviation, which is not 0.
+    /// Returns the interval until a heartbeat is due, and the standard deviation, at least 1.
     fn spread(&self, timing: &Timing) -> (i64, i64) {
         let (pause_ms, least_ms) =
             timing.phi().map_or((0, 0), |phi| (phi.pause_ms, phi.deviation_ms));

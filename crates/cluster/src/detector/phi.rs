@@ -1,31 +1,31 @@
-//! How unlikely it is that a node that is quiet is only late.
+//! Phi-accrual failure detection: the longer a node is quiet, the less likely it is only late.
 //!
-//! φ is minus the decimal logarithm of the probability that a heartbeat comes later than this, if
-//! the times between heartbeats are distributed normally: at φ = 1 one suspicion in ten is wrong, at
-//! φ = 8 one in a hundred million. Whole numbers only, so that every platform decides alike.
+//! φ is the negative decimal logarithm of the probability that a heartbeat comes even later, if the
+//! intervals between heartbeats are distributed normally. At φ = 1 one suspicion in ten is wrong,
+//! at φ = 8 one in a hundred million. Whole numbers make every platform decide alike.
 
 use crate::Timing;
 
-/// How phi-accrual failure detection (N. Hayashibara et al., *The φ accrual failure detector*, SRDS
-/// 2004) judges.
+/// The settings of phi-accrual failure detection (N. Hayashibara et al., *The φ accrual failure
+/// detector*, SRDS 2004).
 ///
-/// The names and what is usual are those of Akka (`threshold` 8, `max-sample-size` 1,000,
-/// `min-std-deviation` a tenth of a heartbeat, `acceptable-heartbeat-pause` three of them) and of
-/// Cassandra (`phi_convict_threshold` 8, 1,000 samples), for heartbeats of a second.
+/// The usual values are those of Akka (`threshold` 8, `max-sample-size` 1,000, `min-std-deviation`
+/// a tenth of a heartbeat, `acceptable-heartbeat-pause` three of them) and of Cassandra
+/// (`phi_convict_threshold` 8, 1,000 samples), for heartbeats of a second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Phi {
-    /// A node is taken to be down at this many thousandths of φ; more than 23,000 are never reached.
+    /// The φ in thousandths at which a node counts as down. One above 23,000 is never reached.
     pub threshold_milli: u32,
-    /// How many of the last times between two heartbeats count; from 2 on, 100 to 1,000 are usual.
+    /// The number of intervals that count, at least 2. Usual are 100 to 1,000.
     pub window: u16,
-    /// The least standard deviation, so that a very regular node is not suspected at the first delay.
+    /// The smallest standard deviation, so that a regular node is not suspected at its first delay.
     pub deviation_ms: i64,
-    /// How long a node may pause, beside what was seen of it: a heartbeat that is lost, say.
+    /// An extra pause that is always allowed, for example for a lost heartbeat.
     pub pause_ms: i64,
 }
 
 impl Phi {
-    /// What is usual for a heartbeat every so many milliseconds: φ of 8, 200 samples, and one
+    /// Returns the usual settings for this heartbeat interval: φ of 8, 200 intervals, and one
     /// heartbeat may be lost.
     ///
     /// ```
@@ -44,13 +44,13 @@ impl Phi {
     }
 }
 
-/// How a node that is down is told from one that is late.
+/// The way in which a node that is down is told from one that is late.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Detection {
-    /// It has been quiet for [`Timing::suspicion_ms`].
+    /// The node has been quiet for [`Timing::suspicion_ms`].
     Deadline,
-    /// It has been quiet for longer than is likely after what was heard of it, or for
-    /// [`Timing::suspicion_ms`], whatever comes first.
+    /// The node has been quiet for longer than its earlier heartbeats make likely, or for
+    /// [`Timing::suspicion_ms`], whichever comes first.
     Phi(Phi),
 }
 
@@ -60,14 +60,14 @@ impl Detection {
     }
 }
 
-/// The lowest z in [`TAIL`], in thousandths.
+/// The lowest z in [`TAIL`], in thousandths of a standard deviation.
 const LOWEST: i64 = -3_000;
 
-/// How far two neighbours in [`TAIL`] are apart, in thousandths.
+/// The distance between two entries of [`TAIL`], in thousandths of a standard deviation.
 const STEP: i64 = 250;
 
-/// Millionths of φ at z standard deviations: minus log₁₀ of the upper tail of the normal distribution.
-/// Between two of them a straight line is less than four thousandths off.
+/// φ in millionths at z standard deviations: minus log₁₀ of the upper tail of the normal
+/// distribution. Linear interpolation between two entries is off by less than four thousandths.
 const TAIL: [u32; 53] = [
     587, 1_296, 2_705, 5_342, 9_994, 17_756, 30_029, 48_492, 75_026, 111_611, 160_231, 222_786,
     301_030, 396_538, 510_692, 644_688, 799_546, 976_131, 1_175_177, 1_397_298, 1_643_016,
@@ -77,7 +77,8 @@ const TAIL: [u32; 53] = [
     16_101_290, 17_023_213, 17_971_932, 18_947_464, 19_949_828, 20_979_038, 22_035_108, 23_118_053,
 ];
 
-/// Thousandths of φ at so many thousandths of standard deviations; beyond both ends as at the end.
+/// Returns φ in thousandths at `z_milli` thousandths of a standard deviation. Beyond the table it
+/// returns the value at the table's end.
 pub(super) fn phi_milli(z_milli: i64) -> u32 {
     let above = z_milli.saturating_sub(LOWEST).max(0);
     let index = usize::try_from(above / STEP).unwrap_or(usize::MAX);
@@ -89,7 +90,8 @@ pub(super) fn phi_milli(z_milli: i64) -> u32 {
     u32::try_from(micro / 1_000).unwrap_or(u32::MAX)
 }
 
-/// At how many thousandths of standard deviations φ is so many thousandths; none if it never is.
+/// Returns the thousandths of a standard deviation at which φ reaches `phi_milli` thousandths, or
+/// `None` if it never does.
 pub(super) fn z_milli(phi_milli: u32) -> Option<i64> {
     let micro = i64::from(phi_milli) * 1_000;
     let index = TAIL.partition_point(|&tail| i64::from(tail) < micro);
@@ -100,7 +102,6 @@ pub(super) fn z_milli(phi_milli: u32) -> Option<i64> {
     Some(LOWEST + steps * STEP + (micro - low) * STEP / (high - low))
 }
 
-/// What phi-accrual goes by besides the times that it is told.
 impl Timing {
     pub(super) const fn phi(&self) -> Option<Phi> {
         match self.detection {

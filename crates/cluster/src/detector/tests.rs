@@ -63,7 +63,7 @@ fn a_node_that_is_not_watched_changes_nothing() {
     assert_eq!(detector.next_deadline(), None);
 }
 
-/// A detector that heard A after each of these pauses, from 0 on, and when that was last.
+/// Returns a detector that heard A at 0 and after each pause, and the last of these times.
 fn heard_after(timing: Timing, pauses: impl IntoIterator<Item = i64>) -> (Detector, i64) {
     let mut detector = Detector::new(timing, [A], at(0));
     let mut now = 0;
@@ -75,7 +75,7 @@ fn heard_after(timing: Timing, pauses: impl IntoIterator<Item = i64>) -> (Detect
     (detector, now)
 }
 
-/// For how long A may be quiet.
+/// Returns the time for which A may be quiet.
 fn patience(detector: &Detector, now: i64) -> i64 {
     detector.next_deadline().unwrap().millis_since(at(now))
 }
@@ -147,7 +147,7 @@ fn settings_that_make_no_sense_still_have_the_deadline() {
     assert_eq!(arrivals.phi_milli(&PHI, i64::MIN), Some(0));
 }
 
-/// The upper tail of the normal distribution from `z` on, by Simpson's rule.
+/// Returns the upper tail of the normal distribution from `z` on, by Simpson's rule.
 fn tail(z: f64) -> f64 {
     const STEPS: u32 = 20_000;
     let width = 16.0 / f64::from(STEPS);
@@ -163,7 +163,7 @@ fn the_tail_is_that_of_the_normal_distribution() {
         let expected = -tail(f64::from(z_milli) / 1_000.0).log10() * 1_000.0;
         let found = phi::phi_milli(z_milli.into());
         assert!((expected - f64::from(found)).abs() < 5.0, "{z_milli}: {expected} {found}");
-        // Where it is steep enough, the way back leads to where it began.
+        // Where the curve is steep enough, the inverse leads back to `z`.
         if 0 <= z_milli {
             let back = phi::z_milli(found).unwrap();
             assert!((i64::from(z_milli) - back).abs() <= 4, "{z_milli}: {back}");

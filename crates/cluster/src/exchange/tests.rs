@@ -25,7 +25,7 @@ fn step(site: &mut Site, now: i64, input: SiteInput) -> Vec<SiteOutput> {
     out
 }
 
-/// What is said to a region.
+/// Returns the messages to a region.
 fn said(out: &[SiteOutput], region: u8) -> Vec<SiteMessage> {
     let to_it = |output: &SiteOutput| match output {
         SiteOutput::Send { to, message } if *to == Region::new(region) => Some(message.clone()),

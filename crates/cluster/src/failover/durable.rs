@@ -1,4 +1,4 @@
-//! What a node still has after a crash.
+//! The state of a node that survives a crash.
 
 use alloc::collections::VecDeque;
 use alloc::string::ToString as _;
@@ -11,66 +11,66 @@ use everview_core::{AppendError, Epoch, Log, NewEvent, Position, Rng, Timestamp}
 
 use crate::{Entry, History, Lineage, Term};
 
-/// What a node still has after a crash: its log, the log's history, and the epoch it has promised
-/// to take nothing below.
+/// The state of a node that survives a crash: its log, the log's history, and the epoch below which
+/// it has promised to accept nothing.
 #[derive(Debug, Clone, Default)]
 pub struct Durable {
     pub(crate) log: Log,
     pub(crate) history: History,
     pub(crate) promised: Epoch,
-    /// The last events again, ready to be sent: all that follow the log want them at once.
+    /// The last events, ready to be sent: every follower wants them at once.
     tail: VecDeque<Entry>,
 }
 
-/// How many events are kept ready to be sent.
+/// The number of events that are kept ready to be sent.
 const TAIL: usize = 256;
 
-/// A rewind: the events after `to`, up to `from`, were forgotten.
+/// A rewind: the events after `to`, up to `from`, were removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rewound {
-    /// The last event before.
+    /// The last position before the rewind.
     pub from: Position,
-    /// The last event now.
+    /// The last position after it.
     pub to: Position,
 }
 
-/// What something was decided on.
-pub(super) struct Basis<'a> {
-    /// The epoch of the leader whose log it was, or a beginning of it.
+/// The state on which events were decided, which must still hold when they are appended.
+pub(super) struct AppendCondition<'a> {
+    /// The epoch of the leader whose log was read.
     pub(super) epoch: Epoch,
     pub(super) stream: &'a str,
-    /// How many events the stream had.
+    /// The number of events in the stream.
     pub(super) version: u64,
 }
 
-/// What a rewind took out of a log.
+/// The events that a rewind removed from a log.
 pub(super) struct Forgotten {
     pub(super) rewound: Rewound,
     pub(super) entries: Vec<Entry>,
 }
 
 impl Durable {
-    /// What was found on the disk.
+    /// Creates the state from what was read from disk.
     pub const fn new(log: Log, history: History, promised: Epoch) -> Self {
         Self { log, history, promised, tail: VecDeque::new() }
     }
 
-    /// The log.
+    /// Returns the log.
     pub const fn log(&self) -> &Log {
         &self.log
     }
 
-    /// The history of the log.
+    /// Returns the history of the log.
     pub const fn history(&self) -> &History {
         &self.history
     }
 
-    /// The epoch below which nothing is taken.
+    /// Returns the epoch below which nothing is accepted.
     pub const fn promised(&self) -> Epoch {
         self.promised
     }
 
-    /// The events after a position up to another, on their own; no more than `limit` of them.
+    /// Returns at most `limit` events after one position and up to another.
     pub(crate) fn entries(&self, after: Position, until: Position, limit: usize) -> Vec<Entry> {
         if let Some(first) = self.tail.front().filter(|first| first.position <= after.next()) {
             let skipped = after.next().get() - first.position.get();
@@ -83,7 +83,7 @@ impl Durable {
 
     pub(crate) fn append(&mut self, entry: &Entry) -> Result<(), AppendError> {
         self.log.append(entry.epoch, &entry.event)?;
-        self.keep(entry.clone());
+        self.push_tail(entry.clone());
         Ok(())
     }
 
@@ -92,7 +92,6 @@ impl Durable {
         while self.tail.pop_back_if(|entry| last < entry.position).is_some() {}
     }
 
-    /// Decides a command.
     pub(super) fn decide(
         &mut self,
         bus: &mut CommandBus,
@@ -101,18 +100,18 @@ impl Durable {
     ) -> Result<Outcome, DispatchError> {
         let head = self.log.head();
         let decided = bus.dispatch(&mut self.log, self.promised, now, command);
-        self.keep_after(head);
+        self.push_tail_after(head);
         decided
     }
 
-    /// Appends events that were decided elsewhere, if they were decided on what is there: on the log
-    /// of this term, and on so many events of the stream.
+    /// Appends events that were decided elsewhere, if the condition still holds: the same term, and
+    /// the same version of the stream.
     pub(super) fn append_decided(
         &mut self,
-        basis: &Basis<'_>,
+        condition: &AppendCondition<'_>,
         events: &[NewEvent],
     ) -> Result<Outcome, DispatchError> {
-        let Basis { epoch, stream, version } = *basis;
+        let AppendCondition { epoch, stream, version } = *condition;
         if epoch != self.promised {
             return Err(AppendError::Fenced { expected: self.promised, found: epoch }.into());
         }
@@ -127,25 +126,25 @@ impl Durable {
                 StoreError::Append(error) => error.into(),
                 error => DispatchError::Refused { reason: error.to_string() },
             })?;
-        self.keep_after(head);
+        self.push_tail_after(head);
         Ok(Outcome::Accepted { positions, version: self.log.version(stream) })
     }
 
-    fn keep_after(&mut self, head: Position) {
+    fn push_tail_after(&mut self, head: Position) {
         let appended: Vec<_> = self.log.after(head).map(Entry::from).collect();
         for entry in appended {
-            self.keep(entry);
+            self.push_tail(entry);
         }
     }
 
-    fn keep(&mut self, entry: Entry) {
+    fn push_tail(&mut self, entry: Entry) {
         if self.tail.len() == TAIL {
             self.tail.pop_front();
         }
         self.tail.push_back(entry);
     }
 
-    /// Opens a term of this node's own, at the epoch it has promised.
+    /// Opens a term of this node at the epoch it has promised.
     pub(super) fn open_term(&mut self, rng: &mut Rng) -> Term {
         let (lineage, first) = (Lineage::mint(rng), self.log.head().next());
         let term = Term { lineage, epoch: self.promised, first };
@@ -153,8 +152,7 @@ impl Durable {
         term
     }
 
-    /// Takes what is not in the log with `history` out of this one, so that it is a beginning of
-    /// that one.
+    /// Removes the events that the log with `history` lacks, so that this one is its beginning.
     pub(super) fn rewind_to_shared(&mut self, history: &History) -> Option<Forgotten> {
         let from = self.log.head();
         let to = self.history.parting(from, history);
@@ -167,12 +165,12 @@ impl Durable {
         forgotten
     }
 
-    /// Takes the entries that this log lacks. It must be a beginning of the log with `history`
-    /// already, and reach to the first of them.
+    /// Appends the entries that this log lacks. It must already be a beginning of the log with
+    /// `history`, and reach up to the first entry.
     ///
     /// # Errors
     ///
-    /// Why an entry was not taken. Those before it were.
+    /// Returns the reason why an entry was refused. Those before it were appended.
     pub(super) fn extend(
         &mut self,
         history: &History,

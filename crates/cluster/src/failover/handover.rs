@@ -1,19 +1,19 @@
-//! Handing over on purpose, as before maintenance, without losing a request.
+//! A planned handover, as before maintenance, without losing a request.
 //!
-//! The leader takes no more commands and sends their clients to its heir, waits until the heir has
-//! all of the log and a quorum too, lets go of the lease, and tells the heir once the register has
-//! said that it is free.
+//! The leader refuses new commands and points clients to its heir. It waits until the heir and a
+//! quorum have the whole log, and releases the lease. Once the register has confirmed that the
+//! lease is free, it tells the heir.
 
 use everview_core::{Epoch, Timestamp};
 
-use super::{Context, Node, Part, StepDown};
+use super::{Node, RoleState, StepContext, StepDown};
 use crate::{NodeId, PeerMessage};
 
-/// Who is to lead next.
+/// The node that is to lead next.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Heir {
     pub(super) node: NodeId,
-    /// When the leader gives up on it and leads on.
+    /// When the leader cancels the handover and goes on leading.
     until: Timestamp,
 }
 
@@ -24,20 +24,19 @@ impl Heir {
 }
 
 impl Node {
-    /// Begins to hand over, if this node leads.
-    pub(super) fn hand_over(&mut self, ctx: &mut Context<'_>, to: NodeId) {
+    pub(super) fn hand_over(&mut self, ctx: &mut StepContext<'_>, to: NodeId) {
         let until = ctx.now.plus_millis(self.config.timing.suspicion_ms);
-        if let Part::Leader(leader) = &mut self.part
+        if let RoleState::Leader(leader) = &mut self.state
             && self.config.peers.contains(&to)
         {
             leader.heir = Some(Heir { node: to, until });
         }
     }
 
-    /// Lets go of the lease once the heir has everything; leads on if that takes too long.
-    pub(super) fn pass_on(&mut self, ctx: &mut Context<'_>) {
+    /// Releases the lease once the heir has everything, or cancels a handover that takes too long.
+    pub(super) fn finish_handover(&mut self, ctx: &mut StepContext<'_>) {
         let (head, committed) = (self.durable.log.head(), self.committed);
-        let Part::Leader(leader) = &mut self.part else { return };
+        let RoleState::Leader(leader) = &mut self.state else { return };
         let Some(heir) = leader.heir else { return };
         if heir.until <= ctx.now {
             leader.heir = None;
@@ -46,19 +45,18 @@ impl Node {
         }
     }
 
-    /// The lease is free: the heir is told, if this node has one.
-    pub(super) fn tell_heir(&mut self, ctx: &mut Context<'_>) {
+    pub(super) fn tell_heir(&mut self, ctx: &mut StepContext<'_>) {
         let epoch = self.durable.promised;
-        if let Part::Standby(standby) = &mut self.part
+        if let RoleState::Standby(standby) = &mut self.state
             && let Some(heir) = standby.heir.take()
         {
             ctx.send(heir, PeerMessage::TakeOver { epoch });
         }
     }
 
-    /// Asks for the lease at once, since the leader of `epoch` has let go of it.
-    pub(super) fn take_over(&mut self, ctx: &mut Context<'_>, epoch: Epoch) {
-        if let Part::Standby(standby) = &mut self.part
+    /// Asks for the lease at once, because the leader of `epoch` has released it.
+    pub(super) fn take_over(&mut self, ctx: &mut StepContext<'_>, epoch: Epoch) {
+        if let RoleState::Standby(standby) = &mut self.state
             && epoch == self.durable.promised
         {
             self.leader = None;

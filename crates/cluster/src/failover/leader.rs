@@ -1,34 +1,32 @@
-//! Leading: replicating the log and counting who has it.
+//! The leader: it replicates its log and counts which nodes have it.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use everview_core::{Epoch, Position, Timestamp};
 
-use super::candidate::Hold;
+use super::candidate::HeldLease;
 use super::handover::Heir;
-use super::{Context, Node, Part, Replication, StepDown};
-use crate::{NodeId, PeerMessage, Term, Weakness};
+use super::{Node, Replication, RoleState, StepContext, StepDown};
+use crate::{NodeId, PeerMessage, Term};
 
-/// How far a leader sends ahead of what a standby has confirmed, in events.
+/// The most events that a leader sends ahead of what a standby has confirmed.
 const WINDOW: u64 = 256;
 
-/// What a leader keeps.
 #[derive(Debug, Clone)]
 pub(super) struct Leader {
-    pub(super) hold: Hold,
+    pub(super) lease: HeldLease,
     term: Term,
-    standbys: BTreeMap<NodeId, Progress>,
-    /// Who is to lead next, if it is handing over.
+    standbys: BTreeMap<NodeId, StandbyProgress>,
+    /// The node that is to lead next, during a handover.
     pub(super) heir: Option<Heir>,
 }
 
-/// How far a standby is.
 #[derive(Debug, Clone, Copy)]
-struct Progress {
-    /// Its log ends here, as a beginning of the leader's; not known before its first answer.
+struct StandbyProgress {
+    /// The last position that the standby confirmed; `None` before its first answer.
     confirmed: Option<Position>,
-    /// What was confirmed at the last heartbeat.
+    /// The value of `confirmed` at the last heartbeat.
     confirmed_before: Option<Position>,
     sent: Position,
     heard: Timestamp,
@@ -36,31 +34,31 @@ struct Progress {
 
 impl Leader {
     pub(super) fn new(
-        hold: Hold,
+        lease: HeldLease,
         term: Term,
         standbys: impl Iterator<Item = NodeId>,
         now: Timestamp,
     ) -> Self {
         let sent = term.first.previous();
-        let progress = Progress { confirmed: None, confirmed_before: None, sent, heard: now };
+        let progress =
+            StandbyProgress { confirmed: None, confirmed_before: None, sent, heard: now };
         let standbys = standbys.map(|node| (node, progress)).collect();
-        Self { hold, term, standbys, heir: None }
+        Self { lease, term, standbys, heir: None }
     }
 
     pub(super) fn shift(&mut self, millis: i64) {
-        self.hold.shift(millis);
+        self.lease.shift(millis);
         self.heir = self.heir.map(|heir| heir.shifted(millis));
         for standby in self.standbys.values_mut() {
             standby.heard = standby.heard.plus_millis(millis);
         }
     }
 
-    /// Where a standby's log ends, as a beginning of this node's, if that is known.
     pub(super) fn confirmed(&self, standby: NodeId) -> Option<Position> {
         self.standbys.get(&standby)?.confirmed
     }
 
-    /// The last position that so many nodes have, the leader among them.
+    /// Returns the last position that this number of nodes has, the leader included.
     fn replicated(&self, head: Position, nodes: usize) -> Position {
         let confirmed = self.standbys.values().filter_map(|progress| progress.confirmed);
         let mut heads: Vec<_> = confirmed.chain([head]).collect();
@@ -70,22 +68,22 @@ impl Leader {
 }
 
 impl Node {
-    /// Keeps the standbys going, and steps down when too few of them answer.
-    pub(super) fn lead(&mut self, ctx: &mut Context<'_>, beats: bool) {
-        // Where a quorum decides, a leader without one is in the way of another that may have it.
+    /// Replicates to the standbys, and steps down when too few of them answer.
+    pub(super) fn tick_leader(&mut self, ctx: &mut StepContext<'_>, heartbeat_due: bool) {
+        // With quorum replication, a leader without a quorum blocks another node that may have one.
         let needed = match self.config.replication {
             Replication::Quorum => Replication::Quorum.promises(self.size()),
             Replication::Synchronous | Replication::Asynchronous => 1,
         };
         let suspicion_ms = self.config.timing.suspicion_ms;
-        let Part::Leader(leader) = &mut self.part else { return };
+        let RoleState::Leader(leader) = &mut self.state else { return };
         let standbys = leader.standbys.values();
         let answer = standbys.filter(|one| ctx.now.millis_since(one.heard) < suspicion_ms);
         if answer.count() + 1 < needed {
             self.step_down(ctx, StepDown::NoQuorum);
-        } else if beats {
+        } else if heartbeat_due {
             for progress in leader.standbys.values_mut() {
-                // Nothing came of what was sent a whole heartbeat ago: it is sent again.
+                // Without an answer for a whole heartbeat, the events are sent again.
                 if progress.confirmed == progress.confirmed_before {
                     progress.sent = progress.confirmed.unwrap_or(progress.sent);
                 }
@@ -93,18 +91,18 @@ impl Node {
             }
             self.send_replicas(ctx);
         }
-        self.pass_on(ctx);
+        self.finish_handover(ctx);
     }
 
-    /// Sends every standby what it lacks, or a sign of life.
-    pub(super) fn send_replicas(&mut self, ctx: &mut Context<'_>) {
+    /// Sends each standby the events it lacks, or an empty message as a sign of life.
+    pub(super) fn send_replicas(&mut self, ctx: &mut StepContext<'_>) {
         for index in 0..self.config.peers.len() {
             self.send_replica(ctx, self.config.peers[index]);
         }
     }
 
-    fn send_replica(&mut self, ctx: &mut Context<'_>, to: NodeId) {
-        let Part::Leader(leader) = &mut self.part else { return };
+    fn send_replica(&mut self, ctx: &mut StepContext<'_>, to: NodeId) {
+        let RoleState::Leader(leader) = &mut self.state else { return };
         let Some(progress) = leader.standbys.get_mut(&to) else { return };
         let after = progress.sent;
         let until = progress.confirmed.map_or(after, |confirmed| {
@@ -112,7 +110,7 @@ impl Node {
         });
         let entries = self.durable.entries(after, until, self.config.batch);
         progress.sent = entries.last().map_or(after, |last| last.position);
-        let epoch = leader.hold.epoch;
+        let epoch = leader.lease.epoch;
         let history = self.durable.history.clone();
         let committed = self.committed;
         ctx.send(to, PeerMessage::Replicate { epoch, history, after, entries, committed });
@@ -120,7 +118,7 @@ impl Node {
 
     pub(super) fn hear_replicated(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut StepContext<'_>,
         from: NodeId,
         epoch: Epoch,
         head: Position,
@@ -134,12 +132,12 @@ impl Node {
         if progress.sent < log_head {
             self.send_replica(ctx, from);
         }
-        self.advance(ctx);
+        self.advance_committed(ctx);
     }
 
     pub(super) fn hear_missing(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut StepContext<'_>,
         from: NodeId,
         epoch: Epoch,
         head: Position,
@@ -150,11 +148,11 @@ impl Node {
         }
     }
 
-    fn progress(&mut self, from: NodeId, epoch: Epoch) -> Option<&mut Progress> {
-        match &mut self.part {
-            Part::Leader(leader)
-                if leader.hold.epoch == epoch
-                    || self.config.weakness == Some(Weakness::StaleAckCounted) =>
+    fn progress(&mut self, from: NodeId, epoch: Epoch) -> Option<&mut StandbyProgress> {
+        match &mut self.state {
+            RoleState::Leader(leader)
+                if leader.lease.epoch == epoch
+                    || self.config.weakness.counts_old_confirmation() =>
             {
                 leader.standbys.get_mut(&from)
             }
@@ -162,20 +160,16 @@ impl Node {
         }
     }
 
-    /// Counts what a quorum has, and lets the clients know.
-    pub(super) fn advance(&mut self, ctx: &mut Context<'_>) {
+    /// Updates the committed position, and answers the clients that wait for it.
+    pub(super) fn advance_committed(&mut self, ctx: &mut StepContext<'_>) {
         let (head, size) = (self.durable.log.head(), self.size());
-        let nodes = match self.config.weakness {
-            Some(Weakness::AckBeforeQuorum) => 1,
-            Some(Weakness::FewerReplicas) => Replication::Quorum.confirmations(size),
-            _ => self.config.replication.confirmations(size),
-        };
-        let Part::Leader(leader) = &self.part else { return };
+        let nodes = self.config.weakness.confirmations(self.config.replication, size);
+        let RoleState::Leader(leader) = &self.state else { return };
         let replicated = leader.replicated(head, nodes);
-        // Nothing as long as they do not have all that came before the term: a standby that has less
-        // does not know the term yet, and could be outvoted by a log that lacks what it has.
+        // Commits nothing until the quorum has everything from before the term. A standby with less
+        // does not know the term yet, and a log without these events could outvote it.
         let is_whole = leader.term.first.previous() <= replicated;
-        if is_whole || self.breaks(Weakness::OldTermCounted) {
+        if is_whole || self.config.weakness.commits_old_term_early() {
             self.committed = self.committed.max(replicated);
         }
         self.answer_clients(ctx);

@@ -1,22 +1,24 @@
-//! The failover protocol, checked in every order in which things can happen.
+//! A model checker for the failover protocol: it tries every order of events.
 //!
-//! The simulator tries many long runs; here all short ones are tried. Three nodes, the [`Node`]s that
-//! run in production, and a [`MemoryRegister`]; the checker chooses what happens next: any message is
-//! delivered, or the lease runs out, or a node lets two seconds pass or is restarted, or a leader is
-//! given a command.
+//! The simulator tries many long runs; this tries all short ones. The cluster consists of three
+//! [`Node`]s, the same code as in production, and a [`MemoryRegister`]. The checker chooses what
+//! happens next: a message is delivered, the lease expires, a node lets two seconds pass or
+//! restarts, or a leader gets a command.
 //!
-//! What is simpler than life, and on which side that errs:
+//! The model differs from reality. **More** means that it allows more than can happen, **less**
+//! that it misses something:
 //!
-//! - A message that was sent can be delivered at any time later, never, or again and again: loss,
-//!   delay, reordering, doubling and partitions of every kind in one. **More** than life has.
-//! - The register answers at once in some of the searches; in another, any time later.
-//! - A node's clock stands still but for the two seconds, and the lease runs out whatever the clocks
-//!   say: a node that is not given time is paused, or has a slow clock. **More**.
-//! - Standbys' heartbeats are always lost, and what a leader says is committed; a leader that is given no time repeats nothing, which the
-//!   network does for it. **Less** only by an epoch that heartbeats tell, and what a standby shows.
-//! - What a node says is on its disk before: the simulator is there for the rest. **Less**.
-//! - It begins with A leading at epoch 1 and two commands under way, and there are so many commands,
-//!   restarts and so on.
+//! - A message can be delivered at any later time, never, or repeatedly. That covers loss, delay,
+//!   reordering, duplication and all partitions. **More.**
+//! - The register answers at once in some of the searches, and at any later time in another.
+//! - A node's clock moves only by the two seconds, and the lease expires whatever the clocks show.
+//!   A node without time is paused or has a slow clock. **More.**
+//! - Heartbeats of standbys are always lost, and so is the committed position that a leader sends.
+//!   A leader without time repeats nothing; the network does that. **Less** only by an epoch that
+//!   heartbeats tell, and by what a standby shows.
+//! - A node's state is on disk before it sends. The simulator covers the rest. **Less.**
+//! - A run begins with A leading at epoch 1 and two commands under way. The number of further
+//!   commands, restarts and so on is limited.
 
 extern crate std;
 
@@ -30,24 +32,24 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use stateright::{Checker, HasDiscoveries, Model, Property};
 
 use super::*;
-use crate::sim::{bank, swarm};
+use crate::sim::{Weakness, bank, swarm};
 use crate::{Detection, LeaseRegister as _, MemoryRegister, Ticket};
 
-/// What must hold.
+/// Properties that must hold in every state.
 const ALWAYS: [&str; 3] = [
     "one node has appends accepted in an epoch",
     "no append of a lower epoch is accepted after one of a higher",
     "what was accepted stays",
 ];
 
-/// What must happen, or else the above say little.
+/// States that must be reached, or the searches prove little.
 const SOMETIMES: [&str; 3] =
     ["appends are accepted in two epochs", "two candidates", "two leaders"];
 
-/// As long as it takes until a node misses another, and a lease has run out.
+/// Long enough for a node to miss another, and for a lease to expire.
 const WAIT_MS: i64 = 2_000;
 
-/// A cluster of three, and how much may happen in it.
+/// A cluster of three nodes, and the limits of a search.
 #[derive(Debug, Clone, Copy)]
 struct Cluster {
     weakness: Option<Weakness>,
@@ -55,18 +57,17 @@ struct Cluster {
     waits: u8,
     expiries: u8,
     restarts: u8,
-    /// Whether the register answers at once.
     is_register_near: bool,
 }
 
-/// A [`Node`] between two steps, without what makes no difference or cannot be shared by threads.
+/// A [`Node`] between two steps, without what makes no difference or cannot be shared.
 #[derive(Debug, Clone)]
 struct Still {
     now: Timestamp,
     promised: Epoch,
     history: History,
     entries: Vec<Entry>,
-    part: Part,
+    state: RoleState,
     detector: Detector,
     leader: Option<NodeId>,
     revision: Epoch,
@@ -75,40 +76,39 @@ struct Still {
 }
 
 #[derive(Debug, Clone)]
-struct State {
+struct ModelState {
     nodes: [Arc<(u64, Still)>; 3],
     register: MemoryRegister,
-    /// All that was ever said, by what it is.
-    letters: BTreeMap<u64, Arc<Letter>>,
-    /// The sum of what the letters are.
+    /// All messages ever sent, by digest.
+    messages: BTreeMap<u64, Arc<ModelMessage>>,
     said: u64,
     commands: u64,
     waits: u8,
     expiries: u8,
     restarts: u8,
-    /// The epochs and the data of what was accepted: a leader counts it as committed.
+    /// The epoch and data of each accepted event: one that a leader counts as committed.
     accepted: Vec<(Epoch, String)>,
-    /// Who had an append accepted in an epoch.
+    /// The node that had an append accepted in each epoch.
     writers: BTreeMap<Epoch, NodeId>,
-    broken: Option<Broken>,
+    broken: Option<BrokenRule>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-enum Broken {
+enum BrokenRule {
     TwoWriters,
     LowerEpoch,
     Changed,
 }
 
 #[derive(Debug, Clone)]
-enum Letter {
+enum ModelMessage {
     Peer { from: NodeId, to: NodeId, message: PeerMessage },
     Ask { from: NodeId, request: LeaseRequest },
     Lease { to: NodeId, reply: LeaseReply },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-enum Action {
+enum ModelAction {
     Deliver(u64),
     Wait(NodeId),
     Expire,
@@ -116,28 +116,28 @@ enum Action {
     Restart(NodeId),
 }
 
-impl PartialEq for State {
+impl PartialEq for ModelState {
     fn eq(&self, other: &Self) -> bool {
         self.key() == other.key()
     }
 }
 
-impl Hash for State {
+impl Hash for ModelState {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         self.key().hash(hasher);
     }
 }
 
-impl State {
+impl ModelState {
     fn key(&self) -> impl PartialEq + Hash + '_ {
         let counts = (self.commands, self.waits, self.expiries, self.restarts);
         let nodes = self.nodes.each_ref().map(|node| node.0);
-        // Letters are only ever added, by what nodes do: their sum stands for the set.
+        // Messages are only ever added, so the sum of their digests stands for the set.
         (nodes, self.said, self.register, counts, &self.accepted, self.broken)
     }
 
-    fn count(&self, is_such: impl Fn(&Part) -> bool) -> usize {
-        self.nodes.iter().filter(|node| is_such(&node.1.part)).count()
+    fn count(&self, is_such: impl Fn(&RoleState) -> bool) -> usize {
+        self.nodes.iter().filter(|node| is_such(&node.1.state)).count()
     }
 
     fn node(&self, id: NodeId) -> &Still {
@@ -145,7 +145,7 @@ impl State {
     }
 }
 
-/// Hashes what is shown of something.
+/// Hashes the debug output of a value.
 struct Shown(DefaultHasher);
 
 impl core::fmt::Write for Shown {
@@ -169,7 +169,7 @@ impl Still {
             promised: node.durable.promised,
             history: node.durable.history,
             entries,
-            part: node.part,
+            state: node.state,
             detector: node.detector,
             leader: node.leader,
             revision: node.revision,
@@ -180,11 +180,11 @@ impl Still {
 
     fn key(&self) -> u64 {
         let entries = self.entries.iter().map(|entry| (entry.epoch, &entry.event.data));
-        // Of the others it matters only whether the leader is missed: whoever leads next is heard.
+        // Of the detector, only this matters: any later leader is heard anyway.
         let misses = self.leader.is_none_or(|leader| self.detector.is_down(leader));
         let mut hasher = DefaultHasher::new();
         (self.now, self.promised, self.committed, self.leader, self.revision).hash(&mut hasher);
-        (entries.collect::<Vec<_>>(), misses, digest(&self.part)).hash(&mut hasher);
+        (entries.collect::<Vec<_>>(), misses, digest(&self.state)).hash(&mut hasher);
         self.history.terms().iter().for_each(|term| term.lineage.hash(&mut hasher));
         hasher.finish()
     }
@@ -201,11 +201,11 @@ impl Still {
 
     fn into_node(self, config: NodeConfig, bus: CommandBus) -> Node {
         Node {
-            // The same draws in every order of events; a lineage for each term all the same.
+            // The randomness does not depend on the order of events, but differs for each term.
             rng: Rng::new(config.seed ^ self.promised.get() << 8),
             durable: self.durable(),
             bus,
-            part: self.part,
+            state: self.state,
             detector: self.detector,
             leader: self.leader,
             revision: self.revision,
@@ -224,21 +224,21 @@ impl Cluster {
     fn config(&self, id: NodeId) -> NodeConfig {
         let peers = Self::NODES.into_iter().filter(|peer| *peer != id).collect();
         let timing = Timing { detection: Detection::Deadline, ..Timing::default() };
-        let weakness = self.weakness;
+        let weakness = BrokenRule(self.weakness);
         NodeConfig { timing, weakness, ..NodeConfig::new(id, peers, u64::from(id.get())) }
     }
 
-    /// Three nodes that have just started; then A gets the lease, and all that is said is heard.
-    fn begun(&self) -> State {
+    /// Starts three nodes, gives A the lease and delivers all messages.
+    fn begun(&self) -> ModelState {
         let now = Timestamp::from_millis(0);
         let node = |id| {
             let node = Node::new(self.config(id), Durable::default(), CommandBus::new(), now);
             Arc::new((0, Still::of(node, now)))
         };
-        let mut state = State {
+        let mut state = ModelState {
             nodes: Self::NODES.map(node),
             register: MemoryRegister::default(),
-            letters: BTreeMap::new(),
+            messages: BTreeMap::new(),
             said: 0,
             commands: 0,
             waits: 0,
@@ -249,23 +249,22 @@ impl Cluster {
             broken: None,
         };
         self.step(&mut state, NodeId::new(0), WAIT_MS, Input::Tick);
-        while let Some((_, letter)) = state.letters.pop_first() {
-            self.deliver(&mut state, &letter);
+        while let Some((_, message)) = state.messages.pop_first() {
+            self.deliver(&mut state, &message);
         }
-        assert!(matches!(state.node(NodeId::new(0)).part, Part::Leader(_)));
+        assert!(matches!(state.node(NodeId::new(0)).state, RoleState::Leader(_)));
         state
     }
 
-    /// The same after a first command that B and C have, which A does not know yet, and a second one
-    /// that A alone has.
-    fn under_way(&self) -> State {
+    /// Adds a first command that B and C have, unknown to A, and a second one that only A has.
+    fn under_way(&self) -> ModelState {
         let [a, b, c] = Self::NODES;
         let mut state = self.begun();
         self.command(&mut state, a);
-        let letters: Vec<_> = state.letters.values().cloned().collect();
-        for letter in letters {
-            if matches!(*letter, Letter::Peer { to, .. } if to != a) {
-                self.deliver(&mut state, &letter);
+        let messages: Vec<_> = state.messages.values().cloned().collect();
+        for message in messages {
+            if matches!(*message, ModelMessage::Peer { to, .. } if to != a) {
+                self.deliver(&mut state, &message);
             }
         }
         assert_eq!((state.node(b).entries.len(), state.node(c).entries.len()), (1, 1));
@@ -273,8 +272,8 @@ impl Cluster {
         state
     }
 
-    fn command(&self, state: &mut State, id: NodeId) {
-        // What says what it is, so that no two commands are alike.
+    fn command(&self, state: &mut ModelState, id: NodeId) {
+        // The amount is the command's number, so no two commands are alike.
         state.commands += 1;
         let amount = i64::try_from(state.commands).unwrap();
         let ticket = Ticket(state.commands);
@@ -282,30 +281,30 @@ impl Cluster {
         self.step(state, id, 0, Input::Client { client: ClientId(0), request });
     }
 
-    fn deliver(&self, state: &mut State, letter: &Letter) {
-        match letter {
-            Letter::Peer { from, to, message } => {
+    fn deliver(&self, state: &mut ModelState, message: &ModelMessage) {
+        match message {
+            ModelMessage::Peer { from, to, message } => {
                 let (from, message) = (*from, message.clone());
                 self.step(state, *to, 0, Input::Peer { from, message });
             }
-            Letter::Lease { to, reply } => self.step(state, *to, 0, Input::Lease(*reply)),
-            Letter::Ask { from, request } => {
-                // Its time is none: a lease is held until it is made to run out.
+            ModelMessage::Lease { to, reply } => self.step(state, *to, 0, Input::Lease(*reply)),
+            ModelMessage::Ask { from, request } => {
+                // No time passes here: a lease is held until the checker lets it expire.
                 let Ok(reply) = state.register.at(Timestamp::MIN).ask(*from, *request, 1);
-                Self::say(state, Letter::Lease { to: *from, reply });
+                Self::say(state, ModelMessage::Lease { to: *from, reply });
             }
         }
     }
 
-    fn say(state: &mut State, letter: Letter) {
-        let key = digest(&letter);
-        if let btree_map::Entry::Vacant(place) = state.letters.entry(key) {
-            place.insert(Arc::new(letter));
+    fn say(state: &mut ModelState, message: ModelMessage) {
+        let key = digest(&message);
+        if let btree_map::Entry::Vacant(place) = state.messages.entry(key) {
+            place.insert(Arc::new(message));
             state.said = state.said.wrapping_add(key);
         }
     }
 
-    fn step(&self, state: &mut State, id: NodeId, wait_ms: i64, input: Input) {
+    fn step(&self, state: &mut ModelState, id: NodeId, wait_ms: i64, input: Input) {
         let index = usize::from(id.get());
         let still = state.nodes[index].1.clone();
         let (before, now) = (still.committed, still.now.plus_millis(wait_ms));
@@ -321,14 +320,14 @@ impl Cluster {
                     if let PeerMessage::Replicate { committed, .. } = &mut message {
                         *committed = Position::START;
                     }
-                    Self::say(state, Letter::Peer { from: id, to, message });
+                    Self::say(state, ModelMessage::Peer { from: id, to, message });
                 }
                 Output::Lease(request) => asks.push(request),
                 _ => {}
             }
         }
-        if let Part::Leader(leader) = &node.part {
-            Self::accept(state, (id, leader.hold.epoch), before, &node);
+        if let RoleState::Leader(leader) = &node.state {
+            Self::accept(state, (id, leader.lease.epoch), before, &node);
         }
         let still = Still::of(node, now);
         state.nodes[index] = Arc::new((still.key(), still));
@@ -337,13 +336,13 @@ impl Cluster {
                 let Ok(reply) = state.register.at(Timestamp::MIN).ask(id, request, 1);
                 self.step(state, id, 0, Input::Lease(reply));
             } else {
-                Self::say(state, Letter::Ask { from: id, request });
+                Self::say(state, ModelMessage::Ask { from: id, request });
             }
         }
     }
 
-    /// Holds what a leader newly counts as committed against what was accepted until now.
-    fn accept(state: &mut State, (id, epoch): (NodeId, Epoch), before: Position, node: &Node) {
+    /// Compares what a leader newly counts as committed with what was accepted before.
+    fn accept(state: &mut ModelState, (id, epoch): (NodeId, Epoch), before: Position, node: &Node) {
         for event in node.durable.log.after(before) {
             if node.committed < event.position {
                 break;
@@ -352,15 +351,15 @@ impl Cluster {
             let index = usize::try_from(event.position.previous().get()).unwrap_or(usize::MAX);
             if let Some(accepted) = state.accepted.get(index) {
                 if *accepted != found {
-                    state.broken = Some(Broken::Changed);
+                    state.broken = Some(BrokenRule::Changed);
                 }
                 continue;
             }
             if state.accepted.last().is_some_and(|last| found.0 < last.0) {
-                state.broken = Some(Broken::LowerEpoch);
+                state.broken = Some(BrokenRule::LowerEpoch);
             }
             if found.0 == epoch && *state.writers.entry(epoch).or_insert(id) != id {
-                state.broken = Some(Broken::TwoWriters);
+                state.broken = Some(BrokenRule::TwoWriters);
             }
             state.accepted.push(found);
         }
@@ -368,62 +367,62 @@ impl Cluster {
 }
 
 impl Model for Cluster {
-    type State = State;
-    type Action = Action;
+    type State = ModelState;
+    type Action = ModelAction;
 
-    fn init_states(&self) -> Vec<State> {
+    fn init_states(&self) -> Vec<ModelState> {
         Vec::from([self.under_way()])
     }
 
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
+    fn actions(&self, state: &ModelState, actions: &mut Vec<ModelAction>) {
         if state.broken.is_some() {
             return;
         }
-        actions.extend(state.letters.keys().map(|&key| Action::Deliver(key)));
+        actions.extend(state.messages.keys().map(|&key| ModelAction::Deliver(key)));
         for id in Self::NODES {
-            // B and C are alike: it is C that waits first.
+            // B and C are interchangeable, so C always waits first.
             let [_, b, c] = Self::NODES;
             let is_first = id == b && state.node(c).now == Timestamp::from_millis(0);
             if state.waits < self.waits && !is_first {
-                actions.push(Action::Wait(id));
+                actions.push(ModelAction::Wait(id));
             }
             if state.restarts < self.restarts {
-                actions.push(Action::Restart(id));
+                actions.push(ModelAction::Restart(id));
             }
-            let leads = matches!(state.node(id).part, Part::Leader(_));
+            let leads = matches!(state.node(id).state, RoleState::Leader(_));
             if leads && state.commands < self.commands {
-                actions.push(Action::Command(id));
+                actions.push(ModelAction::Command(id));
             }
         }
         if state.expiries < self.expiries {
-            actions.push(Action::Expire);
+            actions.push(ModelAction::Expire);
         }
     }
 
-    fn next_state(&self, last: &State, action: Action) -> Option<State> {
+    fn next_state(&self, last: &ModelState, action: ModelAction) -> Option<ModelState> {
         let mut state = last.clone();
         match action {
-            Action::Deliver(key) => {
-                let letter = state.letters.get(&key)?.clone();
-                self.deliver(&mut state, &letter);
+            ModelAction::Deliver(key) => {
+                let message = state.messages.get(&key)?.clone();
+                self.deliver(&mut state, &message);
                 if state == *last {
                     return None;
                 }
             }
-            Action::Wait(id) => {
+            ModelAction::Wait(id) => {
                 state.waits += 1;
                 self.step(&mut state, id, WAIT_MS, Input::Tick);
             }
-            Action::Expire => {
+            ModelAction::Expire => {
                 state.expiries += 1;
                 let Ok(reading) = state.register.at(Timestamp::MIN).read();
                 reading.grant?;
                 state.register.shift(-1);
             }
-            Action::Command(id) => {
+            ModelAction::Command(id) => {
                 self.command(&mut state, id);
             }
-            Action::Restart(id) => {
+            ModelAction::Restart(id) => {
                 state.restarts += 1;
                 let (_, still) = &*state.nodes[usize::from(id.get())];
                 let (durable, now) = (still.durable(), still.now);
@@ -439,21 +438,27 @@ impl Model for Cluster {
         let [writers, epochs, kept] = ALWAYS;
         let [accepted, candidates, leaders] = SOMETIMES;
         Vec::from([
-            Property::always(writers, |_, state: &State| state.broken != Some(Broken::TwoWriters)),
-            Property::always(epochs, |_, state: &State| state.broken != Some(Broken::LowerEpoch)),
-            Property::always(kept, |_, state: &State| state.broken != Some(Broken::Changed)),
-            Property::sometimes(accepted, |_, state: &State| state.writers.len() == 2),
-            Property::sometimes(candidates, |_, state: &State| {
-                state.count(|part| matches!(part, Part::Candidate(_))) == 2
+            Property::always(writers, |_, state: &ModelState| {
+                state.broken != Some(BrokenRule::TwoWriters)
             }),
-            Property::sometimes(leaders, |_, state: &State| {
-                state.count(|part| matches!(part, Part::Leader(_))) == 2
+            Property::always(epochs, |_, state: &ModelState| {
+                state.broken != Some(BrokenRule::LowerEpoch)
+            }),
+            Property::always(kept, |_, state: &ModelState| {
+                state.broken != Some(BrokenRule::Changed)
+            }),
+            Property::sometimes(accepted, |_, state: &ModelState| state.writers.len() == 2),
+            Property::sometimes(candidates, |_, state: &ModelState| {
+                state.count(|state| matches!(state, RoleState::Candidate(_))) == 2
+            }),
+            Property::sometimes(leaders, |_, state: &ModelState| {
+                state.count(|state| matches!(state, RoleState::Leader(_))) == 2
             }),
         ])
     }
 }
 
-/// What a search finds: the properties that are violated or reached.
+/// Returns the properties that a search found violated or reached.
 fn found(cluster: Cluster, depth: usize, stops_when: HasDiscoveries) -> BTreeSet<&'static str> {
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let search = cluster.checker().threads(threads).target_max_depth(depth).finish_when(stops_when);
@@ -472,7 +477,7 @@ const BOUNDS: Cluster = Cluster {
     is_register_near: true,
 };
 
-/// Deeper than anything gets within the bounds.
+/// More steps than any run within the bounds has.
 const ALL: usize = 100;
 
 #[test]
@@ -481,9 +486,9 @@ fn whatever_comes_first_no_two_nodes_write_in_an_epoch_and_no_lower_epoch_after_
         (BOUNDS, ALL),
         (Cluster { restarts: 1, ..BOUNDS }, ALL),
         (Cluster { is_register_near: false, ..BOUNDS }, ALL),
-        // The next leader has commands too, which takes longer.
+        // The next leader gets commands too, which takes more steps.
         (Cluster { commands: 3, ..BOUNDS }, 13),
-        // Two that want to lead at once.
+        // Two nodes want to lead at once.
         (Cluster { waits: 2, expiries: 2, ..BOUNDS }, 9),
     ];
     let mut reached = BTreeSet::new();

@@ -1,4 +1,4 @@
-//! What an observer is told.
+//! Notes about a node, for observers.
 
 use core::fmt;
 
@@ -7,7 +7,7 @@ use everview_core::{Epoch, Position};
 use super::Rewound;
 use crate::{NodeId, Term};
 
-/// Something a node did or noticed. Nothing depends on it.
+/// Something that a node did or noticed. Nothing depends on it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Note {
     /// A peer has been quiet for too long.
@@ -16,51 +16,51 @@ pub enum Note {
     HearsAgain(NodeId),
     /// The node got the lease.
     Acquired(Epoch),
-    /// A quorum has promised to take nothing from before this epoch.
+    /// A quorum has promised to accept nothing from before this epoch.
     Fenced(Epoch),
-    /// The node's log is as complete as the most advanced one of the quorum.
+    /// The node has every event of the most advanced log in the quorum.
     CaughtUp {
-        /// Where the log ends.
+        /// The end of the log.
         head: Position,
-        /// How many events it lacked.
+        /// The number of events that it lacked.
         fetched: u64,
     },
     /// The node leads.
     Promoted(Term),
-    /// The node leads no more, or will not.
+    /// The node stopped leading or being a candidate.
     SteppedDown {
-        /// The epoch it had the lease at.
+        /// The epoch of its lease.
         epoch: Epoch,
-        /// Why.
+        /// The reason.
         reason: StepDown,
     },
-    /// The node forgot events that are not in the leader's log.
+    /// The node removed events that are not in the leader's log.
     Rewound(Rewound),
-    /// The node refused what a deposed leader or candidate sent.
+    /// The node refused a message of a deposed leader or candidate.
     Refused {
-        /// Who sent it.
+        /// The sender.
         from: NodeId,
-        /// At which epoch.
+        /// The sender's epoch.
         found: Epoch,
         /// The epoch that fences it.
         expected: Epoch,
     },
-    /// The node was given a snapshot at this position that is not of its log, and does not use it.
+    /// The node was given a snapshot at this position that is not of its log, and ignores it.
     SnapshotOfOtherLog(Position),
-    /// The node could not take an event that the leader has: its log is not what it says it is.
+    /// The node could not append a leader's event, because its log contradicts its history.
     Stuck(Position),
 }
 
-/// Why a leader or candidate gave up.
+/// The reason why a leader or candidate stepped down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StepDown {
-    /// Its lease was about to run out, or somebody else has it.
+    /// Its lease was about to expire, or another node has it.
     LeaseLost,
     /// It heard of this higher epoch.
     Deposed(Epoch),
-    /// It does not reach a quorum.
+    /// It cannot reach a quorum.
     NoQuorum,
-    /// It was told to hand over to this node.
+    /// It handed over to this node.
     HandedOver(NodeId),
 }
 

@@ -1,36 +1,36 @@
-//! Who has to have an event before its client is told.
+//! The nodes that must have an event before its client is told.
 
 use core::fmt;
 
-/// Who has to have an event before it counts as committed, and how many nodes a candidate needs.
+/// The nodes that must have an event before it is committed, and the number of promises that a
+/// candidate needs.
 ///
-/// A log with its copies is a database with its replicas; the leader's is the primary. How many
-/// have to confirm an event, and how many have to promise a candidate to take nothing from earlier
-/// leaders, belong together: as long as both groups share a node, nothing that was committed is
-/// lost.
+/// In database terms, each node is a replica and the leader is the primary. The two numbers belong
+/// together: as long as every group that confirms an event shares a node with every group that
+/// promises to follow a candidate, no committed event is lost.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Replication {
-    /// More than half of the nodes; as many have to promise. Goes on without the others.
+    /// More than half of the nodes confirm an event, and as many promise. Works without the others.
     #[default]
     Quorum,
-    /// All nodes, and so a candidate needs nobody: any replica can be promoted. Nothing is
-    /// committed as long as one of them is missing.
+    /// All nodes confirm an event, so a candidate needs no promises: any replica can be promoted.
+    /// Nothing is committed while a node is missing.
     Synchronous,
-    /// The leader alone. A promotion takes the most advanced replica that answers and loses what it
-    /// lacks, **acknowledged or not**.
+    /// Only the leader confirms. A promotion takes the most advanced replica that answers, and
+    /// loses the events it lacks, **acknowledged or not**.
     Asynchronous,
 }
 
 impl Replication {
-    /// All of them.
+    /// All modes.
     pub const ALL: [Self; 3] = [Self::Quorum, Self::Synchronous, Self::Asynchronous];
 
-    /// Whether what was committed is in the log of every later leader.
+    /// Returns true if every later leader has all committed events.
     pub const fn is_lossless(self) -> bool {
         !matches!(self, Self::Asynchronous)
     }
 
-    /// How many of `nodes` have to have an event, the leader among them.
+    /// Returns how many of `nodes` must have an event, the leader included.
     pub const fn confirmations(self, nodes: usize) -> usize {
         match self {
             Self::Quorum => nodes / 2 + 1,
@@ -39,7 +39,7 @@ impl Replication {
         }
     }
 
-    /// How many of `nodes` have to promise, the candidate among them, before it leads.
+    /// Returns how many of `nodes` must promise before a candidate leads, the candidate included.
     pub const fn promises(self, nodes: usize) -> usize {
         match self {
             Self::Quorum => nodes / 2 + 1,
@@ -47,7 +47,7 @@ impl Replication {
         }
     }
 
-    /// Its name, as scenarios have it.
+    /// Returns the name used in scenarios.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Quorum => "quorum",

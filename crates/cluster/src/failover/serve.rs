@@ -1,27 +1,25 @@
-//! Serving clients: deciding their commands and sending them events.
+//! Serving clients: their commands are decided, and events are sent to them.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
-use alloc::format;
 
 use everview_core::command::{Command, DispatchError, Outcome};
 use everview_core::{NewEvent, Position, Timestamp};
 
-use super::durable::Basis;
-use super::{Context, Durable, Node, Note, Output, Part, Replication, Serve};
+use super::durable::AppendCondition;
+use super::{Durable, Node, Note, Output, Replication, RoleState, Serve, StepContext};
 use crate::{
     Answer, ClientId, Cursor, Heartbeat, NodeId, Reply, Request, Response, Role, Session, Snapshot,
-    Ticket, Weakness,
+    Ticket,
 };
 
-/// The clients of a leader.
 #[derive(Debug, Default)]
 pub(super) struct Clients {
     followers: BTreeMap<ClientId, Following>,
     /// Clients that asked for a leader before one was known.
-    held: BTreeMap<ClientId, Held>,
-    /// Decided commands whose clients wait for a quorum, in the order of the log.
-    undecided: VecDeque<Waiting>,
+    held: BTreeMap<ClientId, HeldRequest>,
+    /// Replies that wait for a quorum, in the order of the log.
+    pending_replies: VecDeque<PendingReply>,
 }
 
 #[derive(Debug)]
@@ -30,9 +28,9 @@ struct Following {
     sent: Position,
 }
 
-/// A question that is answered once somebody leads.
+/// A request that is answered once there is a leader.
 #[derive(Debug)]
-struct Held {
+struct HeldRequest {
     session: Session,
     after: Cursor,
     silent: Option<NodeId>,
@@ -41,8 +39,8 @@ struct Held {
 }
 
 #[derive(Debug)]
-struct Waiting {
-    /// What a quorum must have first.
+struct PendingReply {
+    /// The position that has to be committed first.
     until: Position,
     client: ClientId,
     ticket: Ticket,
@@ -50,7 +48,7 @@ struct Waiting {
 }
 
 impl Clients {
-    pub(super) fn send_heartbeats(&self, ctx: &mut Context<'_>, heartbeat: Heartbeat) {
+    pub(super) fn send_heartbeats(&self, ctx: &mut StepContext<'_>, heartbeat: Heartbeat) {
         let followers =
             self.followers.iter().map(|(&client, following)| (client, following.session));
         let held = self.held.iter().map(|(&client, held)| (client, held.session));
@@ -66,11 +64,11 @@ impl Clients {
         }
     }
 
-    /// Lets every client know that it has to go elsewhere.
-    pub(super) fn turn_away(&mut self, ctx: &mut Context<'_>, heartbeat: Heartbeat) {
+    /// Tells every client that this node no longer leads.
+    pub(super) fn dismiss_clients(&mut self, ctx: &mut StepContext<'_>, heartbeat: Heartbeat) {
         self.send_heartbeats(ctx, heartbeat);
         self.followers.clear();
-        for Waiting { client, ticket, .. } in self.undecided.drain(..) {
+        for PendingReply { client, ticket, .. } in self.pending_replies.drain(..) {
             let response = Response::Reply { ticket, reply: Reply::Unknown };
             ctx.out.push(Output::Respond { client, response });
         }
@@ -80,13 +78,13 @@ impl Clients {
 impl Node {
     pub(super) fn hear_client(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut StepContext<'_>,
         client: ClientId,
         request: Request,
     ) {
         match request {
             Request::Resume { session, after, silent, needs_all } => {
-                let held = Held { session, after, silent, needs_all, since: ctx.now };
+                let held = HeldRequest { session, after, silent, needs_all, since: ctx.now };
                 if let Some(answer) = self.answer(client, &held) {
                     let response = Response::Answer { session, answer };
                     ctx.out.push(Output::Respond { client, response });
@@ -99,17 +97,20 @@ impl Node {
                 }
             }
             Request::Dispatch { ticket, command } => {
-                self.dispatch(ctx, client, ticket, &command);
+                self.dispatch(ctx, client, ticket, command);
             }
             Request::Append { ticket, epoch, stream, expected_version, events } => {
-                let basis = Basis { epoch, stream: &stream, version: expected_version };
-                self.conclude(ctx, client, ticket, |node, _| node.append(basis, &events));
+                let condition =
+                    AppendCondition { epoch, stream: &stream, version: expected_version };
+                self.decide_and_reply(ctx, client, ticket, |node, _| {
+                    node.append(condition, &events)
+                });
             }
         }
     }
 
-    /// Answers those who wait for a leader, if there is one now.
-    pub(super) fn answer_held(&mut self, ctx: &mut Context<'_>) {
+    /// Answers the clients that wait for a leader, if there is one now.
+    pub(super) fn answer_held_requests(&mut self, ctx: &mut StepContext<'_>) {
         if self.clients.held.is_empty() {
             return;
         }
@@ -118,15 +119,15 @@ impl Node {
                 let response = Response::Answer { session: held.session, answer };
                 ctx.out.push(Output::Respond { client, response });
             } else if ctx.now.millis_since(held.since) < 2 * self.config.timing.lease_ms {
-                // By now it has long asked another.
+                // After that time, the client has long asked another node.
                 self.clients.held.insert(client, held);
             }
         }
         self.answer_clients(ctx);
     }
 
-    /// The answer to a client, if it can be given now.
-    fn answer(&mut self, client: ClientId, held: &Held) -> Option<Answer> {
+    /// Returns the answer to a client, if there is one yet.
+    fn answer(&mut self, client: ClientId, held: &HeldRequest) -> Option<Answer> {
         self.clients.held.remove(&client);
         if self.role() == Role::Leader {
             return Some(self.resume(client, held));
@@ -142,32 +143,32 @@ impl Node {
         }
     }
 
-    /// Whether it would hear of a leader that a majority has.
+    /// Returns true if it hears enough nodes to learn of any leader with a majority.
     fn hears_majority(&self) -> bool {
         let heard = self.config.peers.iter().filter(|&&peer| !self.detector.is_down(peer)).count();
         Replication::Quorum.promises(self.size()) <= heard + 1
     }
 
-    fn resume(&mut self, client: ClientId, held: &Held) -> Answer {
-        let Held { session, after, .. } = held;
+    fn resume(&mut self, client: ClientId, held: &HeldRequest) -> Answer {
+        let HeldRequest { session, after, .. } = held;
         let epoch = self.durable.promised;
         let (history, log) = (self.durable.history.clone(), &self.durable.log);
         let mut position = after.history.parting(after.position, &history).min(log.head());
         let event_id = log.get(position).map(|event| event.id.into());
         if position == after.position && after.event_id.is_some() && after.event_id != event_id {
-            // The client's log is not what its history says, so nothing in it can be relied on.
+            // The client's log is not what its history says, so none of it can be relied on.
             position = Position::START;
         }
         if position < after.base {
-            // It cannot go back there, and so has nothing of what is in this log.
+            // The client cannot rewind that far, so it has nothing in common with this log.
             position = Position::START;
         }
         let snapshot = self.snapshot_for(position).filter(|_| !held.needs_all);
         let sent = match snapshot {
             None => position,
-            Some(snapshot) if self.breaks(Weakness::HorizonIgnored) => snapshot.at.position,
+            Some(snapshot) if self.config.weakness.skips_events() => snapshot.at.position,
             Some(snapshot) => {
-                // It asks again once it has started from there.
+                // The client asks again once it has restored the snapshot.
                 self.clients.followers.remove(&client);
                 return Answer::StartFrom { epoch, history, shared: position, snapshot };
             }
@@ -180,15 +181,15 @@ impl Node {
         }
     }
 
-    /// The snapshot, if events after a position are not sent any more.
+    /// Returns the snapshot, if events after `position` are no longer sent.
     fn snapshot_for(&self, position: Position) -> Option<Box<Snapshot>> {
         let snapshot = self.snapshot.as_ref()?;
         let horizon = snapshot.at.position.get().saturating_sub(self.config.retain);
         (position.get() < horizon).then(|| Box::new(snapshot.clone()))
     }
 
-    /// Keeps a snapshot if it is of this log, and later than the one there is.
-    pub(super) fn take_snapshot(&mut self, ctx: &mut Context<'_>, snapshot: Snapshot) {
+    /// Stores a snapshot if it is of this log, and later than the stored one.
+    pub(super) fn take_snapshot(&mut self, ctx: &mut StepContext<'_>, snapshot: Snapshot) {
         let Durable { history, log, .. } = &self.durable;
         let at = &snapshot.at;
         let shared = at.history.parting(at.position, history).min(log.head());
@@ -206,47 +207,41 @@ impl Node {
 
     fn dispatch(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut StepContext<'_>,
         client: ClientId,
         ticket: Ticket,
-        command: &Command,
+        mut command: Command,
     ) {
-        let head = self.durable.log.head();
-        let forgetful = self.breaks(Weakness::NoDeduplication).then(|| {
-            let idempotency_key =
-                command.idempotency_key.as_ref().map(|key| format!("{key}@{head}"));
-            Command { idempotency_key, ..command.clone() }
-        });
-        let command = forgetful.as_ref().unwrap_or(command);
-        self.conclude(ctx, client, ticket, |node, now| {
-            node.durable.decide(&mut node.bus, now, command)
+        self.config.weakness.change_key(&mut command, self.durable.log.head());
+        self.decide_and_reply(ctx, client, ticket, |node, now| {
+            node.durable.decide(&mut node.bus, now, &command)
         });
     }
 
-    /// Appends what a server has decided on a copy of the log.
+    /// Appends events that a server decided on its copy of the log.
     fn append(
         &mut self,
-        mut basis: Basis<'_>,
+        mut condition: AppendCondition<'_>,
         events: &[NewEvent],
     ) -> Result<Outcome, DispatchError> {
-        if self.breaks(Weakness::VersionIgnored) {
-            basis.version = self.durable.log.version(basis.stream);
+        if self.config.weakness.ignores_version() {
+            condition.version = self.durable.log.version(condition.stream);
         }
-        self.durable.append_decided(&basis, events)
+        self.durable.append_decided(&condition, events)
     }
 
-    /// Lets a leader come to an outcome, of which its client is told once a quorum has it.
-    fn conclude(
+    /// Lets a leader decide, and tells the client the outcome once a quorum has the log up to here.
+    fn decide_and_reply(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut StepContext<'_>,
         client: ClientId,
         ticket: Ticket,
         outcome: impl FnOnce(&mut Self, Timestamp) -> Result<Outcome, DispatchError>,
     ) {
-        match &self.part {
-            Part::Leader(leader) if leader.heir.is_none() => {}
-            part => {
-                let heir = if let Part::Leader(leader) = part { leader.heir } else { None };
+        match &self.state {
+            RoleState::Leader(leader) if leader.heir.is_none() => {}
+            state => {
+                let heir = if let RoleState::Leader(leader) = state { leader.heir } else { None };
                 let leader = heir.map(|heir| heir.node).or_else(|| self.leader_elsewhere());
                 let response = Response::Reply { ticket, reply: Reply::NotLeader(leader) };
                 ctx.out.push(Output::Respond { client, response });
@@ -255,16 +250,16 @@ impl Node {
         }
         let head = self.durable.log.head();
         let decided = outcome(self, ctx.now);
-        // A refusal waits too: what it was decided on may still be lost.
+        // A rejection waits too, because the events that it was decided on may still be lost.
         let (until, reply) = (self.durable.log.head(), Reply::Decided(decided));
-        self.clients.undecided.push_back(Waiting { until, client, ticket, reply });
+        self.clients.pending_replies.push_back(PendingReply { until, client, ticket, reply });
         if head < until {
             self.send_replicas(ctx);
         }
-        self.advance(ctx);
+        self.advance_committed(ctx);
     }
 
-    /// The last event that clients are sent.
+    /// Returns the last position that clients are sent.
     pub(super) fn served(&self) -> Position {
         match self.config.serve {
             Serve::Appended if self.role() == Role::Leader => self.durable.log.head(),
@@ -272,10 +267,12 @@ impl Node {
         }
     }
 
-    /// Sends clients the replies they wait for and the events they lack.
-    pub(super) fn answer_clients(&mut self, ctx: &mut Context<'_>) {
+    /// Sends clients the replies they wait for, and the events they lack.
+    pub(super) fn answer_clients(&mut self, ctx: &mut StepContext<'_>) {
         let committed = self.committed;
-        while let Some(first) = self.clients.undecided.pop_front_if(|one| one.until <= committed) {
+        while let Some(first) =
+            self.clients.pending_replies.pop_front_if(|one| one.until <= committed)
+        {
             let response = Response::Reply { ticket: first.ticket, reply: first.reply };
             ctx.out.push(Output::Respond { client: first.client, response });
         }

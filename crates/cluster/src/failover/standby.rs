@@ -1,22 +1,19 @@
-//! Standing by: keeping a copy of the leader's log, and asking for the lease when it goes quiet.
+//! The standby: it copies the leader's log, and asks for the lease when the leader goes quiet.
 
 use alloc::vec::Vec;
 
 use everview_core::{Epoch, Position, Timestamp};
 
-use super::{Context, Node, Note, Output, Part, StepDown};
-use crate::{
-    Entry, History, Lease, LeaseAsk, LeaseReply, LeaseRequest, NodeId, PeerMessage, Weakness,
-};
+use super::{Node, Note, Output, RoleState, StepContext, StepDown};
+use crate::{Entry, History, Lease, LeaseAsk, LeaseReply, LeaseRequest, NodeId, PeerMessage};
 
-/// What a standby keeps.
 #[derive(Debug, Clone)]
 pub(super) struct Standby {
-    /// When it may ask for the lease next, if it misses a leader.
+    /// When it may next ask for the lease, if there is no leader.
     pub(super) ask_at: Timestamp,
-    /// When it asked, if it waits for the answer.
+    /// When it asked, if the answer is outstanding.
     pub(super) asked: Option<Timestamp>,
-    /// Whom to tell that the lease is free, if this node has let go of it for that one.
+    /// The node to tell once the lease is free, if this node released it for that one.
     pub(super) heir: Option<NodeId>,
 }
 
@@ -31,7 +28,7 @@ impl Standby {
     }
 }
 
-/// A piece of the leader's log.
+/// A part of the leader's log.
 pub(super) struct Replica {
     pub(super) history: History,
     pub(super) after: Position,
@@ -39,24 +36,23 @@ pub(super) struct Replica {
     pub(super) committed: Position,
 }
 
-/// Two standbys that miss the same leader ask at different moments, up to this far apart.
+/// The largest random delay, so that two standbys that miss the same leader ask at different times.
 const STAGGER_MS: u64 = 40;
 
 impl Node {
-    /// Whether there is no leader that this node hears.
     pub(super) fn misses_leader(&self) -> bool {
         self.leader.is_none_or(|leader| self.detector.is_down(leader))
     }
 
-    pub(super) fn ask_for_lease(&mut self, ctx: &mut Context<'_>) {
+    pub(super) fn ask_for_lease(&mut self, ctx: &mut StepContext<'_>) {
         if !self.misses_leader() {
             return;
         }
         let retry = self.staggered(ctx.now, self.config.timing.heartbeat_ms);
-        let Part::Standby(standby) = &mut self.part else { return };
+        let RoleState::Standby(standby) = &mut self.state else { return };
         if standby.ask_at <= ctx.now {
             *standby = Standby { asked: Some(ctx.now), ..Standby::new(retry) };
-            // Whoever made this node promise had the lease at that revision.
+            // The node that made this one promise held the lease at that revision.
             let ask = LeaseAsk::Acquire(self.revision.max(self.durable.promised));
             ctx.out.push(Output::Lease(LeaseRequest { asked: ctx.now, ask }));
         }
@@ -67,19 +63,19 @@ impl Node {
         now.plus_millis(millis.saturating_add_unsigned(stagger))
     }
 
-    pub(super) fn hear_lease(&mut self, ctx: &mut Context<'_>, reply: LeaseReply) {
+    pub(super) fn hear_lease(&mut self, ctx: &mut StepContext<'_>, reply: LeaseReply) {
         let timing = self.config.timing;
-        // Counted from the question: by then the register cannot have granted it yet.
+        // Counted from the request: the register cannot have granted the lease before.
         let until = reply.asked.plus_millis(timing.lease_ms - timing.drift_ms);
         match reply.lease {
             Lease::Yours(epoch) => {
                 self.revision = self.revision.max(epoch);
-                if let Some(hold) = self.hold_mut() {
-                    if hold.epoch == epoch {
-                        hold.until = hold.until.max(until);
+                if let Some(lease) = self.lease_mut() {
+                    if lease.epoch == epoch {
+                        lease.until = lease.until.max(until);
                     }
                 } else if self.durable.promised < epoch && ctx.now < until {
-                    self.stand(ctx, epoch, until);
+                    self.become_candidate(ctx, epoch, until);
                 }
             }
             Lease::NotYours { holder, revision, remaining_ms } => {
@@ -88,8 +84,9 @@ impl Node {
                     self.tell_heir(ctx);
                 }
                 let is_mine = holder == Some(self.config.id);
-                if let Some(hold) = self.hold_mut() {
-                    let is_outdated = revision < hold.epoch || (is_mine && revision == hold.epoch);
+                if let Some(lease) = self.lease_mut() {
+                    let is_outdated =
+                        revision < lease.epoch || (is_mine && revision == lease.epoch);
                     if !is_outdated {
                         self.step_down(ctx, StepDown::LeaseLost);
                     }
@@ -100,52 +97,57 @@ impl Node {
         }
     }
 
-    /// Asks for the lease again when it can be free.
-    fn ask_again(&mut self, ctx: &mut Context<'_>, asked: Timestamp, remaining_ms: i64) {
+    /// Asks for the lease again when it may be free.
+    fn ask_again(&mut self, ctx: &mut StepContext<'_>, asked: Timestamp, remaining_ms: i64) {
         let ask_at = self.staggered(ctx.now, remaining_ms);
-        if let Part::Standby(standby) = &mut self.part
+        if let RoleState::Standby(standby) = &mut self.state
             && standby.asked == Some(asked)
         {
             *standby = Standby::new(ask_at);
         }
     }
 
-    /// Notes that a node leads, or is about to, at `epoch`; whether this node may stand by for it.
-    pub(super) fn accepts(&mut self, ctx: &mut Context<'_>, from: NodeId, epoch: Epoch) -> bool {
+    /// Accepts a leader or candidate at `epoch`, unless it is fenced. Returns true if this node
+    /// stands by for it.
+    pub(super) fn accepts(
+        &mut self,
+        ctx: &mut StepContext<'_>,
+        from: NodeId,
+        epoch: Epoch,
+    ) -> bool {
         let expected = self.durable.promised;
-        if self.fences(epoch) {
+        if self.is_fenced(epoch) {
             ctx.note(Note::Refused { from, found: epoch, expected });
             ctx.send(from, PeerMessage::Refused { epoch: expected });
             return false;
         }
-        self.yield_to(ctx, epoch);
-        let stands_by = matches!(self.part, Part::Standby(_));
+        self.accept_epoch(ctx, epoch);
+        let stands_by = matches!(self.state, RoleState::Standby(_));
         if stands_by {
             self.leader = Some(from);
         }
         stands_by
     }
 
-    /// Notes that somebody has the lease at `epoch`, and stops leading if that is a later one.
-    pub(super) fn yield_to(&mut self, ctx: &mut Context<'_>, epoch: Epoch) {
+    /// Promises a later epoch, and steps down if this node led at an earlier one.
+    pub(super) fn accept_epoch(&mut self, ctx: &mut StepContext<'_>, epoch: Epoch) {
         if self.durable.promised < epoch {
             self.durable.promised = epoch;
             self.step_down(ctx, StepDown::Deposed(epoch));
         }
     }
 
-    /// Promises a candidate to take nothing from before `epoch`.
-    pub(super) fn promise(&mut self, ctx: &mut Context<'_>, from: NodeId, epoch: Epoch) {
+    /// Promises a candidate to accept nothing from before `epoch`.
+    pub(super) fn promise(&mut self, ctx: &mut StepContext<'_>, from: NodeId, epoch: Epoch) {
         if self.accepts(ctx, from, epoch) {
             let (history, head) = (self.durable.history.clone(), self.durable.log.head());
             ctx.send(from, PeerMessage::Fenced { epoch, history, head });
         }
     }
 
-    /// Gives a candidate what it lacks.
-    pub(super) fn lend(
+    pub(super) fn send_fetched(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut StepContext<'_>,
         from: NodeId,
         epoch: Epoch,
         after: Position,
@@ -159,12 +161,12 @@ impl Node {
     /// Makes the log a beginning of the leader's.
     pub(super) fn replicate(
         &mut self,
-        ctx: &mut Context<'_>,
+        ctx: &mut StepContext<'_>,
         from: NodeId,
         epoch: Epoch,
         replica: &Replica,
     ) {
-        if !self.breaks(Weakness::TailKept) {
+        if !self.config.weakness.keeps_tail() {
             self.rewind_to_shared(ctx, &replica.history);
         }
         let head = self.durable.log.head();

@@ -17,7 +17,7 @@ fn at(millis: i64) -> Timestamp {
     Timestamp::from_millis(millis)
 }
 
-/// Each pair is a lineage's number, which is its epoch too, and its first position.
+/// Creates a history from pairs of a number, which is both lineage and epoch, and a first position.
 fn history<const N: usize>(terms: [(u64, u64); N]) -> History {
     let term = |(number, first)| Term {
         lineage: Lineage::new(u128::from(number)),
@@ -27,7 +27,7 @@ fn history<const N: usize>(terms: [(u64, u64); N]) -> History {
     terms.into_iter().map(term).collect()
 }
 
-/// An event that says in its id where and in which epoch it was accepted.
+/// Creates an event whose id tells its position and epoch.
 fn entry(position: u64, epoch: u64) -> Entry {
     let (position, epoch) = (Position::new(position), Epoch::new(epoch));
     let event = NewEvent {
@@ -41,7 +41,7 @@ fn entry(position: u64, epoch: u64) -> Entry {
     Entry { position, epoch, event: Arc::new(event) }
 }
 
-/// A log of these epochs.
+/// Creates a log with events of these epochs.
 fn durable<const N: usize>(epochs: &[u64], terms: [(u64, u64); N]) -> Durable {
     let history = history(terms);
     let mut log = Log::new();
@@ -136,7 +136,7 @@ fn a_standby_that_lacks_events_says_from_where_on() {
 
     let missing = PeerMessage::Missing { epoch: Epoch::new(2), head: Position::new(1) };
     assert!(messages(&out).contains(&&missing));
-    // It has not got to where the second term begins, so it must not claim to be in it.
+    // It has not reached the second term, so it must not claim to be in it.
     assert_eq!(standby.durable().history(), &history([(1, 1)]));
 }
 
@@ -185,7 +185,7 @@ fn a_candidate_catches_up_with_the_latest_term_and_not_with_the_longest_log() {
     assert_eq!((last.epoch, last.first), (Epoch::new(3), Position::new(3)));
 }
 
-/// A leader at epoch 2 that has taken over three events of epoch 1.
+/// Returns a leader at epoch 2 that has taken over three events of epoch 1.
 fn leader() -> Node {
     let mut leader = node(A, durable(&[1, 1, 1], [(1, 1)]));
     lease(&mut leader, 0, 2);
@@ -195,7 +195,7 @@ fn leader() -> Node {
 }
 
 #[test]
-fn what_was_taken_over_counts_once_a_quorum_has_all_of_it() {
+fn events_of_earlier_terms_are_committed_once_a_quorum_has_all_of_them() {
     let mut leader = leader();
 
     hear(&mut leader, 10, B, PeerMessage::Missing { epoch: Epoch::new(2), head: Position::new(1) });
@@ -229,13 +229,13 @@ fn a_leader_steps_down_before_its_lease_runs_out() {
 #[test]
 fn a_leader_without_a_quorum_lets_go_of_the_lease() {
     let mut leader = leader();
-    // The lease is renewed all the time; only the other nodes are out of reach.
+    // The lease is renewed throughout; only the other nodes are out of reach.
     lease(&mut leader, 900, 2);
 
     let out = step(&mut leader, 1_000, Input::Tick);
 
     assert_eq!(leader.role(), Role::Standby);
-    // It lets others try first, also when the register says that it is free.
+    // It lets others try first, even when the register says that the lease is free.
     let lease = Lease::NotYours { holder: None, revision: Epoch::new(2), remaining_ms: 0 };
     step(&mut leader, 1_010, Input::Lease(LeaseReply { asked: at(1_000), lease }));
     let again = step(&mut leader, 2_499, Input::Tick);
@@ -285,7 +285,7 @@ fn a_restarted_node_listens_for_a_leader_before_it_asks_for_the_lease() {
     assert!(!asks(step(&mut led, 250, Input::Tick)));
 }
 
-/// What a client is told, after asking while `silent` said nothing to it.
+/// Returns the responses to a client that asks after `silent` did not answer it.
 fn resume(node: &mut Node, millis: i64, silent: Option<NodeId>) -> Vec<Response> {
     let needs_all = false;
     let (session, after) = (Session(1), Cursor::default());
@@ -339,7 +339,7 @@ fn a_node_that_hears_too_few_others_keeps_no_client_waiting() {
     assert!(told(&out).contains(&Response::Answer { session: Session(1), answer }), "{out:?}");
 }
 
-/// A leader at epoch 2 of ten events of the first term, which sends three before its snapshot.
+/// Returns a leader at epoch 2 with ten events of the first term, of which it retains three.
 fn retaining() -> Node {
     let config = NodeConfig { retain: 3, ..NodeConfig::new(A, vec![], 1) };
     let durable = durable(&[1; 10], [(1, 1)]);
@@ -349,7 +349,7 @@ fn retaining() -> Node {
     leader
 }
 
-/// A snapshot of a log with this history, and an event of the first term there.
+/// Creates a snapshot at an event of the first term, in a log with this history.
 fn snapshot(position: u64, history: &History) -> Snapshot {
     let (event_id, position) = (entry(position, 1).event.id.clone(), Position::new(position));
     let history = history.until(position);
@@ -361,8 +361,8 @@ fn keep(node: &mut Node, snapshot: Snapshot) -> Vec<Output> {
     step(node, 20, Input::Snapshot(snapshot))
 }
 
-/// How a client is answered that has events of the first term up to `position` and none before
-/// `base`, and the positions of the events it is then sent.
+/// Returns the answer to a client that has events of the first term after `base` up to `position`,
+/// and the positions of the events that it is sent.
 fn ask(node: &mut Node, (base, position): (u64, u64), needs_all: bool) -> (String, Vec<u64>) {
     let event_id = (position > 0).then(|| entry(position, 1).event.id.clone());
     let (base, position) = (Position::new(base), Position::new(position));
@@ -391,7 +391,7 @@ fn ask(node: &mut Node, (base, position): (u64, u64), needs_all: bool) -> (Strin
 }
 
 #[test]
-fn who_lacks_more_than_is_retained_is_given_the_snapshot() {
+fn a_client_that_lacks_more_than_is_retained_gets_the_snapshot() {
     let mut leader = retaining();
     assert_eq!(ask(&mut leader, (0, 0), false), ("continue".into(), (1..=10).collect()));
     let history = leader.durable().history().clone();
@@ -405,9 +405,9 @@ fn who_lacks_more_than_is_retained_is_given_the_snapshot() {
 }
 
 #[test]
-fn who_cannot_go_back_to_where_the_logs_part_begins_anew() {
+fn a_client_that_cannot_rewind_to_where_the_logs_part_starts_over() {
     let mut leader = retaining();
-    // It has eleven and twelve of a log that this one parts from.
+    // The client has 11 and 12 of a log that parts from this one at 10.
     assert_eq!(ask(&mut leader, (9, 12), false), ("rewind to #10".into(), vec![]));
     assert_eq!(ask(&mut leader, (11, 12), false), ("rewind to #0".into(), (1..=10).collect()));
 
@@ -437,7 +437,7 @@ fn the_latest_snapshot_of_its_log_is_the_one_that_counts() {
 }
 
 #[test]
-fn a_snapshot_of_events_that_are_forgotten_is_forgotten_too() {
+fn a_snapshot_goes_when_its_events_are_removed() {
     let mut standby = node(A, durable(&[1; 10], [(1, 1)]));
     keep(&mut standby, snapshot(8, &history([(1, 1)])));
 

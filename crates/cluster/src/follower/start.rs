@@ -2,10 +2,10 @@
 
 use everview_core::{Epoch, Position, RestoreError};
 
-use super::{Context, Fault, Follower, FollowerOutput, Link};
-use crate::{Cursor, History, NodeId, Snapshot, SnapshotRefused, Weakness};
+use super::{Context, Follower, FollowerOutput, GiveUpReason, Link};
+use crate::{Cursor, History, NodeId, Snapshot, SnapshotRefused};
 
-/// What a node sends instead of events.
+/// A snapshot that a node sends instead of events.
 pub(super) struct Offer {
     pub(super) epoch: Epoch,
     pub(super) history: History,
@@ -14,7 +14,7 @@ pub(super) struct Offer {
 }
 
 impl Follower {
-    /// Has the views restored from a node's snapshot, if nothing is against it.
+    /// Restores the views from a node's snapshot, unless there is a reason against it.
     pub(super) fn hear_offer(&mut self, ctx: &mut Context<'_>, node: NodeId, offer: Offer) {
         if let Err(refused) = self.judge(&offer) {
             return self.refuse(ctx, node, refused);
@@ -46,10 +46,10 @@ impl Follower {
 
     fn refuse(&mut self, ctx: &mut Context<'_>, node: NodeId, refused: SnapshotRefused) {
         ctx.out.push(FollowerOutput::Refuse { node, refused });
-        self.give_up(ctx, Fault::Node);
+        self.give_up(ctx, GiveUpReason::Node);
     }
 
-    /// Goes on where the restored views are; if there are none, with events.
+    /// Continues after the restored snapshot, or asks for all events if it could not be restored.
     pub(super) fn hear_restored(
         &mut self,
         ctx: &mut Context<'_>,
@@ -57,7 +57,7 @@ impl Follower {
     ) {
         let Link::Restoring { node } = self.link else { return };
         if let Err(error) = restored
-            && !self.breaks(Weakness::DamagedSnapshotTaken)
+            && !self.config.weakness.uses_damaged_snapshot()
         {
             self.needs_all = true;
             return self.refuse(ctx, node, error.into());

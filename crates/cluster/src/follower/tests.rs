@@ -21,7 +21,7 @@ fn follower() -> Follower {
     Follower::new(FollowerConfig::new(vec![A, B, C], 1), at(0))
 }
 
-/// Each pair is a lineage's number, which is its epoch too, and its first position.
+/// Creates a history from pairs of a number, which is both lineage and epoch, and a first position.
 fn history<const N: usize>(terms: [(u64, u64); N]) -> History {
     let term = |(number, first)| Term {
         lineage: Lineage::new(u128::from(number)),
@@ -43,7 +43,7 @@ fn entry(position: u64, epoch: u64, id: &str) -> Entry {
     Entry { position: Position::new(position), epoch: Epoch::new(epoch), event: Arc::new(event) }
 }
 
-/// Steps, and says what is to be done in short.
+/// Takes a step and returns its outputs in short form.
 fn step(follower: &mut Follower, millis: i64, input: FollowerInput) -> Vec<String> {
     let mut out = Vec::new();
     follower.step(at(millis), input, &mut out);
@@ -87,7 +87,7 @@ fn go_on(epoch: u64, history: History, event_id: Option<&str>) -> Answer {
     Answer::Continue { epoch: Epoch::new(epoch), history, event_id: event_id.map(String::from) }
 }
 
-/// A snapshot of a log with this history.
+/// Creates a snapshot of a log with this history.
 fn snapshot(position: u64, history: &History, id: &str) -> Snapshot {
     let position = Position::new(position);
     let at = Cursor {
@@ -108,7 +108,7 @@ fn restored(follower: &mut Follower, millis: i64) -> Vec<String> {
     step(follower, millis, FollowerInput::Restored(Ok(())))
 }
 
-/// The same, after the connection was lost and it asks B.
+/// Returns a follower with three events that lost its connection and asks B.
 fn that_asks_again() -> Follower {
     let mut follower = with_three_events();
     let session = follower.session;
@@ -116,7 +116,7 @@ fn that_asks_again() -> Follower {
     follower
 }
 
-/// A follower that started from a snapshot at 10, has one event after it, and asks C.
+/// Returns a follower that started from a snapshot at 10, has one event after it, and asks C.
 fn that_started_from_ten() -> Follower {
     let mut follower = that_asks_again();
     let two = history([(1, 1), (2, 5)]);
@@ -133,7 +133,7 @@ fn rewind_to(epoch: u64, history: History, position: u64) -> Answer {
     Answer::RewindTo { epoch: Epoch::new(epoch), history, position: Position::new(position) }
 }
 
-/// A follower that has `a`, `b` and `c` from node A, which leads at epoch 1.
+/// Returns a follower that has `a`, `b` and `c` from node A, which leads at epoch 1.
 fn with_three_events() -> Follower {
     let mut follower = follower();
     step(&mut follower, 0, FollowerInput::Tick);
@@ -230,7 +230,7 @@ fn a_silent_leader_is_left_and_its_health_says_so() {
     assert_eq!(follower.health(at(510)), Health::Live);
     assert_eq!(follower.health(at(511)), Health::Stale { since: at(10) });
     assert_eq!(follower.phi_milli(at(510)), Some(301));
-    // By then it is all but certain, for what little it knows of the leader's heartbeats.
+    // φ of 8 is reached early, since little is known yet of the leader's heartbeats.
     assert_eq!(step(&mut follower, 857, FollowerInput::Tick), [""; 0]);
     assert_eq!(step(&mut follower, 858, FollowerInput::Tick), ["B #3 not A"]);
     assert_eq!(follower.health(at(858)), Health::Reconnecting { since: at(10) });
@@ -307,7 +307,7 @@ fn a_wrong_answer_is_found_out_by_the_histories() {
 }
 
 #[test]
-fn who_lacks_what_is_not_sent_any_more_starts_from_a_snapshot() {
+fn a_follower_that_lacks_events_no_longer_sent_starts_from_a_snapshot() {
     let mut follower = that_asks_again();
     let history = history([(1, 1), (2, 5)]);
 
@@ -386,12 +386,12 @@ fn a_snapshot_of_what_it_has_is_refused() {
     let offer = start_from(2, history.clone(), 3, snapshot(3, &history, "c"));
     assert_eq!(
         answer(&mut follower, 30, offer),
-        ["B: expected a snapshot after #3, which is there, found one at #3", "C #3 not A"]
+        ["B: expected a snapshot with events after #3, found one at #3", "C #3 not A"]
     );
 }
 
 #[test]
-fn a_snapshot_that_is_damaged_is_told_of_and_events_are_asked_for_instead() {
+fn a_damaged_snapshot_is_reported_and_events_are_asked_for_instead() {
     let mut follower = that_asks_again();
     let history = history([(1, 1), (2, 5)]);
     let offer = start_from(2, history.clone(), 3, snapshot(10, &history, "j"));
@@ -420,7 +420,7 @@ fn a_snapshot_that_is_damaged_is_told_of_and_events_are_asked_for_instead() {
     assert_eq!(out.iter().rev().find_map(asks), Some((B, false)), "it was only that snapshot");
 }
 
-/// What a client's views hold: events up to a position, and none before another.
+/// The events that a client's views contain: those after `base` up to `head`.
 #[derive(Debug, Default)]
 struct Views {
     base: Position,
@@ -429,7 +429,7 @@ struct Views {
 }
 
 impl Views {
-    /// Does what a follower says, which must be possible.
+    /// Carries out a follower's outputs, which must be possible.
     fn follow(&mut self, outputs: Vec<FollowerOutput>) {
         for output in outputs {
             match output {
@@ -456,9 +456,9 @@ impl Views {
 }
 
 proptest::proptest! {
-    /// Whatever nodes say, right or wrong.
+    /// Nodes may say anything, right or wrong.
     #[test]
-    fn what_it_says_can_be_done_and_leads_to_where_its_cursor_is(
+    fn its_outputs_can_be_carried_out_and_lead_to_its_cursor(
         said in proptest::collection::vec((0_u8..9, 0_usize..6, 0_u64..14, 0_u64..14), 1..120),
     ) {
         let logs = [

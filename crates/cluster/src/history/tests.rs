@@ -2,7 +2,7 @@ use everview_core::{Epoch, Position};
 
 use super::{History, Lineage, Term};
 
-/// Each pair is a lineage's number, which is its epoch too, and its first position.
+/// Creates a history from pairs of a number, which is both lineage and epoch, and a first position.
 fn history<const N: usize>(terms: [(u64, u64); N]) -> History {
     let term = |(number, first)| Term {
         lineage: Lineage::new(u128::from(number)),

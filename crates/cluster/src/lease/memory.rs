@@ -1,4 +1,4 @@
-//! The register in memory, as simulated clusters have it.
+//! A lease register in memory, for simulated clusters.
 
 use core::convert::Infallible;
 
@@ -6,7 +6,7 @@ use everview_core::{Epoch, Timestamp};
 
 use super::{Grant, LeaseRegister, Reading};
 
-/// A register in memory. It has no clock: [`MemoryRegister::at`] is the register at a time.
+/// A register in memory. It has no clock: [`MemoryRegister::at`] gives it the time.
 ///
 /// ```
 /// use everview_cluster::{Lease, LeaseAsk, LeaseRegister, LeaseRequest, MemoryRegister, NodeId};
@@ -32,12 +32,12 @@ pub struct MemoryRegisterAt<'a> {
 }
 
 impl MemoryRegister {
-    /// The register, when its clock shows `now`.
+    /// Returns the register when its clock shows `now`.
     pub const fn at(&mut self, now: Timestamp) -> MemoryRegisterAt<'_> {
         MemoryRegisterAt { register: self, now }
     }
 
-    /// Moves all that it remembers of time by so much.
+    /// Moves all times that it remembers.
     pub(crate) fn shift(&mut self, millis: i64) {
         if let Some((_, until)) = &mut self.grant {
             *until = until.plus_millis(millis);
@@ -57,7 +57,7 @@ impl LeaseRegister for MemoryRegisterAt<'_> {
         })
     }
 
-    /// Only a new holder makes a new revision, so epochs have no gaps.
+    /// Raises the revision only for a new holder, so epochs have no gaps.
     fn compare_and_set(
         &mut self,
         expected: Epoch,

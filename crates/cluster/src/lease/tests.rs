@@ -63,13 +63,13 @@ fn a_request_with_an_old_revision_changes_nothing() {
     assert_eq!(ask(&mut register, 30, A, LeaseAsk::Release(Epoch::new(1))), free(1));
 }
 
-/// A register as a key-value store has it: every write counts, and a value that runs out is forgotten.
+/// A register as in a key-value store: every write raises the revision, and values expire.
 #[derive(Debug, Default)]
 struct Bucket {
     now: i64,
     writes: u64,
     value: Option<(Grant, i64)>,
-    /// What another node writes just before the next write, so that it comes too late.
+    /// A write of another node that comes just before the next one.
     quicker: Option<Grant>,
 }
 
@@ -122,7 +122,7 @@ proptest::proptest! {
     ) {
         let (mut bucket, mut memory) = (Bucket::default(), MemoryRegister::default());
         let mut known = [Epoch::default(); 3];
-        // Who holds it at which epoch, and until when.
+        // The holder, its epoch, and when its lease expires.
         let mut held: Option<(NodeId, Epoch, i64)> = None;
         let (mut latest, mut now) = (Epoch::default(), 0);
         for (pause, number, what) in asks {

@@ -1,3 +1,4 @@
+use alloc::format;
 use alloc::sync::Arc;
 use alloc::vec;
 
@@ -23,7 +24,7 @@ fn respond(server: &mut Server, millis: i64, response: Response) -> Vec<ServerOu
     step(server, millis, ServerInput::Response(response))
 }
 
-/// A server that follows A, whose log is empty, and gives a command up after 600 ms.
+/// Returns a server that follows A, whose log is empty, and gives a command up after 600 ms.
 fn following() -> Server {
     let config = ServerConfig { follower: FollowerConfig::new(vec![A], 7), patience_ms: 600 };
     let mut server = Server::new(config, bank::bus(), at(0));
@@ -39,7 +40,7 @@ fn leads(epoch: u64) -> Answer {
     Answer::Continue { epoch: Epoch::new(epoch), history, event_id: None }
 }
 
-/// A payment of another server.
+/// Returns a payment made by another server.
 fn paid(position: u64, amount: i64, id: &str) -> Response {
     let event = NewEvent {
         id: id.into(),
@@ -59,7 +60,7 @@ fn dispatch(server: &mut Server, millis: i64, amount: i64) -> Vec<ServerOutput> 
     step(server, millis, ServerInput::Dispatch { ticket: Ticket(5), command })
 }
 
-/// What the leader is asked to append: by which ticket, at which version, and how many events.
+/// Returns the ticket, the expected version and the number of events of the request to append.
 fn asked(out: &[ServerOutput]) -> Option<(Ticket, u64, usize)> {
     out.iter().find_map(|output| match output {
         ServerOutput::Send {
@@ -111,7 +112,7 @@ fn a_rejection_is_asked_of_the_leader_too() {
     let (first, version, events) = asked(&dispatch(&mut server, 10, -5)).unwrap();
     assert_eq!((version, events), (0, 0));
 
-    // There was money already, which the copy lacked.
+    // The account had money, which the copy did not know.
     respond(&mut server, 20, Response::Reply { ticket: first, reply: conflict(1) });
     let out = respond(&mut server, 25, paid(1, 7, "other"));
 

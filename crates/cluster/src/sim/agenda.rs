@@ -1,4 +1,4 @@
-//! What will happen, by time and then by the order in which it was decided on.
+//! The queue of future happenings, by time and then by the order in which they were planned.
 
 use alloc::collections::BinaryHeap;
 use alloc::vec::Vec;
@@ -8,12 +8,11 @@ use everview_core::Timestamp;
 
 use super::Happening;
 
-/// What will happen.
 #[derive(Debug)]
 pub(super) struct Agenda<H = Happening> {
     order: BinaryHeap<Reverse<(Timestamp, u64, usize)>>,
     decided_on: u64,
-    /// What happens; the order moves only where it is.
+    /// The happenings. The heap holds only their indices, so that it moves little data.
     happenings: Vec<Option<H>>,
     free: Vec<usize>,
 }
@@ -36,7 +35,7 @@ impl<H> Agenda<H> {
         self.order.push(Reverse((at, self.decided_on, place)));
     }
 
-    /// What happens next, if it does until `to`.
+    /// Removes and returns the next happening, if its time has come by `to`.
     pub(super) fn take(&mut self, to: Timestamp) -> Option<(Timestamp, H)> {
         let Reverse((at, ..)) = self.order.peek()?;
         if to < *at {
@@ -49,7 +48,7 @@ impl<H> Agenda<H> {
 }
 
 impl Agenda {
-    /// When the first of those happens that are such.
+    /// Returns the time of the first happening that `is_such` accepts.
     pub(super) fn next(&self, is_such: impl Fn(&Happening) -> bool) -> Option<Timestamp> {
         let such = self
             .order
@@ -58,7 +57,7 @@ impl Agenda {
         such.map(|Reverse((at, ..))| *at).min()
     }
 
-    /// Moves all that moves with the cluster by so much.
+    /// Moves all happenings that move with the cluster.
     pub(super) fn shift(&mut self, millis: i64) {
         let order = core::mem::take(&mut self.order).into_iter();
         self.order = order

@@ -1,4 +1,4 @@
-//! What simulated clients do: they pay into accounts and, as far as it goes, out of them.
+//! The commands of simulated clients: payments into accounts and out of them.
 
 use alloc::borrow::ToOwned as _;
 use alloc::collections::BTreeMap;
@@ -12,10 +12,10 @@ use everview_core::command::{
 };
 use everview_core::json::Json;
 use everview_core::{
-    Clause, Definitions, Engine, Limits, Log, Position, TableDefinition, ViewDefinition,
+    Clause, Definitions, Engine, Event, Limits, Log, Position, TableDefinition, ViewDefinition,
 };
 
-/// Money into an account, or out of it.
+/// A payment into an account, or out of it if negative.
 struct Pay(i64);
 
 struct Paid(i64);
@@ -74,39 +74,42 @@ impl Decider for Account {
     }
 }
 
-/// A bus that decides payments.
+/// Creates a command bus that decides payments.
 pub fn bus() -> CommandBus {
     let mut bus = CommandBus::new();
-    // The first decider of its types is never refused.
+    // Only a second decider of the same types would be refused.
     let registered = bus.register(Account);
     debug_assert_eq!(registered, Ok(()));
     bus
 }
 
-/// A payment into an account, or out of it.
+/// Creates a payment into an account, or out of it if `amount` is negative.
 pub fn pay(account: impl Into<String>, amount: i64) -> Command {
     Command::new(account, &Pay(amount))
 }
 
-/// The name of an account.
 pub(super) fn account(number: u64) -> String {
     format!("account-{number}")
 }
 
-/// The first event of a log that takes more out of an account than there is. No such payment is
-/// accepted where a command is decided on what its events follow.
+/// Returns the amount of a payment, or `None` for another event.
+pub(super) fn amount(event: &Event<'_>) -> Option<i64> {
+    let Paid(amount) = Paid::read(event.event_type, Json::parse(&event.data).ok()?).ok()?;
+    Some(amount)
+}
+
+/// Returns the first event that overdraws its account. There is none if every command is decided on
+/// the events before its own.
 pub(super) fn overdraws(log: &Log) -> Option<Position> {
     let mut balances = BTreeMap::<String, i64>::new();
     log.after(Position::START).find_map(|event| {
-        let data = Json::parse(&event.data).ok()?;
-        let Paid(amount) = Paid::read(event.event_type, data).ok()?;
         let balance = balances.entry(event.subject.into()).or_default();
-        *balance += amount;
+        *balance += amount(&event)?;
         (*balance < 0).then_some(event.position)
     })
 }
 
-/// An engine that shows the balance of every account, and what they have together.
+/// Creates an engine with the balance of every account, and their number and sum.
 ///
 /// ```
 /// use everview_cluster::sim::bank;

@@ -1,4 +1,4 @@
-//! What must hold in every moment of every run.
+//! The promises of the cluster, checked at every step of every run.
 
 mod seen;
 mod violation;
@@ -15,17 +15,17 @@ use super::service::Service;
 use super::{Coverage, Endpoint, Sometimes};
 use crate::{ClientId, Entry, NodeId, Replication, Serve, Ticket};
 
-pub(super) use seen::Seen;
+pub(super) use seen::EventHashes;
 pub use violation::Violation;
 
-/// A node's log, with what was seen of it.
+/// A node's log, with the hashes of its events.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Copy<'a> {
+pub(super) struct LogCopy<'a> {
     pub(super) log: &'a Log,
-    pub(super) seen: &'a Seen,
+    pub(super) seen: &'a EventHashes,
 }
 
-/// Sees everything and holds it against the promises.
+/// Sees every node and client, and compares them with the promises.
 #[derive(Debug)]
 pub(super) struct Checker {
     serve: Serve,
@@ -33,22 +33,22 @@ pub(super) struct Checker {
     /// Whether no two commands of the workload ask for the same thing.
     is_distinct: bool,
     leaders: BTreeMap<Epoch, NodeId>,
-    /// What is in the logs, by epoch and position.
+    /// The hash of every accepted event, by epoch and position.
     accepted: BTreeMap<(Epoch, Position), u64>,
     committed: Log,
-    /// The same again, to compare with.
+    /// The events of `committed`, to compare with.
     entries: Vec<Entry>,
-    seen: Seen,
+    seen: EventHashes,
     ids: BTreeMap<(String, String), Position>,
     effects: BTreeSet<u64>,
-    /// The committed events that clients were told of.
+    /// The positions of committed events that clients were told of.
     acknowledged: BTreeSet<Position>,
-    /// How many events clients were told of that an asynchronous promotion then lost.
+    /// The number of events that clients were told of and that an asynchronous promotion lost.
     lost: u64,
     followed: Vec<Followed>,
 }
 
-/// What a follower has: events, and what was before them in a snapshot.
+/// The events of a follower, after the snapshot that it started from.
 #[derive(Debug, Clone, Default)]
 struct Followed {
     base: Position,
@@ -82,7 +82,7 @@ impl Checker {
             accepted: BTreeMap::new(),
             committed: Log::new(),
             entries: Vec::new(),
-            seen: Seen::default(),
+            seen: EventHashes::default(),
             ids: BTreeMap::new(),
             effects: BTreeSet::new(),
             acknowledged: BTreeSet::new(),
@@ -91,7 +91,7 @@ impl Checker {
         }
     }
 
-    /// From now on, two events that say the same of the same are taken for one done twice.
+    /// From now on, two events with the same subject and data count as one command done twice.
     pub(super) fn expect_distinct(&mut self) {
         self.is_distinct = true;
     }
@@ -104,22 +104,21 @@ impl Checker {
         self.lost
     }
 
-    /// The highest epoch that a node has led at.
+    /// Returns the highest epoch that a node has led at.
     pub(super) fn epoch(&self) -> Epoch {
         self.leaders.last_key_value().map_or(Epoch::default(), |(&epoch, _)| epoch)
     }
 
-    /// Whether a node has led at the highest epoch.
+    /// Returns true if the node was the last to lead at the highest epoch.
     pub(super) fn led_last(&self, node: NodeId) -> bool {
         self.leaders.last_key_value().is_some_and(|(_, &leader)| leader == node)
     }
 
-    /// Whether a log has the committed event at a position.
-    pub(super) fn has(&self, seen: &Seen, position: Position) -> bool {
+    /// Returns true if a log has the committed event at a position.
+    pub(super) fn has(&self, seen: &EventHashes, position: Position) -> bool {
         self.seen.is_same_at(seen, position)
     }
 
-    /// The last event that a follower has.
     pub(super) fn followed(&self, client: ClientId) -> Position {
         let followed = usize::try_from(client.0).ok().and_then(|index| self.followed.get(index));
         followed.map_or(Position::START, Followed::head)
@@ -129,13 +128,13 @@ impl Checker {
         self.followed.get_mut(usize::try_from(client.0).ok()?)
     }
 
-    /// One leader per epoch, and it has all that was committed; under asynchronous replication, how
-    /// many acknowledged events it lacks.
+    /// Checks a new leader: it is the only one of its epoch and has all committed events. Under
+    /// asynchronous replication, returns the number of acknowledged events that it lacks.
     pub(super) fn promoted(
         &mut self,
         node: NodeId,
         epoch: Epoch,
-        seen: &Seen,
+        seen: &EventHashes,
     ) -> Result<u64, Violation> {
         let is_latest = self.epoch() < epoch;
         let first = *self.leaders.entry(epoch).or_insert(node);
@@ -143,7 +142,7 @@ impl Checker {
             return Err(Violation::TwoLeaders { epoch, first, second: node });
         }
         if !is_latest {
-            // It was held up, others have led since, and it will hear of them.
+            // This node was held up. Others have led since, and it will hear of them.
             return Ok(0);
         }
         let shared = self.seen.shared(seen);
@@ -157,7 +156,7 @@ impl Checker {
         }
     }
 
-    /// Forgets what is after a position; how much of that clients were told of.
+    /// Removes the events after a position. Returns how many of them clients were told of.
     fn lose(&mut self, kept: Position) -> u64 {
         for entry in self.entries.drain(index(kept.next())..) {
             let event = &entry.event;
@@ -171,12 +170,12 @@ impl Checker {
         lost
     }
 
-    /// Within an epoch there is one log, and every copy of it is a beginning of it.
+    /// Checks that within an epoch all logs have the same events.
     pub(super) fn accepts(
         &mut self,
         node: NodeId,
         log: &Log,
-        seen: &mut Seen,
+        seen: &mut EventHashes,
     ) -> Result<(), Violation> {
         if log.head() <= seen.head() {
             return Ok(());
@@ -193,11 +192,11 @@ impl Checker {
         Ok(())
     }
 
-    /// What is committed stays so, on every node that counts it as such.
+    /// Checks that committed events are the same on every node that counts them as committed.
     pub(super) fn commits(
         &mut self,
         node: NodeId,
-        copy: Copy<'_>,
+        copy: LogCopy<'_>,
         (before, now): (Position, Position),
         coverage: &mut Coverage,
     ) -> Result<(), Violation> {
@@ -207,7 +206,7 @@ impl Checker {
             if expected == found {
                 continue;
             }
-            // What a deposed leader or its standbys believe does not count there.
+            // Under asynchronous replication, only the latest leader decides what is committed.
             if !self.replication.is_lossless() && !self.led_last(node) {
                 continue;
             }
@@ -246,7 +245,7 @@ impl Checker {
         Violation::CommittedChanged { node, position, expected, found }
     }
 
-    /// Nobody forgets what it knows to be committed.
+    /// Checks that no node removes events that it knows to be committed.
     pub(super) fn rewound(
         &self,
         node: NodeId,
@@ -260,14 +259,14 @@ impl Checker {
         Ok(())
     }
 
-    /// What a client is told of is committed, which is for ever; or lost by what asynchronous
-    /// replication does not promise. Whether the client was told before, or the events are older
-    /// than the leader.
+    /// Checks that the events a client is told of are committed, or counts them as lost under
+    /// asynchronous replication. Returns true if the client was told before, or if the events are
+    /// of an earlier leader.
     pub(super) fn acknowledges(
         &mut self,
         ticket: Ticket,
         outcome: &Outcome,
-        seen: &Seen,
+        seen: &EventHashes,
     ) -> Result<bool, Violation> {
         let Outcome::Accepted { positions, .. } = outcome else { return Ok(false) };
         let mut is_repeated = false;
@@ -284,8 +283,8 @@ impl Checker {
         Ok(is_repeated)
     }
 
-    /// A follower gets every event once, in order, and none that was not committed, unless it asked
-    /// for those too or replication does not promise that they stay.
+    /// Checks that a follower gets every event once and in order, and only committed ones, unless
+    /// it asked for others too or replication is asynchronous.
     pub(super) fn applies(&mut self, client: ClientId, entry: &Entry) -> Result<(), Violation> {
         let expected = self.followed(client).next();
         let found = entry.position;
@@ -303,21 +302,21 @@ impl Checker {
         }
     }
 
-    /// What follows has stopped, and begins again with nothing.
+    /// Marks that a follower starts over without events.
     pub(super) fn forgets(&mut self, client: ClientId) {
         if let Some(followed) = self.followed_mut(client) {
             *followed = Followed::default();
         }
     }
 
-    /// A client has the views of a snapshot, and no event before it.
+    /// Marks that a client has the views of a snapshot, and no events before it.
     pub(super) fn starts(&mut self, client: ClientId, base: Position) {
         if let Some(followed) = self.followed_mut(client) {
             *followed = Followed { base, entries: Vec::new() };
         }
     }
 
-    /// What a client is told of are the events of its own command, and they are committed.
+    /// Checks that the events a client is told of are committed, and belong to its own command.
     pub(super) fn answers(
         &self,
         ticket: Ticket,
@@ -334,7 +333,7 @@ impl Checker {
         Ok(())
     }
 
-    /// A client goes back to what it has had, which is not before the snapshot that it started from.
+    /// Checks that a client rewinds to a position that it had, and not to before its snapshot.
     pub(super) fn rewinds(
         &mut self,
         client: ClientId,
@@ -364,7 +363,6 @@ impl Checker {
         Err(Violation::FollowerDiffers { client, position, found })
     }
 
-    /// What a client got adds up.
     pub(super) fn adds_up(
         client: ClientId,
         service: Service,
@@ -374,7 +372,7 @@ impl Checker {
         is_whole.then_some(()).ok_or(Violation::DoesNotAddUp { client, passed_us, service })
     }
 
-    /// When everything was mended and time enough has passed: all are at the end of one log.
+    /// Checks that all logs are equal, some time after all faults were mended.
     pub(super) fn settled(
         &self,
         logs: impl Iterator<Item = (Endpoint, Position)>,
@@ -398,7 +396,7 @@ impl Checker {
     }
 }
 
-/// Where the entry at `position` is in a list that begins with the first one.
+/// Returns the index of the entry at `position` in a list that begins with position 1.
 fn index(position: Position) -> usize {
     usize::try_from(position.previous().get()).unwrap_or(usize::MAX)
 }
@@ -407,7 +405,7 @@ fn effect(subject: &str, data: &str) -> u64 {
     hash(subject.as_bytes()) ^ hash(data.as_bytes()).rotate_left(32)
 }
 
-/// FNV-1a: only to compare what one run has seen.
+/// Hashes with FNV-1a, which is enough to compare events within one run.
 fn hash(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3)

@@ -1,4 +1,4 @@
-//! A client: it follows the cluster and sends it commands until they are decided.
+//! A client, which follows the cluster and repeats its commands until they are decided.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
@@ -14,7 +14,7 @@ use crate::{
     Response, Snapshot, SnapshotRefused, Ticket,
 };
 
-/// What came of a command.
+/// The outcome of a command.
 pub type Decided = Result<Outcome, DispatchError>;
 
 /// A client of the cluster.
@@ -22,34 +22,32 @@ pub type Decided = Result<Outcome, DispatchError>;
 pub(super) struct Client {
     pub(super) id: ClientId,
     pub(super) follower: Follower,
-    /// What it got out of the cluster until `seen`.
+    /// Its times and commands until `seen`.
     pub(super) service: Service,
     seen: Timestamp,
     stale_after_ms: i64,
-    /// When it is next woken.
     pub(super) wake: Option<Timestamp>,
     nodes: Vec<NodeId>,
     seed: u64,
-    /// Whether commands go to the balancer, not to the leader.
+    /// Whether commands go to the balancer instead of the leader.
     is_balanced: bool,
-    /// How long to wait for a reply before the command is sent again.
+    /// The time without a reply after which a command is sent again.
     patience_ms: i64,
     next_ticket: u64,
-    open: BTreeMap<Ticket, Open>,
-    /// When the first of them is to be sent, if not before.
+    open: BTreeMap<Ticket, PendingCommand>,
+    /// The earliest time at which a command must be sent.
     due: Timestamp,
-    /// Who was followed at the last step.
     leader: Option<NodeId>,
-    /// Who led, as far as replies say.
+    /// The index of the node that leads, according to the last replies.
     hint: usize,
-    /// What came of the commands that somebody asks about.
+    /// The outcomes of commands from [`super::Simulation::submit`].
     decided: BTreeMap<Ticket, Decided>,
-    /// What the follower wants done to the views.
+    /// The follower's outputs that change the views.
     pub(super) changes: VecDeque<FollowerOutput>,
 }
 
 #[derive(Debug)]
-struct Open {
+struct PendingCommand {
     command: Command,
     due: Timestamp,
     sent_to: Option<Endpoint>,
@@ -58,14 +56,13 @@ struct Open {
     asker: Asker,
 }
 
-/// Who wants to know what comes of a command.
+/// Who wants to know the outcome of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Asker {
     Person,
     Nobody,
 }
 
-/// What the client wants done.
 pub(super) enum ClientOutput {
     Send(Endpoint, Request),
     Decided(Ticket, Decided),
@@ -99,7 +96,7 @@ impl Client {
         now: Timestamp,
         is_balanced: bool,
     ) -> Self {
-        // A server takes a while to find that it gets nowhere.
+        // A server takes a while to give a command up.
         let hops = if is_balanced { 1 } else { 2 };
         Self {
             id,
@@ -122,17 +119,17 @@ impl Client {
         }
     }
 
-    /// Takes a command, which is sent with the next step.
+    /// Accepts a command, which is sent with the next step.
     pub(super) fn submit(&mut self, now: Timestamp, mut command: Command, asker: Asker) -> Ticket {
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
-        // Without a key it could be done twice, when it has to be sent again.
+        // Without a key, a command that is sent again could be carried out twice.
         let key = || format!("{:016x}-{}", self.seed, ticket.0);
         command.idempotency_key.get_or_insert_with(key);
         self.due = self.due.min(now);
         self.service.asked += 1;
         let (sent_to, first_sent_to) = (None, None);
-        let open = Open { command, due: now, sent_to, first_sent_to, since: now, asker };
+        let open = PendingCommand { command, due: now, sent_to, first_sent_to, since: now, asker };
         self.open.insert(ticket, open);
         ticket
     }
@@ -141,23 +138,22 @@ impl Client {
         self.decided.get(&ticket)
     }
 
-    /// Commands that were not decided yet.
     pub(super) fn waiting(&self) -> usize {
         self.open.len()
     }
 
-    /// Whom a command was first sent to, if it is still open.
+    /// Returns where an undecided command was first sent.
     pub(super) fn first_sent_to(&self, ticket: Ticket) -> Option<Endpoint> {
         self.open.get(&ticket)?.first_sent_to
     }
 
-    /// Accounts for the time until now. Whatever changes what the client is in follows this.
+    /// Counts the time until now. It must be called before anything changes the client's state.
     pub(super) fn account(&mut self, now: Timestamp) {
         self.service = self.service_at(now);
         self.seen = now;
     }
 
-    /// What it got out of the cluster until now.
+    /// Returns its times and commands until now.
     pub(super) fn service_at(&self, now: Timestamp) -> Service {
         let mut service = self.service;
         let stale_at = self.follower.heard().plus_millis(self.stale_after_ms);
@@ -165,7 +161,6 @@ impl Client {
         service
     }
 
-    /// Moves all that it remembers of time by so much.
     pub(super) fn shift(&mut self, millis: i64) {
         self.follower.shift(millis);
         self.wake = self.wake.map(|wake| wake.plus_millis(millis));
@@ -181,7 +176,7 @@ impl Client {
         self.tick(now, out);
     }
 
-    /// Goes on from a snapshot, or without if it could not be restored.
+    /// Continues after a snapshot was restored, or could not be.
     pub(super) fn restored(
         &mut self,
         now: Timestamp,
@@ -192,7 +187,7 @@ impl Client {
         self.tick(now, out);
     }
 
-    /// Sends what is due, and everything when there is another leader to send it to.
+    /// Sends the commands that are due, or all of them if there is a new leader.
     pub(super) fn tick(&mut self, now: Timestamp, out: &mut Vec<ClientOutput>) {
         self.follow(now, FollowerInput::Tick, out);
         let leader = self.follower.node();
@@ -207,7 +202,7 @@ impl Client {
     }
 
     fn send(&mut self, now: Timestamp, out: &mut Vec<ClientOutput>) {
-        let is_unanswered = |open: &Open| open.sent_to.is_some() && open.due <= now;
+        let is_unanswered = |open: &PendingCommand| open.sent_to.is_some() && open.due <= now;
         if self.leader.is_none() && self.open.values().any(is_unanswered) {
             self.hint = (self.hint + 1) % self.nodes.len();
         }

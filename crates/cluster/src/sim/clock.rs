@@ -1,26 +1,23 @@
-//! A machine's clock, which may be wrong and may run too fast or too slow.
+//! A machine's clock, which may be wrong and run too fast or too slow.
 
 use everview_core::Timestamp;
 
 const MILLION: i128 = 1_000_000;
 
-/// What a machine takes for the time.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Clock {
-    /// The time since when it has run as it does now, and what it showed then.
+    /// When its rate last changed or it was set, and the time that it showed then.
     since: Timestamp,
     showed: Timestamp,
-    /// How many microseconds more than a million it counts in a second.
+    /// The microseconds that it gains in a second.
     drift_ppm: i64,
 }
 
 impl Clock {
-    /// A clock that is right at `now`.
     pub(super) const fn right(now: Timestamp) -> Self {
         Self { since: now, showed: now, drift_ppm: 0 }
     }
 
-    /// What it shows at a time.
     pub(super) fn at(self, time: Timestamp) -> Timestamp {
         if self.drift_ppm == 0 {
             return moved(self.showed, time.micros() - self.since.micros());
@@ -30,37 +27,37 @@ impl Clock {
         moved(self.showed, i64::try_from(counted).unwrap_or(i64::MAX))
     }
 
-    /// When it will show this.
+    /// Returns when it will show this time.
     pub(super) fn when(self, shown: Timestamp) -> Timestamp {
         if self.drift_ppm == 0 {
             return moved(self.since, shown.micros().saturating_sub(self.showed.micros()));
         }
         let to_count = i128::from(shown.micros()) - i128::from(self.showed.micros());
         let rate = MILLION + i128::from(self.drift_ppm);
-        // Rounded up: at that time it has got there.
+        // Rounded up, so that the clock has reached the time by then.
         let passes = (to_count * MILLION + (rate - 1) * i128::from(to_count > 0)) / rate;
         moved(self.since, i64::try_from(passes).unwrap_or(i64::MAX))
     }
 
-    /// It is set on or back by so much.
+    /// Sets it forward, or back if `millis` is negative.
     pub(super) fn skew(&mut self, now: Timestamp, millis: i64) {
         self.showed = self.at(now).plus_millis(millis);
         self.since = now;
     }
 
-    /// It runs so much faster from now on.
+    /// Changes the microseconds that it gains in a second.
     pub(super) fn drift(&mut self, now: Timestamp, ppm: i64) {
         self.showed = self.at(now);
         self.since = now;
         self.drift_ppm = ppm.clamp(-900_000, 900_000);
     }
 
-    /// Whether it counts seconds as long as they are.
+    /// Returns true if it runs at the right rate.
     pub(super) const fn is_steady(self) -> bool {
         self.drift_ppm == 0
     }
 
-    /// Moves what it shows by so much, as if that time had not been.
+    /// Moves the time that it shows, as if the skipped time had never been.
     pub(super) fn shift(&mut self, millis: i64) {
         self.since = self.since.plus_millis(millis);
         self.showed = self.showed.plus_millis(millis);

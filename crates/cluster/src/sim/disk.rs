@@ -1,9 +1,9 @@
-//! A disk that takes its time, and what is left on it after a crash.
+//! A simulated disk, and what is left on it after a crash.
 //!
-//! What a node changes is written at once and synced later; what the node says about it waits until
-//! then. One sync covers all that was written before it began. A crash of the process keeps what
-//! was written, a loss of power only what was synced, and a torn write leaves a part of what was
-//! being written: its broken end is cut off when the node starts again.
+//! A node's changes are written at once and synced later, and its messages about them wait for the
+//! sync. One sync covers everything that was written before it began. After a crash of the process,
+//! everything written is left; after a loss of power, only what was synced. A torn write leaves a
+//! part, whose broken end is cut off when the node starts again.
 
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
@@ -13,7 +13,7 @@ use everview_core::{Epoch, Position, Rng};
 
 use crate::{Durable, Entry, History, Output};
 
-/// What there is to say of a log without reading it.
+/// The length, history and promise of a log, to compare it without reading it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Mark {
     head: Position,
@@ -34,19 +34,19 @@ impl Mark {
     }
 }
 
-/// Something written and not yet synced.
+/// A write that is not synced yet.
 #[derive(Debug)]
-struct Write {
+struct PendingWrite {
     before: Mark,
-    /// What was taken out of the log, to put it back if that is undone.
+    /// The events removed from the log, to undo that.
     forgot: Vec<Entry>,
-    /// What is said once it is synced.
+    /// The outputs to release after the sync.
     outputs: Vec<Output>,
-    /// What the node knew to be committed after it.
+    /// The committed position that the node knew after it.
     committed: Position,
 }
 
-/// What is said once something is synced.
+/// The outputs that a sync releases.
 #[derive(Debug)]
 pub(super) struct Released {
     pub(super) outputs: Vec<Output>,
@@ -56,44 +56,43 @@ pub(super) struct Released {
 /// A disk.
 #[derive(Debug, Default)]
 pub(super) struct Disk {
-    /// What the node has written last.
+    /// The state after the last write.
     written: Mark,
-    waiting: VecDeque<Write>,
-    /// How many of them the sync that goes on covers.
+    waiting: VecDeque<PendingWrite>,
+    /// The number of waiting writes that the running sync covers.
     covered: usize,
-    /// Tells a sync from those that a crash or a stall cut short.
+    /// The number of the running sync. A crash or a stall changes it, which cancels the sync.
     number: u64,
     is_stalled: bool,
 }
 
-/// How a node loses what it has in memory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Crash {
     /// Its process dies.
     Process,
-    /// Its machine loses its power.
+    /// Its machine loses power.
     Power,
-    /// The same while it writes. Whether the broken end passes for whole: a rule that is broken.
+    /// Its machine loses power during a write. With `is_kept`, the broken end counts as whole,
+    /// which breaks a rule on purpose.
     Torn { is_kept: bool },
 }
 
-/// What a crash did to a disk.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Damage {
-    /// Up to where the log is as it was.
+    /// The last position up to which the log is unchanged.
     pub(super) kept: Position,
-    /// How many events were lost that had not been synced.
+    /// The number of unsynced events that were lost.
     pub(super) unsynced: u64,
-    /// Whether a promise was lost that had not been synced.
+    /// Whether an unsynced promise was lost.
     pub(super) lost_promise: bool,
-    /// Whether a broken end was cut off.
+    /// Whether a torn event was cut off.
     pub(super) is_torn: bool,
-    /// Whether events came back that had been taken out.
+    /// Whether removed events came back.
     pub(super) came_back: bool,
 }
 
 impl Disk {
-    /// What `durable` has is on the disk: it was read from there.
+    /// Begins with the state that was read from the disk.
     pub(super) fn begin(&mut self, durable: &Durable) {
         self.written = Mark::of(durable);
     }
@@ -102,13 +101,12 @@ impl Disk {
         self.is_stalled
     }
 
-    /// Whether all that was written is synced.
+    /// Returns true if everything written is synced.
     pub(super) fn is_idle(&self) -> bool {
         self.waiting.is_empty() && !self.is_stalled
     }
 
-    /// Takes what a step changed and what is to be said about it. What can be said at once comes
-    /// back.
+    /// Writes the changes of a step. Returns its outputs if they need not wait for a sync.
     pub(super) fn write(
         &mut self,
         durable: &Durable,
@@ -120,18 +118,18 @@ impl Disk {
             let Some(last) = self.waiting.back_mut() else {
                 return Some(Released { outputs, committed });
             };
-            // It may rest on what is not synced yet, and must not overtake what was to be said.
+            // The outputs may depend on unsynced writes, and must not overtake earlier ones.
             last.outputs.extend(outputs);
             last.committed = committed;
             return None;
         }
         let before = core::mem::replace(&mut self.written, Mark::of(durable));
-        self.waiting.push_back(Write { before, forgot, outputs, committed });
+        self.waiting.push_back(PendingWrite { before, forgot, outputs, committed });
         None
     }
 
-    /// Begins a sync if there is something to sync and none goes on: its number and how many
-    /// microseconds it takes.
+    /// Begins a sync if there is something to sync and none is running. Returns its number and its
+    /// length in microseconds.
     pub(super) fn begin_sync(&mut self, rng: &mut Rng) -> Option<(u64, u64)> {
         if self.is_stalled || self.covered > 0 || self.waiting.is_empty() {
             return None;
@@ -141,17 +139,18 @@ impl Disk {
         Some((self.number, rng.between(100, 1_200)))
     }
 
-    /// The sync with this number is done: what can be said now, in order.
+    /// Ends the sync with this number, and returns the outputs that it releases, in order.
     pub(super) fn synced(&mut self, number: u64) -> Vec<Released> {
         if number != self.number || self.is_stalled {
             return Vec::new();
         }
         let covered = core::mem::take(&mut self.covered);
         let done = self.waiting.drain(..covered);
-        done.map(|Write { outputs, committed, .. }| Released { outputs, committed }).collect()
+        done.map(|PendingWrite { outputs, committed, .. }| Released { outputs, committed })
+            .collect()
     }
 
-    /// Nothing is synced until it goes on.
+    /// Stops all syncs until [`Disk::resume`].
     pub(super) fn stall(&mut self) {
         self.is_stalled = true;
         (self.covered, self.number) = (0, self.number + 1);
@@ -161,7 +160,7 @@ impl Disk {
         self.is_stalled = false;
     }
 
-    /// Does to what the node had what a crash does. Nothing that waited is said any more.
+    /// Applies a crash to the node's state. The waiting outputs are lost.
     pub(super) fn crash(&mut self, durable: &mut Durable, crash: Crash, rng: &mut Rng) -> Damage {
         let (head, promised) = (durable.log.head(), durable.promised);
         let mut damage = Damage { kept: head, ..Damage::default() };
@@ -194,21 +193,21 @@ impl Disk {
     }
 }
 
-/// Where the log ended after a write had taken out of it what it did, before it appended.
-fn base(write: &Write) -> Position {
+/// Returns the end of the log after the removals of a write, before its appends.
+fn base(write: &PendingWrite) -> Position {
     let first = write.forgot.first();
     first.map_or(write.before.head, |first| first.position.previous().min(write.before.head))
 }
 
-fn undo(durable: &mut Durable, write: Write) {
+fn undo(durable: &mut Durable, write: PendingWrite) {
     durable.truncate(base(&write));
     put_back(durable, &write.forgot);
     durable.history = write.before.history;
     durable.promised = write.before.promised;
 }
 
-/// Leaves the first events of a write; whether one of them was torn.
-fn tear(durable: &mut Durable, write: &Write, is_kept: bool, rng: &mut Rng) -> bool {
+/// Keeps the first events of a write. Returns true if one of them was torn.
+fn tear(durable: &mut Durable, write: &PendingWrite, is_kept: bool, rng: &mut Rng) -> bool {
     let base = base(write);
     let appended = durable.log.head().get().saturating_sub(base.get());
     let torn = Position::new(base.get() + 1 + rng.below(appended.max(1)));
@@ -225,7 +224,7 @@ fn tear(durable: &mut Durable, write: &Write, is_kept: bool, rng: &mut Rng) -> b
 
 fn put_back(durable: &mut Durable, entries: &[Entry]) {
     for entry in entries {
-        // They were there before, in this order.
+        // The same events were there before, in this order.
         let appended = durable.append(entry);
         debug_assert_eq!(appended, Ok(()));
     }

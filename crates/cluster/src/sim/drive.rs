@@ -1,20 +1,20 @@
-//! What happens in a simulation, one happening at a time.
+//! The main loop of the simulation: one happening at a time.
 
 use alloc::vec::Vec;
 
 use everview_core::{Position, Rng, Timestamp};
 
-use super::checker::{Checker, Copy};
+use super::checker::{Checker, LogCopy};
 use super::client::{Asker, Client, ClientOutput};
 use super::disk::Released;
 use super::machine::{Machine, Power};
 use super::{
-    Endpoint, Happening, Letter, MachineState, Simulation, Sometimes, TraceEvent, Violation,
+    Endpoint, Happening, MachineState, Packet, Simulation, Sometimes, TraceEvent, Violation,
     Weakness,
 };
 use crate::{
-    ClientId, Entry, FollowerOutput, Input, LeaseRegister as _, Node, NodeConfig, NodeId, Note,
-    Output, PeerMessage, Replication, Reply, Request, Response, Role, ServerInput,
+    BrokenRule, ClientId, Entry, FollowerOutput, Input, LeaseRegister as _, Node, NodeConfig,
+    NodeId, Note, Output, PeerMessage, Replication, Reply, Request, Response, Role, ServerInput,
 };
 
 impl Simulation {
@@ -35,7 +35,7 @@ impl Simulation {
                     client.account(now);
                     let mut outputs = Vec::new();
                     client.tick(now, &mut outputs);
-                    self.do_for_client(id, outputs)?;
+                    self.handle_client_outputs(id, outputs)?;
                 }
                 Ok(())
             }
@@ -46,7 +46,7 @@ impl Simulation {
                 Ok(())
             }
             Happening::Arrival(command) => {
-                self.stir();
+                self.record_activity();
                 let id = ClientId((self.arrived % self.clients.len()) as u64);
                 self.arrived += 1;
                 let now = self.now;
@@ -59,70 +59,70 @@ impl Simulation {
             Happening::Snapshot(id) => self.make_snapshot(id),
             Happening::Restored(id, snapshot) => self.end_restore(id, snapshot),
             Happening::Remedy(remedy) => self.remedy(remedy),
-            Happening::Delivery { from, to, letter } => self.deliver(from, to, letter),
+            Happening::Delivery { from, to, packet } => self.deliver(from, to, packet),
         }
     }
 
-    pub(super) fn send(&mut self, from: Endpoint, to: Endpoint, letter: Letter) {
+    pub(super) fn send(&mut self, from: Endpoint, to: Endpoint, packet: Packet) {
         let (first, again) = self.network.arrivals(self.now, from, to);
         if let Some(at) = again {
-            self.plan(at, Happening::Delivery { from, to, letter: letter.clone() });
+            self.plan(at, Happening::Delivery { from, to, packet: packet.clone() });
         }
         if let Some(at) = first {
-            self.plan(at, Happening::Delivery { from, to, letter });
+            self.plan(at, Happening::Delivery { from, to, packet });
         }
     }
 
-    fn deliver(&mut self, from: Endpoint, to: Endpoint, letter: Letter) -> Result<(), Violation> {
-        match (from, to, letter) {
-            (Endpoint::Node(from), Endpoint::Node(to), Letter::Peer(message)) => {
+    fn deliver(&mut self, from: Endpoint, to: Endpoint, packet: Packet) -> Result<(), Violation> {
+        match (from, to, packet) {
+            (Endpoint::Node(from), Endpoint::Node(to), Packet::Peer(message)) => {
                 if self.machine(to).state() == MachineState::Up {
                     self.machine_mut(from).heard = Some(self.now);
                 }
                 self.step(to, Input::Peer { from, message })
             }
-            (_, Endpoint::Node(to), Letter::Lease(reply)) => self.step(to, Input::Lease(reply)),
-            (Endpoint::Client(client), Endpoint::Node(to), Letter::Request(request)) => {
+            (_, Endpoint::Node(to), Packet::Lease(reply)) => self.step(to, Input::Lease(reply)),
+            (Endpoint::Client(client), Endpoint::Node(to), Packet::Request(request)) => {
                 self.step(to, Input::Client { client, request })
             }
-            (Endpoint::Node(node), Endpoint::Lease, Letter::Ask(request)) => {
+            (Endpoint::Node(node), Endpoint::Lease, Packet::Ask(request)) => {
                 let lease_ms = self.config.timing.lease_ms;
                 let Ok(reply) = self.register.at(self.now).ask(node, request, lease_ms);
-                self.send(Endpoint::Lease, from, Letter::Lease(reply));
+                self.send(Endpoint::Lease, from, Packet::Lease(reply));
                 Ok(())
             }
-            (Endpoint::Client(client), Endpoint::Balancer, Letter::Request(request)) => {
+            (Endpoint::Client(client), Endpoint::Balancer, Packet::Request(request)) => {
                 if let Request::Dispatch { ticket, command } = request {
                     self.balance(client, ticket, command);
                 }
                 Ok(())
             }
-            (Endpoint::Balancer, Endpoint::Server(id), Letter::Request(request)) => {
+            (Endpoint::Balancer, Endpoint::Server(id), Packet::Request(request)) => {
                 let Request::Dispatch { ticket, command } = request else { return Ok(()) };
                 self.serve(id, ServerInput::Dispatch { ticket, command })
             }
-            (Endpoint::Server(id), Endpoint::Node(to), Letter::Request(request)) => {
+            (Endpoint::Server(id), Endpoint::Node(to), Packet::Request(request)) => {
                 self.step(to, self.server_asks(id, request))
             }
-            (Endpoint::Node(_), Endpoint::Server(id), Letter::Response(response)) => {
+            (Endpoint::Node(_), Endpoint::Server(id), Packet::Response(response)) => {
                 self.serve(id, ServerInput::Response(response))
             }
-            (Endpoint::Server(id), Endpoint::Balancer, Letter::Response(response)) => {
+            (Endpoint::Server(id), Endpoint::Balancer, Packet::Response(response)) => {
                 let Response::Reply { ticket, reply } = response else { return Ok(()) };
                 self.hear_server(id, ticket, reply)
             }
-            (Endpoint::Balancer, Endpoint::Server(id), Letter::Probe(number)) => {
+            (Endpoint::Balancer, Endpoint::Server(id), Packet::Probe(number)) => {
                 self.hear_probe(id, number);
                 Ok(())
             }
-            (Endpoint::Server(id), Endpoint::Balancer, Letter::Probe(number)) => {
-                self.hear_echo(id, number);
+            (Endpoint::Server(id), Endpoint::Balancer, Packet::Probe(number)) => {
+                self.hear_probe_answer(id, number);
                 Ok(())
             }
             (
                 from @ (Endpoint::Node(_) | Endpoint::Balancer),
                 Endpoint::Client(id),
-                Letter::Response(response),
+                Packet::Response(response),
             ) => {
                 self.observe_response(id, from, &response);
                 let now = self.now;
@@ -130,13 +130,13 @@ impl Simulation {
                 client.account(now);
                 let mut outputs = Vec::new();
                 client.hear(now, response, &mut outputs);
-                self.do_for_client(id, outputs)
+                self.handle_client_outputs(id, outputs)
             }
-            _ => unreachable!("nobody sends such a letter that way"),
+            _ => unreachable!("no packet is sent this way"),
         }
     }
 
-    /// Starts a node that is down, if nothing keeps it from that.
+    /// Starts a node that is down, unless an outage prevents it.
     pub(super) fn start(&mut self, id: NodeId) -> Result<(), Violation> {
         let config = self.node_config(id);
         let (now, is_forgetful) =
@@ -171,7 +171,7 @@ impl Simulation {
             serve: self.config.serve,
             retain: self.config.retain.unwrap_or(u64::MAX),
             batch: self.config.batch,
-            weakness: self.config.weakness,
+            weakness: BrokenRule(self.config.weakness),
             ..NodeConfig::new(id, peers.collect(), seed)
         }
     }
@@ -184,7 +184,7 @@ impl Simulation {
         self.step(id, Input::Tick)
     }
 
-    /// Gives a node an input, unless its machine is down, or later, if it stands still.
+    /// Gives a node an input. A frozen machine handles it later, one that is down never.
     pub(super) fn step(&mut self, id: NodeId, input: Input) -> Result<(), Violation> {
         let clock = self.clock_of(id);
         match &mut self.machine_mut(id).power {
@@ -197,8 +197,7 @@ impl Simulation {
         }
     }
 
-    /// Gives a node an input at a time that can be earlier, when its clock was read before it
-    /// stood still.
+    /// Gives a node an input at a time of its clock, an earlier one if the machine was frozen.
     pub(super) fn step_at(
         &mut self,
         id: NodeId,
@@ -219,8 +218,8 @@ impl Simulation {
                 }
             }
         }
-        self.look_at(id, forgot.first())?;
-        notes.into_iter().try_for_each(|note| self.take_note(id, note))?;
+        self.check_log(id, forgot.first())?;
+        notes.into_iter().try_for_each(|note| self.handle_note(id, note))?;
         let machine = &mut self.machines[usize::from(id.get())];
         let Power::Up(node) = &machine.power else { return Ok(()) };
         let (durable, committed) = (node.durable(), node.committed());
@@ -234,9 +233,8 @@ impl Simulation {
         Ok(())
     }
 
-    /// Holds what is new in a node's log, from the first event on that was taken out of it, against
-    /// the logs of the others.
-    fn look_at(&mut self, id: NodeId, forgot: Option<&Entry>) -> Result<(), Violation> {
+    /// Checks the new events of a node's log. `forgot` is the first event that was removed.
+    fn check_log(&mut self, id: NodeId, forgot: Option<&Entry>) -> Result<(), Violation> {
         let machine = &mut self.machines[usize::from(id.get())];
         let Power::Up(node) = &machine.power else { return Ok(()) };
         let (expected, found) = (machine.promised, node.durable().promised());
@@ -249,7 +247,7 @@ impl Simulation {
         self.checker.accepts(id, node.durable().log(), &mut machine.seen)
     }
 
-    /// Begins to sync what a node wrote, if it did and its disk is free.
+    /// Begins a sync if there is something to sync and the disk is free.
     pub(super) fn sync(&mut self, id: NodeId) {
         let machine = &mut self.machines[usize::from(id.get())];
         if let Some((number, micros)) = machine.disk.begin_sync(&mut self.disk_rng) {
@@ -258,7 +256,7 @@ impl Simulation {
         }
     }
 
-    /// What a node wrote is on its disk: what it said about it can go out.
+    /// Releases the outputs that waited for a sync.
     pub(super) fn synced(&mut self, id: NodeId, number: u64) -> Result<(), Violation> {
         let machine = self.machine_mut(id);
         match &mut machine.power {
@@ -277,17 +275,17 @@ impl Simulation {
         let machine = &mut self.machines[usize::from(id.get())];
         let known = (machine.committed, released.committed.min(machine.seen.head()));
         if known.0 < known.1 {
-            let copy = Copy { log: machine.durable().log(), seen: &machine.seen };
+            let copy = LogCopy { log: machine.durable().log(), seen: &machine.seen };
             self.checker.commits(id, copy, known, &mut self.coverage)?;
             machine.committed = known.1;
             self.check_held(id, known.1)?;
             self.plan_snapshot(id);
         }
-        released.outputs.into_iter().try_for_each(|output| self.say(id, output))
+        released.outputs.into_iter().try_for_each(|output| self.send_output(id, output))
     }
 
-    /// What a leader counts as committed is on as many disks as it promises. In a quorum, only those
-    /// count that know of the leader's term: another could be outvoted by a log without it.
+    /// Checks that enough disks have what a leader counts as committed. With quorum replication,
+    /// only nodes that know the leader's term count: a log without the event could outvote others.
     fn check_held(&self, leader: NodeId, position: Position) -> Result<(), Violation> {
         let machine = self.machine(leader);
         let leads = machine.node().is_some_and(|node| node.role() == Role::Leader);
@@ -309,7 +307,7 @@ impl Simulation {
         Ok(())
     }
 
-    fn say(&mut self, id: NodeId, output: Output) -> Result<(), Violation> {
+    fn send_output(&mut self, id: NodeId, output: Output) -> Result<(), Violation> {
         let from = Endpoint::Node(id);
         match output {
             Output::Send { to, message } => {
@@ -317,24 +315,24 @@ impl Simulation {
                     let machine = self.machine_mut(id);
                     machine.promised = machine.promised.max(epoch);
                 }
-                self.send(from, Endpoint::Node(to), Letter::Peer(message));
+                self.send(from, Endpoint::Node(to), Packet::Peer(message));
             }
-            Output::Lease(request) => self.send(from, Endpoint::Lease, Letter::Ask(request)),
+            Output::Lease(request) => self.send(from, Endpoint::Lease, Packet::Ask(request)),
             Output::Respond { client, response } => {
                 if let Response::Reply { ticket, reply: Reply::Decided(Ok(outcome)) } = &response {
                     let seen = &self.machines[usize::from(id.get())].seen;
                     let is_repeated = self.checker.acknowledges(*ticket, outcome, seen)?;
                     self.coverage.reach_if(is_repeated, Sometimes::RetryAnswered);
                 }
-                self.send(from, self.end_of(client), Letter::Response(response));
+                self.send(from, self.end_of(client), Packet::Response(response));
             }
             Output::KeepAside(_) | Output::Note(_) | Output::WaitUntil(_) => {}
         }
         Ok(())
     }
 
-    fn take_note(&mut self, id: NodeId, note: Note) -> Result<(), Violation> {
-        self.stir();
+    fn handle_note(&mut self, id: NodeId, note: Note) -> Result<(), Violation> {
+        self.record_activity();
         self.observe_note(id, note);
         self.failovers.note(id, note, self.now);
         self.trace(Endpoint::Node(id), TraceEvent::Note(note));
@@ -342,7 +340,7 @@ impl Simulation {
         match note {
             Note::Promoted(term) => {
                 let lost = self.checker.promoted(id, term.epoch, &machine.seen)?;
-                // What it believed before does not count: what it leads with now does.
+                // The new leader's log decides, whatever the node believed before.
                 let head = self.checker.committed().head();
                 machine.committed = machine.committed.min(head);
                 self.snapshots.rewind(head);
@@ -383,7 +381,7 @@ impl Simulation {
         }
     }
 
-    pub(super) fn do_for_client(
+    pub(super) fn handle_client_outputs(
         &mut self,
         id: ClientId,
         outputs: Vec<ClientOutput>,
@@ -396,7 +394,7 @@ impl Simulation {
                         let after = after.position;
                         self.trace(who, TraceEvent::Connects { node, after });
                     }
-                    self.send(who, to, Letter::Request(request));
+                    self.send(who, to, Packet::Request(request));
                 }
                 ClientOutput::Decided(ticket, decided) => {
                     self.trace(who, TraceEvent::Decided(ticket, decided));
@@ -449,7 +447,7 @@ impl Simulation {
         Ok(())
     }
 
-    /// A client that is there: only such are spoken of.
+    /// Returns a client, which must exist.
     pub(super) fn client(&self, id: ClientId) -> &Client {
         &self.clients[usize::try_from(id.0).unwrap_or(0)]
     }

@@ -1,4 +1,4 @@
-//! How long each failover took, and with what.
+//! The duration of each failover and its phases.
 
 use alloc::vec::Vec;
 
@@ -6,44 +6,44 @@ use everview_core::{Epoch, Position, Timestamp};
 
 use crate::{NodeId, Note};
 
-/// A change of leader, or of a leader's epoch.
+/// A change of leader, or of the leader's epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Failover {
-    /// When the old leader was hit, or stopped leading.
+    /// When a fault hit the old leader, or it stopped leading.
     pub start: Timestamp,
     /// The old leader.
     pub from: NodeId,
-    /// Its epoch.
+    /// The epoch of the old leader.
     pub from_epoch: Epoch,
     /// The new leader, once a node has the lease.
     pub to: Option<NodeId>,
-    /// Its epoch.
+    /// The epoch of the new leader.
     pub to_epoch: Option<Epoch>,
-    /// When each phase ended, in the order of [`Phase::ALL`]; none as long as it has not.
+    /// When each phase ended, in the order of [`Phase::ALL`]; `None` if it has not.
     pub ends: [Option<Timestamp>; 5],
 }
 
-/// A part of a failover.
+/// A phase of a failover.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {
-    /// Until somebody noticed.
+    /// Until a node noticed the loss.
     Detect,
     /// Until another node had the lease.
     Elect,
-    /// Until a quorum would take nothing more from the old leader.
+    /// Until a quorum refused everything from the old leader.
     Fence,
-    /// Until the new leader had everything that was committed, and led.
+    /// Until the new leader had all committed events and led.
     CatchUp,
-    /// Until the client followed the new leader and had all that was there before it led.
+    /// Until the client followed the new leader and had all events from before its term.
     Reroute,
 }
 
 impl Phase {
-    /// All of them, in order.
+    /// All phases, in order.
     pub const ALL: [Self; 5] =
         [Self::Detect, Self::Elect, Self::Fence, Self::CatchUp, Self::Reroute];
 
-    /// Its name.
+    /// Returns the name.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Detect => "detect",
@@ -56,8 +56,8 @@ impl Phase {
 }
 
 impl Failover {
-    /// Each phase that has ended, with the microseconds it took: whole milliseconds, which add up
-    /// to the total.
+    /// Returns each finished phase with its length in microseconds. The lengths are whole
+    /// milliseconds, which add up to the total.
     pub fn phases(&self) -> impl Iterator<Item = (Phase, i64)> {
         let mut start = self.start;
         Phase::ALL.into_iter().zip(self.ends).map_while(move |(phase, end)| {
@@ -67,8 +67,7 @@ impl Failover {
         })
     }
 
-    /// The microseconds from the start until the client followed the new leader and had all that was
-    /// there before, once it does.
+    /// Returns the microseconds from the start to the end of the last phase, once it has ended.
     pub fn total_micros(&self) -> Option<i64> {
         self.end(Phase::Reroute).map(|end| end.micros() - self.start.micros())
     }
@@ -77,14 +76,13 @@ impl Failover {
         self.ends[phase as usize]
     }
 
-    /// Notes when a phase ended. Later ones have not.
+    /// Sets the end of a phase. Later phases count as unfinished.
     fn set_end(&mut self, phase: Phase, at: Timestamp) {
         self.ends[phase as usize] = Some(at);
         self.ends[phase as usize + 1..].fill(None);
     }
 }
 
-/// Who leads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Leadership {
     pub(super) node: NodeId,
@@ -94,13 +92,12 @@ pub(super) struct Leadership {
     before: Position,
 }
 
-/// Watches for failovers.
 #[derive(Debug, Default)]
 pub(super) struct Failovers {
     leader: Option<Leadership>,
-    /// When something first happened to the leader that it may not survive as one.
+    /// When the first fault hit the leader that may end its lead.
     hit: Option<Timestamp>,
-    /// When somebody first missed the leader.
+    /// When a node first missed the leader.
     missed: Option<Timestamp>,
     open: Option<Failover>,
     ended: Vec<Failover>,
@@ -111,31 +108,29 @@ impl Failovers {
         self.leader
     }
 
-    /// All of them, the oldest first; the last one may still be going on.
+    /// Returns all failovers, the oldest first. The last one may be unfinished.
     pub(super) fn all(&self) -> Vec<Failover> {
         self.ended.iter().chain(&self.open).copied().collect()
     }
 
-    /// When the failover that goes on began, if one does.
     pub(super) fn begun(&self) -> Option<Timestamp> {
         self.open.map(|open| open.start)
     }
 
-    /// A fault has hit `node`; it may still lead.
+    /// Records that a fault hit `node`, which may still lead.
     pub(super) fn hit(&mut self, node: NodeId, now: Timestamp) {
         if self.leads(node) {
             self.hit.get_or_insert(whole(now));
         }
     }
 
-    /// `node` does not lead any more.
     pub(super) fn lost(&mut self, node: NodeId, now: Timestamp) {
         if self.leads(node) {
             self.begin(whole(now));
         }
     }
 
-    /// Faults were mended; whoever leads now was not lost to them.
+    /// Records that faults were mended: they no longer count as the cause of a later failover.
     pub(super) fn mended(&mut self) {
         self.hit = None;
     }
@@ -152,7 +147,7 @@ impl Failovers {
                 self.missed.get_or_insert(now);
                 self.begin(now);
             }
-            // A node that stood still can count on a lease that others have had since.
+            // A node that was frozen can rely on a lease that others have held since.
             Note::Acquired(epoch) if self.latest() < Some(epoch) => {
                 self.begin(now);
                 self.detected(now);
@@ -172,7 +167,7 @@ impl Failovers {
         }
     }
 
-    /// The client follows `node` at `epoch` and is at `position`; whether that ends a failover.
+    /// Records that the client follows `node`. Returns true if that ends a failover.
     pub(super) fn followed(
         &mut self,
         (node, epoch): (NodeId, Epoch),
@@ -191,7 +186,7 @@ impl Failovers {
         true
     }
 
-    /// The latest epoch that a node has led at or is about to.
+    /// Returns the latest epoch at which a node has led or is about to.
     fn latest(&self) -> Option<Epoch> {
         let open = self.open.and_then(|open| open.to_epoch.or(Some(open.from_epoch)));
         self.leader.map(|leader| leader.epoch).max(open)
@@ -218,7 +213,7 @@ impl Failovers {
         self.open = Some(Failover { start, from, from_epoch, to: None, to_epoch: None, ends });
     }
 
-    /// Somebody noticed: that it was first noticed counts.
+    /// Records that the loss was noticed. Only the first time counts.
     fn detected(&mut self, now: Timestamp) {
         if let Some(open) = &mut self.open {
             open.ends[Phase::Detect as usize].get_or_insert(now);
@@ -234,7 +229,7 @@ impl Failovers {
     }
 }
 
-/// The time in whole milliseconds, so that the phases, shown as such, add up.
+/// Rounds down to whole milliseconds, so that the phases add up as shown.
 const fn whole(time: Timestamp) -> Timestamp {
     Timestamp::from_millis(time.millis())
 }

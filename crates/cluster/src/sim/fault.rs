@@ -1,14 +1,14 @@
-//! What can go wrong, and how it is mended.
+//! The faults that can be injected.
 
 use core::fmt;
 
 use super::Endpoint;
 use crate::{ClientId, NodeId, Region, ServerId, Zone};
 
-/// Whom a fault hits.
+/// The target of a fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Target {
-    /// The node that leads then; the first one if none does.
+    /// The current leader, or the first node if there is none.
     Leader,
     /// A node.
     Node(NodeId),
@@ -16,7 +16,7 @@ pub enum Target {
     Lease,
     /// A client.
     Client(ClientId),
-    /// The balancer: of faults, only those of links hit it.
+    /// The balancer. Only faults of its links can hit it.
     Balancer,
     /// A server. It has no disk, and no clock that matters.
     Server(ServerId),
@@ -53,17 +53,17 @@ impl fmt::Display for Target {
     }
 }
 
-/// Some of the nodes.
+/// A set of nodes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Group(u64);
 
 impl Group {
-    /// Whether a node is one of them. Of the nodes, only the first 64 can be.
+    /// Returns true if the set has the node. Only the first 64 nodes can be in it.
     pub const fn has(self, id: NodeId) -> bool {
         id.get() < 64 && self.0 >> id.get() & 1 == 1
     }
 
-    /// The nodes, in order.
+    /// Returns the nodes, in order.
     pub fn nodes(self) -> impl Iterator<Item = NodeId> {
         (0..64).map(NodeId::new).filter(move |id| self.has(*id))
     }
@@ -79,67 +79,68 @@ impl FromIterator<NodeId> for Group {
 /// A fault, or its end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
-    /// The process of a node dies; what it wrote is still there.
+    /// The process of a node dies. What it wrote is still there.
     Kill(Target),
-    /// The machine of a node loses its power, and what was not synced.
+    /// The machine of a node loses power, and everything that was not synced.
     PowerLoss(Target),
-    /// The same while it writes: a part of that is on the disk.
+    /// The machine of a node loses power during a write, which is left in part.
     TornWrite(Target),
-    /// The store of a node fails: the node stops, and is left with what was synced.
+    /// The store of a node fails. The node stops, and only what was synced is left.
     StoreLoss(Target),
-    /// The machine of a node is destroyed, and its disk with it.
+    /// The machine and the disk of a node are destroyed.
     Destroy(Target),
-    /// A zone has no power.
+    /// A zone loses power.
     ZoneOutage(Zone),
-    /// A region has no power.
+    /// A region loses power.
     RegionOutage(Region),
     /// A node that is down starts again.
     Restart(Target),
-    /// The machine of a node stands still, in the middle of what it was doing.
+    /// The machine of a node freezes.
     Freeze(Target),
-    /// A machine that stands still goes on.
+    /// A frozen machine continues.
     Thaw(Target),
-    /// A node, or a server, neither reaches nor is reached by the nodes, the servers and the lease
-    /// register. Clients still reach the node, and the balancer the server.
+    /// A node or server is cut off from the nodes, the servers and the lease register. Clients
+    /// still reach the node, and the balancer the server.
     Isolate(Target),
-    /// These nodes, and the others with the lease register, do not reach each other.
+    /// These nodes are cut off from the others and the lease register.
     Partition(Group),
-    /// The link from one end to the other is cut, in that direction.
+    /// The link from the first target to the second is cut, in this direction.
     Cut(Target, Target),
-    /// The link from one end to the other gets slower by this many milliseconds, in that direction.
+    /// The link from the first target to the second gets slower by this many milliseconds.
     Slow(Target, Target, i64),
-    /// Of a million messages from one end to the other, so many are lost.
+    /// The link from the first target to the second loses this many of a million messages.
     Lossy(Target, Target, u64),
-    /// Of a million messages from one end to the other, so many arrive twice.
+    /// The link from the first target to the second delivers this many of a million messages twice.
     Duplicating(Target, Target, u64),
-    /// Of a million messages from one end to the other, so many may be overtaken.
+    /// The link from the first target to the second delays this many of a million messages, so that
+    /// later ones may overtake them.
     Reordering(Target, Target, u64),
-    /// The clock of a node is set on by this many milliseconds, or back if they are negative.
+    /// The clock of a node is set forward by this many milliseconds, or back if they are negative.
     Skew(Target, i64),
-    /// The clock of a node counts so many microseconds too many in a second.
+    /// The clock of a node gains this many microseconds a second.
     Drift(Target, i64),
-    /// The disk of a node syncs nothing.
+    /// The disk of a node stops syncing.
     StallDisk(Target),
-    /// It does again.
+    /// The disk of a node syncs again.
     ResumeDisk(Target),
     /// The leader hands over to a node, as before maintenance.
     HandOver(NodeId),
-    /// The balancer sends nothing more to a server, as before maintenance.
+    /// The balancer sends no more commands to a server, as before maintenance.
     Drain(ServerId),
-    /// It does again.
+    /// The balancer sends commands to a server again.
     Undrain(ServerId),
-    /// A server gets another share, measured by the others'.
+    /// A server gets another weight.
     Weigh(ServerId, u8),
     /// All links are mended.
     Heal,
-    /// Links lose, repeat and reorder nothing from now on.
+    /// Links no longer lose, repeat or reorder messages.
     Calm,
-    /// Everything is mended that can be: links, clocks, disks, and every node runs.
+    /// Everything is mended: links, clocks and disks work, and every node runs.
     Mend,
 }
 
 impl Fault {
-    /// The ends of the links it happens to, from the one to the other, if they are such.
+    /// Returns the two ends of the link that it hits, if it hits one.
     pub(super) const fn ends(self) -> Option<(Target, Target)> {
         match self {
             Self::Cut(from, to)
@@ -151,12 +152,12 @@ impl Fault {
         }
     }
 
-    /// What mends all that can be mended of a node and is no matter of links.
+    /// Returns the faults that mend everything about a node except its links.
     pub(super) const fn mending(node: Target) -> [Self; 4] {
         [Self::Thaw(node), Self::ResumeDisk(node), Self::Restart(node), Self::Drift(node, 0)]
     }
 
-    /// What sort of fault it is, as scenarios have it.
+    /// Returns the name used in scenarios.
     pub const fn kind(self) -> &'static str {
         match self {
             Self::Kill(_) => "kill",
@@ -190,7 +191,7 @@ impl Fault {
         }
     }
 
-    /// The node or server it happens to, if that is one.
+    /// Returns the node or server that it hits, if it hits one.
     pub(super) const fn target(self) -> Option<Target> {
         match self {
             Self::Kill(target)
@@ -210,7 +211,7 @@ impl Fault {
         }
     }
 
-    /// The same, of whoever `found` says its targets are.
+    /// Returns the same fault with its targets replaced by `found`.
     pub(super) fn resolved(self, mut found: impl FnMut(Target) -> Target) -> Self {
         match self {
             Self::Kill(target) => Self::Kill(found(target)),
@@ -238,7 +239,6 @@ impl Fault {
     }
 }
 
-/// What happened, for a transcript.
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -282,7 +282,7 @@ impl fmt::Display for Fault {
     }
 }
 
-/// A chance out of a million, shown as a percentage.
+/// A probability in millionths, shown as a percentage.
 struct Share(u64);
 
 impl fmt::Display for Share {

@@ -1,4 +1,4 @@
-//! The balancer between the clients and the servers: it passes commands on and answers back.
+//! The balancer between clients and servers, which forwards commands and replies.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -9,46 +9,45 @@ use everview_core::command::{self, Command};
 
 use super::machine::MachineState;
 use super::servers::HostPower;
-use super::{Endpoint, Fault, Happening, Letter, Simulation, Sometimes, TraceEvent, Violation};
+use super::{Endpoint, Fault, Happening, Packet, Simulation, Sometimes, TraceEvent, Violation};
 use crate::balance::{
     Ask, Balancer, BalancerConfig, Outcome, Probe, Standing, Strategy, Target, affinity,
 };
 use crate::{ClientId, Reply, Request, Response, ServerId, Ticket};
 
-/// How commands are spread over servers.
+/// The settings of the balancer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Balance {
-    /// How one is chosen.
+    /// The strategy for choosing a server.
     pub strategy: Strategy,
-    /// How many commands each server can carry at once.
+    /// The number of commands that a server can carry at once.
     pub capacity: u32,
 }
 
 impl Default for Balance {
-    /// Each in turn, a hundred at once.
+    /// Round robin, with 100 commands at once.
     fn default() -> Self {
         Self { strategy: Strategy::default(), capacity: 100 }
     }
 }
 
-/// The balancer, with what is on its way.
+/// The balancer and the commands that it has forwarded.
 #[derive(Debug)]
 pub(super) struct Front {
     pub(super) balancer: Balancer,
-    errands: BTreeMap<(ClientId, Ticket), Errand>,
+    commands: BTreeMap<(ClientId, Ticket), ForwardedCommand>,
     sent: u64,
-    /// The number of the latest health checks, and which servers have passed theirs.
+    /// The number of the latest health checks, and which servers have passed them.
     probe: u64,
     passed: Vec<bool>,
-    /// How each server was when it was last looked at.
+    /// The last known standing of each server.
     standings: Vec<Standing>,
-    /// How many commands it sent nowhere.
     pub(super) shed: u64,
 }
 
-/// A command of a client until it is decided.
+/// A client's command until it is decided.
 #[derive(Debug)]
-struct Errand {
+struct ForwardedCommand {
     key: Option<String>,
     first: ServerId,
     attempt: Option<Attempt>,
@@ -67,7 +66,7 @@ impl Front {
         let config = BalancerConfig { strategy: balance.strategy, ..BalancerConfig::default() };
         Self {
             balancer: Balancer::new(config, servers.iter().map(target)),
-            errands: BTreeMap::new(),
+            commands: BTreeMap::new(),
             sent: 0,
             probe: 0,
             passed: servers.iter().map(|_| true).collect(),
@@ -76,32 +75,35 @@ impl Front {
         }
     }
 
-    /// The server that a command was first sent to, by the ticket it now has at a server.
+    /// Returns the server that first got a command, by the command's current ticket.
     pub(super) fn first_sent_to(&self, ticket: Ticket) -> Option<ServerId> {
-        self.errands.values().find(|errand| errand.has(ticket)).map(|errand| errand.first)
+        self.commands
+            .values()
+            .find(|forwarded| forwarded.has(ticket))
+            .map(|forwarded| forwarded.first)
     }
 }
 
-impl Errand {
+impl ForwardedCommand {
     fn has(&self, ticket: Ticket) -> bool {
         self.attempt.is_some_and(|attempt| attempt.ticket == ticket)
     }
 }
 
 impl Simulation {
-    /// The balancer is sent a command: one that is on its way already for a while was not answered, and
-    /// is sent to a server again.
+    /// Forwards a client's command. One that was forwarded a while ago without an answer goes to
+    /// another server.
     pub(super) fn balance(&mut self, client: ClientId, ticket: Ticket, command: Command) {
         let patience_ms = self.config.timing.suspicion_ms / 2;
         let (now, place) = (self.now, (client, ticket));
         let Some(front) = &mut self.front else { return };
-        if let Some(errand) = front.errands.get_mut(&place) {
-            match errand.attempt {
+        if let Some(forwarded) = front.commands.get_mut(&place) {
+            match forwarded.attempt {
                 Some(attempt) if now.millis_since(attempt.since) < patience_ms => return,
                 Some(attempt) => front.balancer.finish(now, attempt.server, Outcome::Failed),
                 None => {}
             }
-            errand.attempt = None;
+            forwarded.attempt = None;
         }
         let ask = Ask { key: Some(affinity(&command.stream)), ..Ask::default() };
         match front.balancer.pick(now, ask) {
@@ -109,10 +111,10 @@ impl Simulation {
                 front.sent += 1;
                 let attempt = Attempt { ticket: Ticket(front.sent), server, since: now };
                 let key = command.idempotency_key.clone();
-                let errand = Errand { key, first: server, attempt: None };
-                front.errands.entry(place).or_insert(errand).attempt = Some(attempt);
+                let forwarded = ForwardedCommand { key, first: server, attempt: None };
+                front.commands.entry(place).or_insert(forwarded).attempt = Some(attempt);
                 let request = Request::Dispatch { ticket: attempt.ticket, command };
-                self.send(Endpoint::Balancer, Endpoint::Server(server), Letter::Request(request));
+                self.send(Endpoint::Balancer, Endpoint::Server(server), Packet::Request(request));
             }
             Err(refusal) => {
                 front.shed += 1;
@@ -120,13 +122,13 @@ impl Simulation {
                 self.trace(Endpoint::Balancer, TraceEvent::Shed(client, ticket, refusal));
                 let response = Response::Reply { ticket, reply: Reply::Busy };
                 let to = Endpoint::Client(client);
-                self.send(Endpoint::Balancer, to, Letter::Response(response));
+                self.send(Endpoint::Balancer, to, Packet::Response(response));
             }
         }
-        self.look_at_standings();
+        self.trace_standings();
     }
 
-    /// A server answered. What it answers after the balancer turned to another is dropped.
+    /// Returns a server's reply to the client. A reply from an earlier server is dropped.
     pub(super) fn hear_server(
         &mut self,
         server: ServerId,
@@ -135,16 +137,19 @@ impl Simulation {
     ) -> Result<(), Violation> {
         let now = self.now;
         let Some(front) = &mut self.front else { return Ok(()) };
-        let Some((&place, errand)) = front.errands.iter_mut().find(|(_, errand)| errand.has(sent))
+        let Some((&place, forwarded)) =
+            front.commands.iter_mut().find(|(_, forwarded)| forwarded.has(sent))
         else {
             self.coverage.reach(Sometimes::AnswerDropped);
             return Ok(());
         };
-        errand.attempt = None;
+        forwarded.attempt = None;
         let is_decided = matches!(reply, Reply::Decided(_));
         let outcome = if is_decided { Outcome::Answered } else { Outcome::Failed };
         front.balancer.finish(now, server, outcome);
-        if is_decided && let Some(Errand { key: Some(key), .. }) = front.errands.remove(&place) {
+        if is_decided
+            && let Some(ForwardedCommand { key: Some(key), .. }) = front.commands.remove(&place)
+        {
             if let Reply::Decided(Ok(command::Outcome::Accepted { positions, .. })) = &reply {
                 self.checker.answers(place.1, &key, positions)?;
             }
@@ -153,12 +158,12 @@ impl Simulation {
         }
         let (client, ticket) = place;
         let response = Response::Reply { ticket, reply };
-        self.send(Endpoint::Balancer, Endpoint::Client(client), Letter::Response(response));
-        self.look_at_standings();
+        self.send(Endpoint::Balancer, Endpoint::Client(client), Packet::Response(response));
+        self.trace_standings();
         Ok(())
     }
 
-    /// Asks every server for a sign of life; who has not given one since the last time failed.
+    /// Sends a health check to every server. A server that has not answered the last one fails.
     pub(super) fn probe_servers(&mut self) {
         let now = self.now;
         let Some(front) = &mut self.front else { return };
@@ -170,32 +175,31 @@ impl Simulation {
         front.probe += 1;
         let number = front.probe;
         for id in self.server_ids() {
-            self.send(Endpoint::Balancer, Endpoint::Server(id), Letter::Probe(number));
+            self.send(Endpoint::Balancer, Endpoint::Server(id), Packet::Probe(number));
         }
-        self.look_at_standings();
+        self.trace_standings();
         self.plan(now.plus_millis(self.config.timing.heartbeat_ms), Happening::Probe);
     }
 
-    /// A server is asked for a sign of life, and gives one if its machine runs.
+    /// Answers a health check, if the server's machine is running.
     pub(super) fn hear_probe(&mut self, id: ServerId, number: u64) {
         if matches!(self.host_mut(id).power, HostPower::Up(_)) {
-            self.send(Endpoint::Server(id), Endpoint::Balancer, Letter::Probe(number));
+            self.send(Endpoint::Server(id), Endpoint::Balancer, Packet::Probe(number));
         }
     }
 
-    /// A server has given it.
-    pub(super) fn hear_echo(&mut self, id: ServerId, number: u64) {
+    pub(super) fn hear_probe_answer(&mut self, id: ServerId, number: u64) {
         let now = self.now;
         let Some(front) = self.front.as_mut().filter(|front| front.probe == number) else { return };
         if let Some(passed) = front.passed.get_mut(usize::from(id.get())) {
             *passed = true;
             front.balancer.probe(now, id, Probe::Passed);
         }
-        self.look_at_standings();
+        self.trace_standings();
     }
 
-    /// An operator drains a server, or gives it another share.
-    pub(super) fn order_balancer(&mut self, fault: Fault) {
+    /// Drains a server, or changes its weight.
+    pub(super) fn administer_balancer(&mut self, fault: Fault) {
         let (now, Some(front)) = (self.now, &mut self.front) else { return };
         match fault {
             Fault::Drain(server) => front.balancer.drain(now, server),
@@ -203,11 +207,11 @@ impl Simulation {
             Fault::Weigh(server, weight) => front.balancer.set_weight(server, weight),
             _ => {}
         }
-        self.look_at_standings();
+        self.trace_standings();
     }
 
-    /// Tells of every server that is not as it was.
-    fn look_at_standings(&mut self) {
+    /// Adds a line to the trace for every server whose standing has changed.
+    fn trace_standings(&mut self) {
         let Some(front) = &mut self.front else { return };
         let mut changed = Vec::new();
         for (status, before) in front.balancer.status(self.now).iter().zip(&mut front.standings) {

@@ -1,4 +1,4 @@
-//! Faults that happen, and their ends.
+//! Injecting faults, and ending them.
 
 use alloc::vec::Vec;
 
@@ -10,34 +10,33 @@ use super::{
 };
 use crate::{Input, NodeId, Place, Role};
 
-/// What ends a fault.
+/// The end of a fault.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Remedy {
-    /// Another fault, as far as it can happen.
+    /// Another fault undoes it, if it still applies.
     Fault(Fault),
-    /// A condition of links ends.
+    /// The trouble on some links ends.
     Condition(Condition, Fault),
-    /// There is power again where the fault took it.
+    /// Power returns to a place.
     Power(Fault),
 }
 
 impl Simulation {
-    /// Lets a fault, or its end, happen now. One that cannot happen, such as the death of a dead
+    /// Injects a fault, or mends one. A fault that does not apply, such as the death of a dead
     /// node, does nothing.
     ///
     /// # Errors
     ///
-    /// When a promise is broken by it, or was before.
+    /// Returns a promise that this or an earlier fault has broken.
     pub fn inject(&mut self, fault: Fault) -> Result<(), Violation> {
         self.inject_until(fault, None)
     }
 
-    /// Lets a fault happen now and end after so many milliseconds. What has no end by its nature,
-    /// as a clock that is set, does not.
+    /// Injects a fault that ends after `millis`. A clock that was set has no end and stays so.
     ///
     /// # Errors
     ///
-    /// When a promise is broken by it, or was before.
+    /// Returns a promise that this or an earlier fault has broken.
     pub fn inject_for(&mut self, fault: Fault, millis: i64) -> Result<(), Violation> {
         self.inject_until(fault, Some(millis))
     }
@@ -66,17 +65,17 @@ impl Simulation {
         if let Some(violation) = &self.violation {
             return Err(violation.clone());
         }
-        self.stir();
+        self.record_activity();
         let fault = fault.resolved(|target| self.found(target));
         let done = self.try_inject(fault, millis);
         self.violation = done.clone().err();
         done
     }
 
-    /// The node that leads, if that is who is meant.
+    /// Replaces [`Target::Leader`] by the node that leads.
     fn found(&self, target: Target) -> Target {
         match target {
-            Target::Leader => Target::Node(self.led_by().unwrap_or(self.machines[0].id)),
+            Target::Leader => Target::Node(self.current_leader().unwrap_or(self.machines[0].id)),
             other => other,
         }
     }
@@ -88,20 +87,20 @@ impl Simulation {
         let place = fault.target().and_then(endpoint);
         self.trace(place, TraceEvent::Fault(fault));
         self.faults += 1;
-        let remedy = self.do_fault(fault)?;
+        let remedy = self.apply_fault(fault)?;
         if let (Some(remedy), Some(millis)) = (remedy, millis) {
             self.plan(self.now.plus_millis(millis), Happening::Remedy(remedy));
         }
         Ok(())
     }
 
-    /// Ends a fault, if it did not end before.
+    /// Ends a fault, if it has not ended yet.
     pub(super) fn remedy(&mut self, remedy: Remedy) -> Result<(), Violation> {
-        self.stir();
+        self.record_activity();
         match remedy {
             Remedy::Fault(fault) if self.is_possible(fault) => {
                 self.trace(fault.target().and_then(endpoint), TraceEvent::Fault(fault));
-                self.do_fault(fault).map(drop)
+                self.apply_fault(fault).map(drop)
             }
             Remedy::Fault(_) => Ok(()),
             Remedy::Condition(condition, fault) => {
@@ -145,7 +144,7 @@ impl Simulation {
         }
     }
 
-    /// Whether the end of a link is one. Of a node, a client or the register, any is.
+    /// Returns true if the end of a link exists. Nodes, clients and the register count as existing.
     fn is_there(&self, end: Target) -> bool {
         match end {
             Target::Balancer => self.front.is_some(),
@@ -154,8 +153,8 @@ impl Simulation {
         }
     }
 
-    /// Lets a fault happen; what would end it.
-    fn do_fault(&mut self, fault: Fault) -> Result<Option<Remedy>, Violation> {
+    /// Applies a fault, and returns its remedy.
+    fn apply_fault(&mut self, fault: Fault) -> Result<Option<Remedy>, Violation> {
         if let Some((which, trouble)) = trouble(fault) {
             match fault {
                 Fault::Isolate(Target::Node(id)) => self.failovers.hit(id, self.now),
@@ -168,8 +167,8 @@ impl Simulation {
             return Ok(Some(Remedy::Condition(condition, fault)));
         }
         match fault.target() {
-            Some(Target::Node(id)) => return self.do_fault_to(id, fault),
-            Some(Target::Server(id)) => return self.do_fault_to_server(id, fault),
+            Some(Target::Node(id)) => return self.apply_node_fault(id, fault),
+            Some(Target::Server(id)) => return self.apply_server_fault(id, fault),
             _ => {}
         }
         match fault {
@@ -179,10 +178,10 @@ impl Simulation {
             }
             Fault::HandOver(to) => self.hand_over(to)?,
             Fault::Drain(server) => {
-                self.order_balancer(fault);
+                self.administer_balancer(fault);
                 return Ok(Some(Remedy::Fault(Fault::Undrain(server))));
             }
-            Fault::Undrain(_) | Fault::Weigh(..) => self.order_balancer(fault),
+            Fault::Undrain(_) | Fault::Weigh(..) => self.administer_balancer(fault),
             Fault::Heal => {
                 self.network.heal();
                 self.failovers.mended();
@@ -194,7 +193,7 @@ impl Simulation {
         Ok(None)
     }
 
-    fn do_fault_to(&mut self, id: NodeId, fault: Fault) -> Result<Option<Remedy>, Violation> {
+    fn apply_node_fault(&mut self, id: NodeId, fault: Fault) -> Result<Option<Remedy>, Violation> {
         let target = Target::Node(id);
         let restart = Some(Remedy::Fault(Fault::Restart(target)));
         match fault {
@@ -203,7 +202,7 @@ impl Simulation {
             Fault::TornWrite(_) => {
                 let is_kept = self.config.weakness == Some(Weakness::TornWriteKept);
                 self.crash(id, Crash::Torn { is_kept });
-                // It may be a snapshot that was being written.
+                // The write may have been that of a snapshot.
                 if let Some(snapshot) = &mut self.machine_mut(id).snapshot {
                     snapshot.bytes = snapshot.bytes[..snapshot.bytes.len() / 2].into();
                 }
@@ -290,8 +289,8 @@ impl Simulation {
         };
     }
 
-    /// What came in first is taken as if it had come before the machine stood still: the node had
-    /// read its clock, was held up, and acts on a time that is long gone.
+    /// Wakes a frozen machine. It handles the first input at the time when it froze: the node had
+    /// already read its clock, and acts on a time that is long gone.
     fn thaw(&mut self, id: NodeId) -> Result<(), Violation> {
         self.failovers.mended();
         let machine = self.machine_mut(id);
@@ -343,7 +342,7 @@ impl Simulation {
     }
 
     fn hand_over(&mut self, to: NodeId) -> Result<(), Violation> {
-        match self.led_by() {
+        match self.current_leader() {
             Some(leader) if usize::from(to.get()) < self.machines.len() => {
                 self.step(leader, Input::HandOver(to))
             }
@@ -363,7 +362,7 @@ impl Simulation {
             }
         }
         for id in self.server_ids() {
-            self.order_balancer(Fault::Undrain(id));
+            self.administer_balancer(Fault::Undrain(id));
         }
         Ok(())
     }
@@ -373,7 +372,7 @@ impl Simulation {
     }
 }
 
-/// What a fault of links comes to.
+/// Returns the links that a fault hits, and its effect on them.
 pub(super) fn trouble(fault: Fault) -> Option<(Which, Trouble)> {
     let one_way = |from, to| Some(Which::OneWay(endpoint(from)?, endpoint(to)?));
     Some(match fault {
@@ -390,7 +389,6 @@ pub(super) fn trouble(fault: Fault) -> Option<(Which, Trouble)> {
     })
 }
 
-/// Whether a place is hit by an outage.
 pub(super) fn is_at(fault: Fault, place: Place) -> bool {
     match fault {
         Fault::ZoneOutage(zone) => place.zone == zone,

@@ -1,21 +1,21 @@
-//! Skipping time in which nothing happens but signs of life.
+//! Skipping time in which there are only heartbeats.
 //!
-//! Nodes and followers only ever compare times with each other. So when all is well and has been for
-//! a while, the world after an idle hour is the world of now with every time moved on by that hour:
-//! it is moved, up to the next thing that somebody asks for or that goes wrong.
+//! Nodes and followers only compare times with each other. So if a cluster is idle, its state after
+//! an idle hour is the current one with all times moved by an hour. The simulation does that, up to
+//! the next command or fault.
 
 use everview_core::Timestamp;
 
 use super::machine::{Machine, MachineState};
-use super::{Happening, Letter, Simulation};
+use super::{Happening, Packet, Simulation};
 use crate::{Health, Node, NodeId};
 
 impl Simulation {
-    /// Moves the world on to just before something happens, but no further than `to`, if it is idle.
+    /// Skips to just before the next command or fault, at most to `to`, if the cluster is idle.
     pub(super) fn leap(&mut self, to: Timestamp) {
         let timing = self.config.timing;
         let settled_ms = 2 * timing.lease_ms.max(timing.suspicion_ms);
-        if self.now.millis_since(self.stirred) < settled_ms {
+        if self.now.millis_since(self.last_activity) < settled_ms {
             return;
         }
         let until = self.agenda.next(Happening::is_from_outside).map_or(to, |next| next.min(to));
@@ -25,14 +25,16 @@ impl Simulation {
         }
     }
 
-    /// Something happened that is more than a sign of life.
-    pub(super) fn stir(&mut self) {
-        self.stirred = self.now;
+    /// Records that something other than a heartbeat happened.
+    pub(super) fn record_activity(&mut self) {
+        self.last_activity = self.now;
     }
 
-    /// Whether there is nothing to do but to show that one is there.
+    /// Returns true if there are only heartbeats.
     fn is_idle(&self) -> bool {
-        let Some(leader) = self.led_by().filter(|_| self.hosts.is_empty()) else { return false };
+        let Some(leader) = self.current_leader().filter(|_| self.hosts.is_empty()) else {
+            return false;
+        };
         let is_calm = self.network.is_quiet() && self.failovers.begun().is_none();
         let head = self.machine(leader).durable().log().head();
         let committed = self.checker.committed().head();
@@ -48,7 +50,7 @@ impl Simulation {
             })
     }
 
-    /// Whether a machine has all that there is and follows the leader.
+    /// Returns true if a machine has all events and follows the leader, or is destroyed.
     fn is_content(&self, machine: &Machine, leader: NodeId) -> bool {
         if machine.is_destroyed() {
             return true;
@@ -84,22 +86,23 @@ impl Simulation {
 }
 
 impl Happening {
-    /// Whether it was decided on outside of the cluster, so that it does not move.
+    /// Returns true for commands and remedies. They were planned from outside the cluster, so they
+    /// keep their time.
     fn is_from_outside(&self) -> bool {
         matches!(self, Self::Arrival(_) | Self::Remedy(_))
     }
 
-    /// Moves it and what it says of time; what comes from outside stays where it is.
+    /// Moves a happening and the times in it, unless it is from outside.
     pub(super) fn shift(&mut self, at: &mut Timestamp, millis: i64) {
         if self.is_from_outside() {
             return;
         }
         *at = at.plus_millis(millis);
         match self {
-            Self::Delivery { letter: Letter::Ask(request), .. } => {
+            Self::Delivery { packet: Packet::Ask(request), .. } => {
                 request.asked = request.asked.plus_millis(millis);
             }
-            Self::Delivery { letter: Letter::Lease(reply), .. } => {
+            Self::Delivery { packet: Packet::Lease(reply), .. } => {
                 reply.asked = reply.asked.plus_millis(millis);
             }
             _ => {}

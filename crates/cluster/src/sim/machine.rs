@@ -1,15 +1,14 @@
-//! A machine that a node runs on: it can lose its power, or stand still for a while.
+//! The machine of a node, which can lose power or freeze.
 
 use alloc::collections::VecDeque;
 
 use everview_core::{Epoch, Position, Timestamp};
 
-use super::checker::Seen;
+use super::checker::EventHashes;
 use super::clock::Clock;
 use super::disk::Disk;
 use crate::{Durable, Input, Node, NodeId, Place, Snapshot};
 
-/// A machine somewhere.
 #[derive(Debug)]
 pub(super) struct Machine {
     pub(super) id: NodeId,
@@ -17,56 +16,53 @@ pub(super) struct Machine {
     pub(super) power: Power,
     pub(super) clock: Clock,
     pub(super) disk: Disk,
-    /// How often it has started.
     pub(super) starts: u64,
-    /// When its node is next woken.
     pub(super) wake: Option<Timestamp>,
-    /// What its node knew to be committed when it was last looked at.
+    /// The last committed position that its node reported.
     pub(super) committed: Position,
-    /// The snapshot that its host has for it.
+    /// The latest snapshot that its host has made.
     pub(super) snapshot: Option<Snapshot>,
-    /// What was seen of its log, and held against the logs of the others.
-    pub(super) seen: Seen,
+    /// The hashes of its log, as far as they were checked.
+    pub(super) seen: EventHashes,
     /// The highest epoch that its node has promised a candidate.
     pub(super) promised: Epoch,
-    /// When anybody last heard its node.
+    /// When any node last heard its node.
     pub(super) heard: Option<Timestamp>,
-    /// Why it is kept from starting.
+    /// The outage that keeps it from starting.
     pub(super) outage: Option<Outage>,
 }
 
-/// What a machine is doing.
 #[derive(Debug)]
 pub(super) enum Power {
     Up(Node),
-    /// It stands still, as for a long garbage collection or a move to another host.
+    /// It is frozen, as by a long garbage collection or a move to another host.
     Frozen {
         node: Node,
-        /// What its clock showed when it began to.
+        /// The time that its clock showed when it froze.
         since: Timestamp,
-        /// What has come in meanwhile.
+        /// The inputs since then.
         inbox: VecDeque<Input>,
-        /// The sync that was done meanwhile.
+        /// The sync that has ended since then.
         synced: Option<u64>,
     },
     Down(Durable),
 }
 
-/// What keeps a machine from being started.
+/// An outage that keeps a machine from starting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Outage {
-    /// There is no power where it is.
+    /// Its place has no power.
     Place,
-    /// It is no more, and its disk with it.
+    /// It was destroyed with its disk.
     Destroyed,
 }
 
-/// Whether a machine runs.
+/// The state of a machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MachineState {
-    /// It runs.
+    /// It is running.
     Up,
-    /// It stands still.
+    /// It is frozen.
     Frozen,
     /// It has no power, or its node has stopped.
     Down,
@@ -84,7 +80,7 @@ impl Machine {
             wake: None,
             committed: Position::START,
             snapshot: None,
-            seen: Seen::default(),
+            seen: EventHashes::default(),
             promised: Epoch::default(),
             heard: None,
             outage: None,
@@ -99,12 +95,10 @@ impl Machine {
         }
     }
 
-    /// Whether it will never come back.
     pub(super) fn is_destroyed(&self) -> bool {
         self.outage == Some(Outage::Destroyed)
     }
 
-    /// The node, if the machine has power.
     pub(super) const fn node(&self) -> Option<&Node> {
         match &self.power {
             Power::Up(node) | Power::Frozen { node, .. } => Some(node),
@@ -119,7 +113,7 @@ impl Machine {
         }
     }
 
-    /// What is, or would be, left after a crash of its node.
+    /// Returns the state that a crash of its node has left, or would leave.
     pub(super) const fn durable(&self) -> &Durable {
         match &self.power {
             Power::Up(node) | Power::Frozen { node, .. } => node.durable(),

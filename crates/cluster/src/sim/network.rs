@@ -1,8 +1,7 @@
-//! Links that are slow, lose things, say them twice, swap them, or are cut.
+//! Simulated links, which can be slow or cut, and lose, repeat or reorder messages.
 //!
-//! What is wrong with links is kept as a list of conditions, each of which can end by itself. What
-//! they come to for each pair of ends is worked out when the list changes, so that a message costs
-//! one look.
+//! Trouble on links is kept as a list of conditions, each of which can end on its own. Their
+//! combined effect on each link is computed when the list changes, so that sending is fast.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -38,20 +37,20 @@ impl fmt::Display for Endpoint {
     }
 }
 
-/// How the links behave. Chances are out of a million messages.
+/// The behaviour of the links. Probabilities are in millionths.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NetworkConfig {
-    /// The shortest time a message takes.
+    /// The shortest delay of a message.
     pub delay_min_ms: u64,
-    /// The longest time a message takes.
+    /// The longest delay of a message.
     pub delay_max_ms: u64,
-    /// How much longer it takes to another region.
+    /// The additional delay to another region.
     pub region_ms: i64,
-    /// How many are lost.
+    /// The probability that a message is lost.
     pub loss: u64,
-    /// How many arrive twice.
+    /// The probability that a message arrives twice.
     pub duplication: u64,
-    /// How many may be overtaken by later ones.
+    /// The probability that later messages may overtake a message.
     pub reordering: u64,
 }
 
@@ -68,60 +67,59 @@ impl Default for NetworkConfig {
     }
 }
 
-/// The link from one node to another, as it is now.
+/// The current state of the link from one node to another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LinkStatus {
-    /// Where it leads to.
+    /// The node it leads to.
     pub to: NodeId,
-    /// Whether nothing arrives.
+    /// Whether it is cut.
     pub is_cut: bool,
-    /// The shortest time a message takes, in milliseconds.
+    /// The shortest delay of a message, in milliseconds.
     pub delay_ms: i64,
-    /// Of a million messages, how many are lost.
+    /// The probability that a message is lost, in millionths.
     pub loss: u64,
 }
 
-/// Which links something is wrong with.
+/// The links that a condition applies to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Which {
-    /// The one from one end to the other.
+    /// The link from the first end to the second.
     OneWay(Endpoint, Endpoint),
-    /// Those between these ends and all others but clients and the balancer.
+    /// All links between these ends and the others, except clients and the balancer.
     Around(Vec<Endpoint>),
 }
 
-/// What is wrong with a link.
+/// The effect of a condition on a link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Trouble {
     Cut,
     Slow(i64),
-    /// Out of a million messages.
+    /// The probability in millionths.
     Lossy(u64),
-    /// Out of a million messages.
+    /// The probability in millionths.
     Duplicating(u64),
-    /// Out of a million messages.
+    /// The probability in millionths.
     Reordering(u64),
 }
 
-/// A name for a condition, to end it by.
+/// Identifies a condition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Condition(u64);
 
-/// What all conditions come to for a link.
+/// The combined effect of all conditions on a link.
 #[derive(Debug, Clone)]
-struct Link {
-    /// A link draws for itself, so that what happens on one changes nothing on the others.
+struct LinkState {
+    /// Each link has its own randomness, so that traffic on one changes nothing on the others.
     rng: Rng,
     is_cut: bool,
     slow_ms: i64,
     loss: u64,
     duplication: u64,
     reordering: u64,
-    /// When the last message on it arrives, so that the next does not overtake it.
+    /// When the last message arrives, so that the next one does not overtake it.
     last: Timestamp,
 }
 
-/// The links between all endpoints.
 #[derive(Debug)]
 pub(super) struct Network {
     config: NetworkConfig,
@@ -129,11 +127,11 @@ pub(super) struct Network {
     ends: Ends,
     conditions: Vec<(Condition, Which, Trouble)>,
     begun: u64,
-    links: Vec<Link>,
+    links: Vec<LinkState>,
 }
 
-/// Who is connected: nodes, the register, clients, and if there are servers, the balancer and they, in
-/// this order.
+/// All endpoints in the order of their indices: nodes, the register, clients, and if there are
+/// servers, the balancer and the servers.
 #[derive(Debug)]
 struct Ends {
     /// The region of each node.
@@ -168,20 +166,20 @@ impl Ends {
         }
     }
 
-    /// The region of a node or a server; all others are near to everybody.
+    /// Returns the region of a node or a server. The other endpoints are close to everybody.
     fn region(&self, index: usize) -> Option<u8> {
         let server = || self.servers.get(index.checked_sub(self.balancer() + 1)?);
         self.regions.get(index).or_else(server).copied()
     }
 
-    /// All but the clients and the balancer.
+    /// Returns all endpoints except clients and the balancer.
     fn inner(&self) -> impl Iterator<Item = usize> + Clone {
         (0..=self.regions.len()).chain(self.balancer() + 1..self.len())
     }
 }
 
 impl Network {
-    /// Links between nodes in these regions, the register, so many clients, and servers in these regions.
+    /// Creates the links between nodes and servers in these regions, the register and clients.
     pub(super) fn new(
         config: NetworkConfig,
         regions: Vec<u8>,
@@ -192,54 +190,50 @@ impl Network {
         let ends = Ends { regions, clients, servers };
         let mut network =
             Self { config, seed, ends, conditions: Vec::new(), begun: 0, links: Vec::new() };
-        network.work_out();
+        network.rebuild_links();
         network
     }
 
-    /// Something is wrong with some links from now on.
     pub(super) fn begin(&mut self, which: Which, trouble: Trouble) -> Condition {
         self.begun += 1;
         let condition = Condition(self.begun);
         self.conditions.push((condition, which, trouble));
-        self.work_out();
+        self.rebuild_links();
         condition
     }
 
-    /// It is over; whether it was not already.
+    /// Ends a condition. Returns false if it had ended before.
     pub(super) fn end(&mut self, condition: Condition) -> bool {
         let before = self.conditions.len();
         self.conditions.retain(|(one, ..)| *one != condition);
-        self.work_out();
+        self.rebuild_links();
         self.conditions.len() < before
     }
 
-    /// Mends all links.
     pub(super) fn heal(&mut self) {
         self.conditions.clear();
-        self.work_out();
+        self.rebuild_links();
     }
 
-    /// From now on every message arrives once and in order, unless something is wrong with its link.
+    /// Stops random loss, duplication and reordering. Conditions remain.
     pub(super) fn calm(&mut self) {
         self.config = NetworkConfig { loss: 0, duplication: 0, reordering: 0, ..self.config };
-        self.work_out();
+        self.rebuild_links();
     }
 
-    /// Whether nothing can be lost, doubled, swapped or held up.
+    /// Returns true if no message can be lost, repeated, reordered or delayed by a condition.
     pub(super) fn is_quiet(&self) -> bool {
         let NetworkConfig { loss, duplication, reordering, .. } = self.config;
         self.conditions.is_empty() && loss + duplication + reordering == 0
     }
 
-    /// Moves all that is remembered of time by so much.
     pub(super) fn shift(&mut self, millis: i64) {
         for link in &mut self.links {
             link.last = link.last.plus_millis(millis);
         }
     }
 
-    /// Works out what the conditions come to.
-    fn work_out(&mut self) {
+    fn rebuild_links(&mut self) {
         let NetworkConfig { loss, duplication, reordering, region_ms, .. } = self.config;
         let count = self.ends.len();
         let before = core::mem::take(&mut self.links);
@@ -251,14 +245,14 @@ impl Network {
                 || (Rng::new(self.seed ^ (index as u64) << 32).fork(), Timestamp::MIN),
                 |link| (link.rng.clone(), link.last),
             );
-            Link { rng, is_cut: false, slow_ms, loss, duplication, reordering, last }
+            LinkState { rng, is_cut: false, slow_ms, loss, duplication, reordering, last }
         };
         let mut links: Vec<_> = (0..count * count).map(link).collect();
         for (_, which, trouble) in &self.conditions {
             match which {
                 Which::OneWay(from, to) => {
                     let index = self.ends.index(*from) * count + self.ends.index(*to);
-                    links[index].suffer(*trouble);
+                    links[index].apply(*trouble);
                 }
                 Which::Around(group) => {
                     let inside: Vec<_> = group.iter().map(|end| self.ends.index(*end)).collect();
@@ -266,7 +260,7 @@ impl Network {
                     let pairs = inner.clone().flat_map(|a| inner.clone().map(move |b| (a, b)));
                     for (a, b) in pairs {
                         if inside.contains(&a) != inside.contains(&b) {
-                            links[a * count + b].suffer(*trouble);
+                            links[a * count + b].apply(*trouble);
                         }
                     }
                 }
@@ -275,7 +269,6 @@ impl Network {
         self.links = links;
     }
 
-    /// How the link from one node to another is.
     pub(super) fn status(&self, from: NodeId, to: NodeId) -> LinkStatus {
         let [from, end] = [from, to].map(|id| self.ends.index(Endpoint::Node(id)));
         let link = &self.links[from * self.ends.len() + end];
@@ -283,7 +276,7 @@ impl Network {
         LinkStatus { to, is_cut: link.is_cut, delay_ms, loss: link.loss }
     }
 
-    /// When a message sent now arrives: never, once or twice.
+    /// Returns when a message that is sent now arrives: never, once or twice.
     pub(super) fn arrivals(
         &mut self,
         now: Timestamp,
@@ -301,20 +294,20 @@ impl Network {
     }
 }
 
-impl Link {
+impl LinkState {
     fn arrival(&mut self, now: Timestamp, (shortest_ms, longest_ms): (u64, u64)) -> Timestamp {
         let micros = self.rng.between(shortest_ms * 1_000, longest_ms * 1_000);
         let delayed = now.plus_millis(self.slow_ms).micros().saturating_add_unsigned(micros);
         let at = Timestamp::from_micros(delayed);
         if self.rng.chance(self.reordering) {
-            // Late enough that what is sent after it can come before it.
+            // Late enough for later messages to arrive first.
             return at.plus_millis(i64::try_from(10 * longest_ms).unwrap_or(i64::MAX));
         }
         self.last = at.max(self.last);
         self.last
     }
 
-    fn suffer(&mut self, trouble: Trouble) {
+    fn apply(&mut self, trouble: Trouble) {
         match trouble {
             Trouble::Cut => self.is_cut = true,
             Trouble::Slow(millis) => self.slow_ms = self.slow_ms.saturating_add(millis),

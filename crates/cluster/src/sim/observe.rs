@@ -1,4 +1,4 @@
-//! Noticing which of the states that a swarm must reach are reached.
+//! Records which of the states that a swarm must reach are reached.
 
 use everview_core::command::Outcome;
 use everview_core::{Epoch, Timestamp};
@@ -14,7 +14,7 @@ impl Simulation {
                 let machine = self.machine(peer);
                 let (is_up, is_stalled) =
                     (machine.state() == MachineState::Up, machine.disk.is_stalled());
-                let leads = self.led_by() == Some(peer);
+                let leads = self.current_leader() == Some(peer);
                 self.coverage.reach_if(is_up && !is_stalled, Sometimes::WronglySuspected);
                 self.coverage.reach_if(leads && is_stalled, Sometimes::SyncHeldUp);
             }
@@ -65,13 +65,13 @@ impl Simulation {
         self.coverage.reach_if(is_late, Sometimes::Leaderless);
     }
 
-    /// The other nodes that run or stand still, with what their clocks show.
+    /// Returns the other nodes that are running or frozen, with the times that their clocks show.
     fn others(&self, id: NodeId) -> impl Iterator<Item = (Timestamp, &Node)> {
         let others = self.machines.iter().filter(move |machine| machine.id != id);
         others.filter_map(|one| one.node().map(|node| (one.clock.at(self.now), node)))
     }
 
-    /// A client hears a node, and has not yet acted on it.
+    /// Looks at a response before the client handles it.
     pub(super) fn observe_response(&mut self, id: ClientId, from: Endpoint, response: &Response) {
         let client = self.client(id);
         let (epoch, position) = (client.follower.epoch(), client.follower.position());

@@ -1,11 +1,11 @@
-//! Regions with a log each, in a box: both sides of a partition take writes, and agree afterwards.
+//! Simulated regions with a log each: both sides of a partition take writes, and agree afterwards.
 //!
-//! The sites are the ones that run in production ([`Site`]); only clocks, links, disks and machines are
-//! simulated, and every change is held against what regions promise each other: a number names one
-//! change, causes come before effects, and once all reach each other, all know and show the same,
-//! nothing that was confirmed is lost, and what was overruled is told of.
+//! The [`Site`]s are the production code; only clocks, links, disks and machines are simulated.
+//! Every change is checked against the promises of the regions: a number names one change, and
+//! causes come before effects. Once all regions reach each other, they show the same, no confirmed
+//! change is lost, and every overruled one is listed in a conflict.
 //!
-//! The nodes are the regions' sites, `A` for the first. Their rows have five fields ([`policy`]):
+//! The first region's site is node `A`, and so on. The rows have five fields ([`policy`]):
 //!
 //! | field | what is written | of two at once |
 //! |---|---|---|
@@ -37,31 +37,31 @@ use super::{
 use crate::clock::{Causality, Region, Stamp, VersionVector};
 use crate::conflict::{Change, Outcome};
 use crate::exchange::{Site, SiteConfig, SiteInput, SiteMessage, SiteOutput};
-use crate::{NodeId, Place};
-use checker::Checker;
-use work::Work;
+use crate::{BrokenRule, NodeId, Place};
+use checker::RegionsChecker;
+use work::RandomWrites;
 
 pub use work::{deed, policy};
 
-/// How long a disk takes to sync, in milliseconds: from, and up to.
+/// The shortest and the longest time of a sync, in milliseconds.
 const SYNC_MS: (u64, u64) = (1, 4);
 
-/// What takes longer than this to arrive was held up by more than a link, in milliseconds.
+/// A change that took longer than this was held up by more than a slow link, in milliseconds.
 const PARTED_MS: i64 = 1_000;
 
-/// How many lines are told until somebody takes them.
+/// The most trace lines that are kept until they are read.
 const KEPT: usize = 10_000;
 
-/// Regions with a log each, at a moment.
+/// Simulated regions with a log each.
 pub struct Regions {
     config: SimConfig,
     now: Timestamp,
-    agenda: Agenda<Happening>,
-    machines: Vec<Machine>,
+    agenda: Agenda<RegionHappening>,
+    machines: Vec<SiteMachine>,
     network: Network,
     rng: Rng,
-    work: Work,
-    checker: Checker,
+    work: RandomWrites,
+    checker: RegionsChecker,
     coverage: Coverage,
     faults: u64,
     trace: VecDeque<TraceLine>,
@@ -69,7 +69,7 @@ pub struct Regions {
 }
 
 #[derive(Debug)]
-enum Happening {
+enum RegionHappening {
     Wake(NodeId),
     Edit,
     Synced(NodeId, u64),
@@ -77,70 +77,69 @@ enum Happening {
     Delivery { from: NodeId, to: NodeId, message: SiteMessage },
 }
 
-/// The machine of a region.
-struct Machine {
+struct SiteMachine {
     id: NodeId,
     region: Region,
     place: Place,
     clock: Clock,
-    power: Power,
-    /// What of the log is on disk.
+    power: SitePower,
+    /// The part of the log that is on disk.
     disk: Vec<Arc<Change>>,
-    /// What is said once the log of that length is synced.
+    /// Outputs that wait until this length of the log is synced.
     waiting: VecDeque<(usize, SiteOutput)>,
-    /// The number of the sync that is under way.
+    /// The number of the running sync.
     sync: Option<u64>,
     syncs: u64,
     is_stalled: bool,
     wake: Option<Timestamp>,
     views: Engine,
-    /// Which changes it has ever known of.
+    /// All changes that it ever had, even if a crash took them.
     known_once: VersionVector,
 }
 
-enum Power {
+enum SitePower {
     Up(Site),
     Frozen { site: Site, since: Timestamp, inbox: Vec<SiteInput> },
     Down,
 }
 
-/// A region at a moment, as an onlooker sees it.
+/// The status of a region.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RegionStatus {
-    /// The node that is its site.
+    /// The node that is the region's site.
     pub id: NodeId,
     /// The region.
     pub region: Region,
-    /// Whether its machine runs.
+    /// Whether its machine is running.
     pub state: MachineState,
-    /// What its clock shows.
+    /// The time that its clock shows.
     pub clock: Timestamp,
-    /// How many changes it knows of; of one that is down, how many its disk has.
+    /// The number of its changes; for a site that is down, of those on disk.
     pub changes: usize,
-    /// Which those are.
+    /// The number of the last known change of each region.
     pub seen: VersionVector,
-    /// How many wait for something that they had seen.
+    /// The number of changes that wait for their causes.
     pub held_back: usize,
-    /// What its ordinary views show, in short.
+    /// The digest of its views.
     pub digest: String,
-    /// How its links to the others are, in order.
+    /// The links to the other regions, in order.
     pub links: Vec<LinkStatus>,
 }
 
 impl Regions {
-    /// Regions about to start: one at each of the places, numbered from 1. Where a place is decides only
-    /// how long messages take and which outages hit it.
+    /// Creates regions that are about to start, one at each place, numbered from 1. A place decides
+    /// only how long messages take and which outages hit the region.
     ///
     /// # Panics
     ///
-    /// If there are no places, or more than 26.
+    /// Panics if there are no places, or more than 26.
     pub fn new(config: SimConfig, edits: Option<Edits>) -> Self {
         assert!((1..=26).contains(&config.places.len()), "there are 1 to 26 regions");
         let mut rng = Rng::new(config.seed);
         let ids = (0..=u8::MAX).map(NodeId::new);
         let machines: Vec<_> = ids
             .zip(&config.places)
-            .map(|(id, &place)| Machine::new(id, place, config.start))
+            .map(|(id, &place)| SiteMachine::new(id, place, config.start))
             .collect();
         let places = config.places.iter().map(|place| place.region.get()).collect();
         let mut regions = Self {
@@ -153,9 +152,9 @@ impl Regions {
                 Vec::new(),
                 rng.next_u64(),
             ),
-            work: Work::new(edits, rng.fork()),
+            work: RandomWrites::new(edits, rng.fork()),
             rng,
-            checker: Checker::default(),
+            checker: RegionsChecker::default(),
             coverage: Coverage::default(),
             faults: 0,
             trace: VecDeque::new(),
@@ -170,11 +169,11 @@ impl Regions {
         regions
     }
 
-    /// Lets everything happen that happens until `to`.
+    /// Runs the simulation until `to`.
     ///
     /// # Errors
     ///
-    /// When a promise is broken, now or before; the simulation stays at that moment.
+    /// Returns the first broken promise, now and on every later call. The simulation stops there.
     pub fn advance(&mut self, to: Timestamp) -> Result<(), Violation> {
         while self.violation.is_none()
             && let Some((at, happening)) = self.agenda.take(to)
@@ -189,40 +188,41 @@ impl Regions {
         Ok(())
     }
 
-    /// The time.
+    /// Returns the current time.
     pub const fn now(&self) -> Timestamp {
         self.now
     }
 
-    /// When it began.
+    /// Returns the time at which the simulation started.
     pub const fn start_time(&self) -> Timestamp {
         self.config.start
     }
 
-    /// Which of the states that a swarm must reach were reached.
+    /// Returns the states that were reached, of those that a swarm must reach.
     pub const fn coverage(&self) -> Coverage {
         self.coverage
     }
 
-    /// How many faults have happened.
+    /// Returns the number of faults so far.
     pub const fn faults(&self) -> u64 {
         self.faults
     }
 
-    /// How many changes were confirmed.
+    /// Returns the number of confirmed changes.
     pub fn confirmed(&self) -> u64 {
         self.checker.confirmed()
     }
 
-    /// Lets a region write to a field of a row, if it runs and the field can take the value.
+    /// Writes to a field of a row. Returns false if the region is not running or the field cannot
+    /// take the value.
     pub fn edit(&mut self, node: NodeId, row: &str, field: &str, value: &str) -> bool {
         let Some(deed) = deed(field, value) else { return false };
         let data = work::data(field, value);
         self.take_write(node, SiteInput::Write { row: row.into(), deed, data })
     }
 
-    /// Lets a region put back what was overruled: a change by its number in the region that wrote it.
-    /// Whether the region runs and knows of it.
+    /// Makes an overruled change again. `number` counts the changes of the region that made it
+    /// first. Returns false if the site is not running or does not know the change.
     pub fn restore(&mut self, node: NodeId, region: Region, number: u64) -> bool {
         let Some(stamp) = self.stamp(node, region, number) else { return false };
         let is_taken = self.take_write(node, SiteInput::Restore { stamp });
@@ -230,19 +230,19 @@ impl Regions {
         is_taken
     }
 
-    /// The stamp of a change of which a region knows, if it runs.
+    /// Returns the stamp of a change, if the site is running and knows it.
     pub fn stamp(&self, node: NodeId, region: Region, number: u64) -> Option<Stamp> {
         let mut stamps = self.site(node)?.log().iter().map(|change| change.stamp);
         stamps.find(|stamp| (stamp.region, stamp.number) == (region, number))
     }
 
-    /// How each region is.
+    /// Returns the status of each region.
     pub fn status(&self) -> Vec<RegionStatus> {
-        let links = |from: &Machine| {
+        let links = |from: &SiteMachine| {
             let others = self.machines.iter().filter(|one| one.id != from.id);
             others.map(|to| self.network.status(from.id, to.id)).collect()
         };
-        let status = |machine: &Machine| RegionStatus {
+        let status = |machine: &SiteMachine| RegionStatus {
             id: machine.id,
             region: machine.region,
             state: machine.state(),
@@ -256,24 +256,24 @@ impl Regions {
         self.machines.iter().map(status).collect()
     }
 
-    /// What a region's site knows, if its machine has power.
+    /// Returns the site of a region, unless its machine is down.
     pub fn site(&self, node: NodeId) -> Option<&Site> {
         self.machines.get(usize::from(node.get()))?.site()
     }
 
-    /// Whether all regions know and show the same, and nothing is lost or untold. For when everything
-    /// was mended and some time has passed.
+    /// Checks that all regions have and show the same, and that nothing is lost. Call it some time
+    /// after all faults were mended.
     ///
     /// # Errors
     ///
-    /// What is not so.
+    /// Returns the broken promise.
     pub fn check_settled(&mut self) -> Result<(), Violation> {
         let sites = self.machines.iter().filter_map(|machine| {
             let site = machine.site()?;
             Some((machine.id, site, machine.views.digest()))
         });
         self.checker.settled(&sites.collect::<Vec<_>>(), work::views)?;
-        let Some(site) = self.machines.iter().find_map(Machine::site) else { return Ok(()) };
+        let Some(site) = self.machines.iter().find_map(SiteMachine::site) else { return Ok(()) };
         let resolved = site.rows().filter_map(|row| site.resolved(row));
         for conflict in resolved.flat_map(|row| row.conflicts) {
             let state = if conflict.outcome == Outcome::Open {
@@ -286,45 +286,45 @@ impl Regions {
         Ok(())
     }
 
-    /// What happened since the last call; of a long time without one, the latest 10,000 lines.
+    /// Returns what happened since the last call, at most the latest 10,000 lines.
     pub fn drain_trace(&mut self) -> impl Iterator<Item = TraceLine> {
         self.trace.drain(..)
     }
 
-    fn happen(&mut self, happening: Happening) {
+    fn happen(&mut self, happening: RegionHappening) {
         match happening {
-            Happening::Wake(id) => {
+            RegionHappening::Wake(id) => {
                 let now = self.now;
                 if self.machine_mut(id).wake.take_if(|wake| *wake <= now).is_some() {
                     self.step(id, SiteInput::Tick);
                 }
             }
-            Happening::Edit => {
+            RegionHappening::Edit => {
                 let regions = self.machines.len();
                 let (place, input) = self.work.edit(regions);
                 self.take_write(self.machines[place].id, input);
                 self.maybe_restore();
                 self.plan_edit();
             }
-            Happening::Synced(id, number) => self.synced(id, number),
-            Happening::Remedy(remedy) => self.remedy(remedy),
-            Happening::Delivery { from, to, message } => {
+            RegionHappening::Synced(id, number) => self.synced(id, number),
+            RegionHappening::Remedy(remedy) => self.remedy(remedy),
+            RegionHappening::Delivery { from, to, message } => {
                 let from = self.machines[usize::from(from.get())].region;
                 self.step(to, SiteInput::Message { from, message });
             }
         }
     }
 
-    /// Gives somebody's write to a region; whether it takes it.
+    /// Gives a write to a region. Returns true if the region accepts it.
     fn take_write(&mut self, id: NodeId, input: SiteInput) -> bool {
         let machine = self.machines.get(usize::from(id.get()));
-        let Some(Power::Up(site)) = machine.map(|machine| &machine.power) else { return false };
+        let Some(SitePower::Up(site)) = machine.map(|machine| &machine.power) else { return false };
         let before = site.log().len();
         self.step(id, input);
         self.site(id).is_some_and(|site| before < site.log().len())
     }
 
-    /// Once in a while somebody wants back what was overruled.
+    /// Makes an overruled change again once in a while.
     fn maybe_restore(&mut self) {
         if !self.work.wants_restore() {
             return;
@@ -346,11 +346,11 @@ impl Regions {
     fn plan_edit(&mut self) {
         let start = self.config.start;
         if let Some(passed) = self.work.next() {
-            self.agenda.add(start.plus_millis(passed.millis()), Happening::Edit);
+            self.agenda.add(start.plus_millis(passed.millis()), RegionHappening::Edit);
         }
     }
 
-    /// Gives a site an input, unless its machine is down, or later, if it stands still.
+    /// Gives a site an input. A frozen machine handles it later, one that is down never.
     fn step(&mut self, id: NodeId, input: SiteInput) {
         let clock = self.machine(id).clock.at(self.now);
         self.step_at(id, clock, input);
@@ -359,9 +359,9 @@ impl Regions {
     fn step_at(&mut self, id: NodeId, at: Timestamp, input: SiteInput) {
         let machine = &mut self.machines[usize::from(id.get())];
         let site = match &mut machine.power {
-            Power::Up(site) => site,
-            Power::Frozen { inbox, .. } => return inbox.push(input),
-            Power::Down => return,
+            SitePower::Up(site) => site,
+            SitePower::Frozen { inbox, .. } => return inbox.push(input),
+            SitePower::Down => return,
         };
         let mut outputs = Vec::new();
         site.step(at, input, &mut outputs);
@@ -388,7 +388,6 @@ impl Regions {
         self.sync(id);
     }
 
-    /// A region learned of a change.
     fn merged(&mut self, id: NodeId, change: &Arc<Change>, following: usize) {
         if let Err(violation) = self.checker.taken(id, change) {
             self.violation.get_or_insert(violation);
@@ -406,7 +405,7 @@ impl Regions {
         }
     }
 
-    /// Notes whether a site learns late of what another made without knowing of its own.
+    /// Records if a site learns late of a change that was concurrent with its own.
     fn note_rejoined(&mut self, id: NodeId, change: &Change) {
         let machine = self.machine(id);
         let is_late = PARTED_MS < self.now.millis_since(change.stamp.time.wall);
@@ -416,7 +415,7 @@ impl Regions {
         self.coverage.reach_if(is_late && both_wrote, Sometimes::Rejoined);
     }
 
-    /// Does what had to wait until the log was on disk.
+    /// Carries out an output that had to wait until the log was on disk.
     fn release(&mut self, id: NodeId, output: SiteOutput) {
         match output {
             SiteOutput::Send { to, message } => {
@@ -426,7 +425,7 @@ impl Regions {
                 let (first, again) = self.network.arrivals(self.now, ends.0, ends.1);
                 for at in [first, again].into_iter().flatten() {
                     let message = message.clone();
-                    self.agenda.add(at, Happening::Delivery { from, to, message });
+                    self.agenda.add(at, RegionHappening::Delivery { from, to, message });
                 }
             }
             SiteOutput::Made(change) => {
@@ -440,7 +439,7 @@ impl Regions {
         }
     }
 
-    /// Begins to sync what a site wrote, if it did and its disk is free.
+    /// Begins a sync if there is something to sync and the disk is free.
     fn sync(&mut self, id: NodeId) {
         let (least, most) = SYNC_MS;
         let micros = self.rng.between(least * 1_000, most * 1_000);
@@ -453,7 +452,7 @@ impl Regions {
         let number = machine.syncs;
         machine.sync = Some(number);
         let at = Timestamp::from_micros(now.micros().saturating_add_unsigned(micros));
-        self.agenda.add(at, Happening::Synced(id, number));
+        self.agenda.add(at, RegionHappening::Synced(id, number));
     }
 
     fn synced(&mut self, id: NodeId, number: u64) {
@@ -462,8 +461,8 @@ impl Regions {
             return;
         }
         machine.sync = None;
-        // What stands still says nothing; it syncs again when it goes on.
-        let Power::Up(site) = &machine.power else { return };
+        // A frozen machine sends nothing. It syncs again when it continues.
+        let SitePower::Up(site) = &machine.power else { return };
         if machine.is_stalled {
             return;
         }
@@ -480,31 +479,30 @@ impl Regions {
     fn start(&mut self, id: NodeId) {
         let peers = self.machines.iter().filter(|one| one.id != id).map(|one| one.region).collect();
         let machine = &mut self.machines[usize::from(id.get())];
-        if !matches!(machine.power, Power::Down) {
+        if !matches!(machine.power, SitePower::Down) {
             return;
         }
         let config = SiteConfig {
             every_ms: self.config.timing.heartbeat_ms,
             batch: self.config.batch,
-            weakness: self.config.weakness,
+            weakness: BrokenRule(self.config.weakness),
             ..SiteConfig::new(machine.region, peers, policy())
         };
-        // What is on disk was checked before it was written.
+        // The log was checked before it was written.
         let Ok(site) = Site::new(config, machine.disk.clone()) else { return };
         machine.views = work::views();
-        machine.power = Power::Up(site);
+        machine.power = SitePower::Up(site);
         machine.fold(0);
         self.checker.restarted(id, &self.machines[usize::from(id.get())].disk);
         self.step(id, SiteInput::Tick);
     }
 
-    /// Wakes a site when its clock shows a time.
     fn wake(&mut self, id: NodeId, shown: Timestamp) {
         let at = self.machine(id).clock.when(shown).max(self.now);
         let machine = self.machine_mut(id);
         if machine.wake.is_none_or(|wake| at < wake) {
             machine.wake = Some(at);
-            self.agenda.add(at, Happening::Wake(id));
+            self.agenda.add(at, RegionHappening::Wake(id));
         }
     }
 
@@ -520,23 +518,23 @@ impl Regions {
         self.machines.iter().map(|machine| machine.id).collect()
     }
 
-    fn machine(&self, id: NodeId) -> &Machine {
+    fn machine(&self, id: NodeId) -> &SiteMachine {
         &self.machines[usize::from(id.get())]
     }
 
-    fn machine_mut(&mut self, id: NodeId) -> &mut Machine {
+    fn machine_mut(&mut self, id: NodeId) -> &mut SiteMachine {
         &mut self.machines[usize::from(id.get())]
     }
 }
 
-impl Machine {
+impl SiteMachine {
     fn new(id: NodeId, place: Place, now: Timestamp) -> Self {
         Self {
             id,
             region: Region::new(id.get() + 1),
             place,
             clock: Clock::right(now),
-            power: Power::Down,
+            power: SitePower::Down,
             disk: Vec::new(),
             waiting: VecDeque::new(),
             sync: None,
@@ -550,13 +548,13 @@ impl Machine {
 
     const fn state(&self) -> MachineState {
         match self.power {
-            Power::Up(_) => MachineState::Up,
-            Power::Frozen { .. } => MachineState::Frozen,
-            Power::Down => MachineState::Down,
+            SitePower::Up(_) => MachineState::Up,
+            SitePower::Frozen { .. } => MachineState::Frozen,
+            SitePower::Down => MachineState::Down,
         }
     }
 
-    /// What it knows, or will know when it starts again.
+    /// Returns its log, or the one on disk if it is down.
     fn log(&self) -> &[Arc<Change>] {
         self.site().map_or(&self.disk, Site::log)
     }
@@ -572,16 +570,16 @@ impl Machine {
 
     const fn site(&self) -> Option<&Site> {
         match &self.power {
-            Power::Up(site) | Power::Frozen { site, .. } => Some(site),
-            Power::Down => None,
+            SitePower::Up(site) | SitePower::Frozen { site, .. } => Some(site),
+            SitePower::Down => None,
         }
     }
 
-    /// Its views keep the first events and fold the others anew: rewind, and replay.
+    /// Rewinds its views to the first `keep` events and folds the rest of the merged log.
     fn fold(&mut self, keep: u64) {
-        let (Power::Up(site) | Power::Frozen { site, .. }) = &self.power else { return };
+        let (SitePower::Up(site) | SitePower::Frozen { site, .. }) = &self.power else { return };
         self.views.rewind(Position::new(keep));
-        // An event that is refused shows in the digest.
+        // A refused event changes the digest, which the checker notices.
         for change in site.merged().skip(usize::try_from(keep).unwrap_or(usize::MAX)) {
             drop(self.views.append(Epoch::default(), &change.event));
         }

@@ -1,10 +1,10 @@
-//! Clients that resume by the million, from logs that were lost in part, restored and lost again.
+//! Millions of resuming clients, on logs that were lost in part, restored and lost again.
 //!
-//! A server's log grows, loses its tail in failovers and is restored from backups, also with the epochs
-//! that it had then: counters come back, with other events. Clients read some of it, stay away for a
-//! while, and resume, some of them from a snapshot. The [`Follower`] and the [`Node`] are those that run
-//! in production; whatever happened meanwhile, a client that has resumed has the server's log and no
-//! other, has kept what was in it, and was given no snapshot without need.
+//! A server's log grows, loses its tail in failovers, and is restored from backups, sometimes with
+//! an old epoch: positions and epochs then come back with other events. Clients read some events,
+//! stay away for a while and resume, some of them from a snapshot. The [`Follower`] and the
+//! [`Node`] are the production code. Every client that has resumed must have exactly the server's
+//! log, have kept the events that were in it, and have got a snapshot only if it needed one.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -18,39 +18,38 @@ use crate::{
     Snapshot, SnapshotRefused, Term, Ticket,
 };
 
-/// How many things happen to a server.
+/// The number of rounds in a server's life.
 const ROUNDS: u64 = 40;
 
 const CLIENTS: usize = 6;
 
-/// How many backups are kept.
 const BACKUPS: usize = 2;
 
 const SERVER: NodeId = NodeId::new(0);
 
-/// What came of many resumes.
+/// The results of many resumes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Resumes {
-    /// How often a client resumed.
+    /// The number of resumes.
     pub count: u64,
-    /// How often it had to forget something.
+    /// The number of times a client had to remove events.
     pub rewound: u64,
-    /// How often it started from a snapshot.
+    /// The number of times a client started from a snapshot.
     pub started: u64,
-    /// How often it could not use one, and had to ask for events.
+    /// The number of times a client could not use a snapshot, and had to ask for events.
     pub damaged: u64,
-    /// How often the connection was lost before it had all.
+    /// The number of times a connection was lost before the client had all events.
     pub interrupted: u64,
-    /// How often it refused a server that was restored with a lower epoch than it knew, and so may be
-    /// deposed; it follows again when the epoch has caught up.
+    /// The number of times a client refused a server that was restored with a lower epoch than it
+    /// knew, and so may be deposed. It follows again when the epoch has caught up.
     pub refused: u64,
 }
 
-/// A client was wrong and did not know it, or forgot what it could have kept.
+/// A client did not notice a mistake, or removed events that it could have kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Wrong {
-    /// What a client has after it resumed is not the server's log.
+    /// After a resume, a client's events differ from the server's log.
     #[error(
         "expected {client} to have the server's log up to {expected}, found it differs after {found}"
     )]
@@ -59,40 +58,40 @@ pub enum Wrong {
         client: ClientId,
         /// The end of the server's log.
         expected: Position,
-        /// The last position that both have alike.
+        /// The last position up to which both are the same.
         found: Position,
     },
-    /// A client was given an event out of turn.
+    /// A client got an event out of order.
     #[error("expected {client} to be given {expected}, found {found}")]
     Gap {
         /// The client.
         client: ClientId,
-        /// What comes next.
+        /// The next position.
         expected: Position,
-        /// What came.
+        /// The position of the event that came.
         found: Position,
     },
-    /// A client forgot events that are in the server's log.
+    /// A client removed events that are in the server's log.
     #[error("expected {client} to keep its events up to {expected}, found it rewound to {found}")]
     Refetched {
         /// The client.
         client: ClientId,
-        /// The last position that both have alike.
+        /// The last position up to which both are the same.
         expected: Position,
-        /// Where it was rewound to.
+        /// The position that it was rewound to.
         found: Position,
     },
-    /// A client was given a snapshot, though it could have gone on with events that are sent.
+    /// A client got a snapshot, though the server still sends the events that it lacked.
     #[error("expected {client} to go on after {expected}, found it sent to a snapshot at {found}")]
     Restarted {
         /// The client.
         client: ClientId,
-        /// The last position that both have alike.
+        /// The last position up to which both are the same.
         expected: Position,
-        /// Where the snapshot is.
+        /// The position of the snapshot.
         found: Position,
     },
-    /// A client does not get to follow the server.
+    /// A client cannot follow the server.
     #[error("expected {client} to follow the server in the end, found that it does not")]
     Stuck {
         /// The client.
@@ -101,7 +100,7 @@ pub enum Wrong {
 }
 
 impl Resumes {
-    /// Adds what came of others.
+    /// Adds the results of other resumes.
     pub const fn add(&mut self, other: Self) {
         self.count += other.count;
         self.rewound += other.rewound;
@@ -112,13 +111,12 @@ impl Resumes {
     }
 }
 
-/// Lets a server and its clients live through what a seed makes of their lives. With
-/// `are_lineages_counted`, lineages are numbers like epochs, which come back after a restore: that
-/// goes wrong, and shows that the checks notice.
+/// Runs a random life of a server and its clients. With `are_lineages_counted`, lineages are
+/// numbers that come back after a restore, as epochs do: this breaks, and the checks notice.
 ///
 /// # Errors
 ///
-/// What was wrong, and with whom.
+/// Returns the first mistake and its client.
 ///
 /// ```
 /// use everview_cluster::sim::resumes;
@@ -129,7 +127,7 @@ impl Resumes {
 /// ```
 pub fn run(seed: u64, are_lineages_counted: bool) -> Result<Resumes, Wrong> {
     let mut rng = Rng::new(seed);
-    // Some servers send all, and some next to nothing.
+    // Some servers send all events, others only the last few.
     let retain = [0, 5, 20, u64::MAX][usize::try_from(seed % 4).unwrap_or(0)];
     let mut world = World {
         retain,
@@ -147,26 +145,26 @@ pub fn run(seed: u64, are_lineages_counted: bool) -> Result<Resumes, Wrong> {
         clients: (0..)
             .map(ClientId)
             .take(CLIENTS)
-            .map(|id| Client::new(id, rng.next_u64()))
+            .map(|id| ResumingClient::new(id, rng.next_u64()))
             .collect(),
         done: Resumes::default(),
         rng,
     };
     world.promote();
     for _ in 0..ROUNDS {
-        world.live();
-        world.visit()?;
+        world.run_round();
+        world.resume_some()?;
     }
-    // Whoever refused a restored epoch follows again once the epoch is as high as it was.
+    // Clients that refused a restored epoch follow again once the epoch is as high as before.
     while world.epoch < world.highest {
         world.promote();
     }
     world.are_whole = true;
     for index in 0..CLIENTS {
-        // Whoever could not use a snapshot comes again.
+        // A client that could not use a snapshot needs a second resume.
         world.resume(index, None)?;
         world.resume(index, None)?;
-        let Client { id: client, follower, .. } = &world.clients[index];
+        let ResumingClient { id: client, follower, .. } = &world.clients[index];
         if (follower.epoch(), world.shared(index))
             != (world.epoch, world.node.durable().log().head())
         {
@@ -185,35 +183,34 @@ struct World {
     node: Node,
     now: Timestamp,
     epoch: Epoch,
-    /// The highest epoch that there ever was.
     highest: Epoch,
     promotions: u64,
     payments: u64,
     are_lineages_counted: bool,
-    /// How many events before its snapshot the server sends.
+    /// The number of events before its snapshot that the server sends.
     retain: u64,
-    /// The latest snapshot that was made, maybe of a log that is gone.
+    /// The latest snapshot, possibly of a log that is gone.
     snapshot: Option<Snapshot>,
-    /// What each snapshot was made of; it holds the number of its log here.
+    /// The log of each snapshot. The bytes of a snapshot are the index in this list.
     logs: Vec<Vec<Entry>>,
-    /// Whether no snapshot is damaged any more.
+    /// Whether snapshots are no longer damaged.
     are_whole: bool,
-    /// What the server's log was, and its epoch.
+    /// Backups of the server's log, with its epoch.
     backups: Vec<(Durable, Epoch)>,
-    clients: Vec<Client>,
+    clients: Vec<ResumingClient>,
     done: Resumes,
 }
 
-struct Client {
+struct ResumingClient {
     id: ClientId,
     follower: Follower,
-    /// What it has folded, or what was folded into the snapshot that it started from.
+    /// The events that it has folded, or that its snapshot contained.
     has: Vec<Entry>,
-    /// Where that snapshot is.
+    /// The position of that snapshot.
     base: Position,
 }
 
-impl Client {
+impl ResumingClient {
     fn new(id: ClientId, seed: u64) -> Self {
         let follower =
             Follower::new(FollowerConfig::new(Vec::from([SERVER]), seed), Timestamp::default());
@@ -222,8 +219,7 @@ impl Client {
 }
 
 impl World {
-    /// Something happens to the server.
-    fn live(&mut self) {
+    fn run_round(&mut self) {
         for _ in 0..self.rng.below(12) {
             self.pay();
         }
@@ -237,7 +233,7 @@ impl World {
             self.make_snapshot();
         }
         match self.rng.below(10) {
-            // Somebody else leads, who lacks the end of the log.
+            // Another leader takes over, which lacks the end of the log.
             0..=2 => {
                 let head = self.node.durable().log().head().get();
                 let kept = head - self.rng.below(8.min(head) + 1);
@@ -247,7 +243,7 @@ impl World {
                 self.restart(durable);
             }
             3 => self.promote(),
-            // All that happened since is forgotten, half of the time by the register too.
+            // A backup is restored, and half of the time the register's epoch with it.
             4 | 5 if !self.backups.is_empty() => {
                 let index = usize::try_from(self.rng.below(self.backups.len() as u64)).unwrap_or(0);
                 let (durable, epoch) = self.backups[index].clone();
@@ -260,8 +256,8 @@ impl World {
         }
     }
 
-    /// Some clients come back. The connections of some of them do not last.
-    fn visit(&mut self) -> Result<(), Wrong> {
+    /// Some clients resume, some of them over a connection that is lost early.
+    fn resume_some(&mut self) -> Result<(), Wrong> {
         for index in 0..CLIENTS {
             match self.rng.below(10) {
                 0..=4 => self.resume(index, None)?,
@@ -280,7 +276,7 @@ impl World {
         self.restart(durable);
     }
 
-    /// The server starts with a log, and leads at the next epoch.
+    /// Restarts the server with a log, as the leader of the next epoch.
     fn restart(&mut self, mut durable: Durable) {
         self.epoch = Epoch::new(self.epoch.get() + 1);
         self.highest = self.highest.max(self.epoch);
@@ -338,13 +334,13 @@ impl World {
         told.collect()
     }
 
-    /// A client resumes; its connection is lost after so many events, if it is.
+    /// Lets a client resume. With `events`, the connection is lost after that many.
     fn resume(&mut self, index: usize, mut events: Option<usize>) -> Result<(), Wrong> {
         self.done.count += 1;
         self.done.interrupted += u64::from(events.is_some());
         let mut inputs = Vec::from([FollowerInput::Tick]);
         let (mut is_rewound, mut is_damaged, mut session) = (false, false, None);
-        // Long enough that it does not wait any more.
+        // Long enough that the follower no longer pauses.
         self.now = self.now.plus_millis(10);
         let now = Timestamp::from_millis(self.done.count.cast_signed() * 10_000);
         while let Some(input) = inputs.pop() {
@@ -410,7 +406,7 @@ impl World {
         Ok(())
     }
 
-    /// A client begins anew, which it must not if it can go back to something.
+    /// Removes all events of a client. That is wrong if it could have rewound.
     fn forget(&mut self, index: usize) -> Result<(), Wrong> {
         let expected = self.shared(index);
         let client = &mut self.clients[index];
@@ -423,7 +419,7 @@ impl World {
         Ok(())
     }
 
-    /// A client starts from a snapshot, if it is not damaged.
+    /// Restores a client from a snapshot, which may be damaged.
     fn restore(
         &mut self,
         index: usize,
@@ -456,7 +452,7 @@ impl World {
         Ok(())
     }
 
-    /// The last position up to which a client and the server have the same events.
+    /// Returns the last position up to which a client and the server have the same events.
     fn shared(&self, index: usize) -> Position {
         let durable = self.node.durable();
         let log = durable.entries(Position::START, durable.log().head(), usize::MAX);
@@ -469,7 +465,7 @@ impl World {
     }
 }
 
-/// What a follower hears before its connection is lost, if it is after so many events.
+/// Turns responses into inputs of a follower, up to the event where its connection is lost.
 fn heard(told: Vec<Response>, events: &mut Option<usize>) -> Vec<FollowerInput> {
     let mut inputs = Vec::new();
     for response in told {

@@ -1,4 +1,4 @@
-//! Scenarios as text: a cluster, what it is asked to do, and what goes wrong when.
+//! Scenarios as text: a cluster, its workload, and the faults at given times.
 //!
 //! ```text
 //! # What it is about.
@@ -12,9 +12,9 @@
 //! until 8 s
 //! ```
 //!
-//! Instead of payments, `orders 4 times as fast` lets a shop send what [`OrderStream`] makes up.
-//! What is left out is as in [`SimConfig::default`]; times count from the start. A script that is
-//! printed and read again is the same.
+//! `orders 4 times as fast` sends the orders of a shop ([`OrderStream`]) instead of payments.
+//! Omitted settings are those of [`SimConfig::default`]. Times count from the start. A script that
+//! is printed and parsed again is the same.
 
 mod parse;
 mod print;
@@ -48,107 +48,107 @@ pub use parse::{ScriptError, ScriptProblem};
 /// ```
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Script {
-    /// What it is about, a line at a time.
+    /// The comment lines.
     pub about: Vec<String>,
-    /// The cluster.
+    /// The settings of the cluster.
     pub config: SimConfig,
-    /// What clients ask for all the time.
+    /// The workload.
     pub work: Work,
-    /// What happens, in order of time.
+    /// The steps, in order of time.
     pub steps: Vec<Step>,
-    /// When it ends.
+    /// The time at which it ends.
     pub until: Timestamp,
 }
 
-/// What clients ask for all the time.
+/// The workload of a scenario.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Work {
-    /// Nothing.
+    /// No workload.
     #[default]
     Nothing,
-    /// Payments, none like another.
+    /// Payments, each with another amount.
     Payments(Payments),
-    /// Every region has a log of its own, and takes changes of rows: of these, if any are made by
-    /// themselves. See [`super::regions`].
+    /// Each region has a log of its own and takes changes of rows, with random ones if there are
+    /// [`Edits`]. See [`super::regions`].
     Regions(Option<Edits>),
-    /// What a busy shop sends ([`everview_core::orders::OrderStream`]).
+    /// The orders of a busy shop ([`everview_core::orders::OrderStream`]).
     Orders {
-        /// How many times faster than its customers' clocks; at least 1.
+        /// The number of times that it runs faster than its customers' clocks; at least 1.
         pace: u32,
-        /// Until when, if it ends.
+        /// The time at which it ends, if it does.
         until: Option<Timestamp>,
     },
 }
 
-/// Changes of rows that are made all the time, by all regions.
+/// Random changes of rows, in all regions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Edits {
-    /// How long after another one is made, on average.
+    /// The average time between two changes.
     pub every_ms: u64,
-    /// To how many rows.
+    /// The number of rows.
     pub rows: u64,
-    /// Until when.
+    /// The time at which they end.
     pub until: Timestamp,
 }
 
-/// Payments that are made all the time.
+/// Random payments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Payments {
-    /// How long after another one is made, on average.
+    /// The average time between two payments.
     pub every_ms: u64,
-    /// In how many accounts.
+    /// The number of accounts.
     pub accounts: u64,
-    /// Until when.
+    /// The time at which they end.
     pub until: Timestamp,
 }
 
-/// Something that happens.
+/// A step of a scenario.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Step {
-    /// When.
+    /// The time.
     pub at: Timestamp,
-    /// What.
+    /// The action.
     pub action: Action,
-    /// For how many milliseconds, if it is a fault that ends by itself.
+    /// The milliseconds after which the fault ends, if it does.
     pub for_ms: Option<i64>,
 }
 
-/// What can happen.
+/// An action of a scenario.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Action {
-    /// Somebody pays into an account, or out of it.
+    /// A payment into an account, or out of it.
     Pay {
         /// The account.
         account: String,
-        /// How much.
+        /// The amount.
         amount: i64,
     },
-    /// A region writes to a field of a row: see [`super::regions::deed`].
+    /// A region writes to a field of a row; see [`super::regions::deed`].
     Edit {
-        /// The node that is the region's.
+        /// The region's node.
         node: NodeId,
         /// The row.
         row: String,
         /// The field.
         field: String,
-        /// What is written.
+        /// The value.
         value: String,
     },
-    /// A region writes again what was overruled.
+    /// A region makes an overruled change again.
     Restore {
-        /// The node that is the region's.
+        /// The region's node.
         node: NodeId,
-        /// Where that was written.
+        /// The region that made the change first.
         region: Region,
-        /// Which of the changes that were written there, counted from 1.
+        /// The number of the change in that region, from 1.
         number: u64,
     },
-    /// Something goes wrong, or is mended.
+    /// A fault, or its end.
     Fault(Fault),
 }
 
 impl Script {
-    /// The cluster that it tells of, about to start, with a rule that it breaks, if it does.
+    /// Creates the simulation of this scenario. `weakness` is a rule to break.
     pub fn simulation(&self, weakness: Option<super::Weakness>) -> Simulation {
         let config = SimConfig { weakness, ..self.config.clone() };
         let mut simulation = match self.work {
@@ -167,37 +167,52 @@ impl Script {
         simulation
     }
 
-    /// Whether every region has a log of its own: then [`Script::regions`] plays it.
+    /// Returns true if every region has a log of its own, so that [`Script::regions`] plays it.
     pub const fn is_regional(&self) -> bool {
         matches!(self.work, Work::Regions(_))
     }
 
-    /// The regions that it tells of, about to start, with a rule that they break, if they do.
+    /// Creates the regions of this scenario. `weakness` is a rule to break.
     pub fn regions(&self, weakness: Option<super::Weakness>) -> Regions {
         let edits = if let Work::Regions(edits) = self.work { edits } else { None };
         Regions::new(SimConfig { weakness, ..self.config.clone() }, edits)
     }
 
-    /// Lets everything happen.
+    /// Runs the scenario.
     ///
     /// # Errors
     ///
-    /// When a promise is broken.
+    /// Returns a broken promise.
     pub fn play(&self, simulation: &mut Simulation) -> Result<(), Violation> {
-        for step in &self.steps {
-            simulation.advance(simulation.after_start(step.at))?;
-            step.happen(simulation)?;
-        }
+        self.play_steps(simulation, &mut 0, Timestamp::MAX)?;
         simulation.advance(simulation.after_start(self.until))
     }
-}
 
-impl Script {
-    /// Lets everything happen that it tells of regions with a log each.
+    /// Runs the steps that are due until a time after the start. `next` is the index of the first of
+    /// them, and is moved on to the next one that is not yet due.
     ///
     /// # Errors
     ///
-    /// When a promise is broken.
+    /// Returns a broken promise.
+    pub fn play_steps(
+        &self,
+        simulation: &mut Simulation,
+        next: &mut usize,
+        until: Timestamp,
+    ) -> Result<(), Violation> {
+        while let Some(step) = self.steps.get(*next).filter(|step| step.at <= until) {
+            simulation.advance(simulation.after_start(step.at))?;
+            step.happen(simulation)?;
+            *next += 1;
+        }
+        Ok(())
+    }
+
+    /// Runs the scenario on regions with a log each.
+    ///
+    /// # Errors
+    ///
+    /// Returns a broken promise.
     pub fn play_regions(&self, regions: &mut Regions) -> Result<(), Violation> {
         for step in &self.steps {
             regions.advance(step.at)?;
@@ -215,7 +230,7 @@ impl Payments {
         move |_| {
             let pause = rng.between(0, 2 * self.every_ms);
             at = at.plus_millis(i64::try_from(pause).unwrap_or(i64::MAX));
-            // No amount comes twice, so that a payment that is made twice is noticed.
+            // No amount occurs twice, so that a payment that is made twice is noticed.
             number += 1;
             let amount = if rng.chance(600_000) { number } else { -number };
             let command = bank::pay(bank::account(rng.below(self.accounts)), amount);
@@ -224,7 +239,7 @@ impl Payments {
     }
 }
 
-/// A cluster that a shop sends its orders to. It starts when the first of them is placed.
+/// Creates a cluster with the workload of a shop. It starts at the time of the first order.
 fn shop(config: SimConfig, pace: u32, until: Option<Timestamp>) -> Simulation {
     let mut orders = OrderStream::new(config.seed);
     let mut next = orders.next();
@@ -239,7 +254,7 @@ fn shop(config: SimConfig, pace: u32, until: Option<Timestamp>) -> Simulation {
     };
     Simulation::new(SimConfig { start, ..config }, workload, || {
         let mut bus = CommandBus::new();
-        // The first decider of its types is never refused.
+        // Only a second decider of the same types would be refused.
         let registered = bus.register(Orders);
         debug_assert_eq!(registered, Ok(()));
         bus
@@ -247,11 +262,11 @@ fn shop(config: SimConfig, pace: u32, until: Option<Timestamp>) -> Simulation {
 }
 
 impl Step {
-    /// Lets it happen now.
+    /// Carries out the step now.
     ///
     /// # Errors
     ///
-    /// When a promise is broken by it, or was before.
+    /// Returns a promise that this or an earlier step has broken.
     pub fn happen(&self, simulation: &mut Simulation) -> Result<(), Violation> {
         match (&self.action, self.for_ms) {
             (Action::Pay { account, amount }, _) => {
@@ -263,14 +278,12 @@ impl Step {
             (Action::Fault(fault), Some(millis)) => simulation.inject_for(*fault, millis),
         }
     }
-}
 
-impl Step {
-    /// Lets it happen now to regions with a log each. What is for one log does nothing.
+    /// Carries out the step on regions with a log each. Steps for a single log do nothing.
     ///
     /// # Errors
     ///
-    /// When a promise was broken before.
+    /// Returns a promise that was broken before.
     pub fn happen_to_regions(&self, regions: &mut Regions) -> Result<(), Violation> {
         match &self.action {
             Action::Edit { node, row, field, value } => {

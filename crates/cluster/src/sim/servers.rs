@@ -1,4 +1,4 @@
-//! Servers beside the nodes, on machines that can stop or stand still.
+//! Simulated servers beside the nodes, on machines that can stop or freeze.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -8,13 +8,13 @@ use everview_core::{Rng, Timestamp};
 use super::fault::Target;
 use super::inject::Remedy;
 use super::machine::{MachineState, Outage};
-use super::{Endpoint, Fault, Happening, Letter, Simulation, Sometimes, TraceEvent, Violation};
+use super::{Endpoint, Fault, Happening, Packet, Simulation, Sometimes, TraceEvent, Violation};
 use crate::{
-    ClientId, FollowerConfig, Place, Response, Server, ServerConfig, ServerId, ServerInput,
-    ServerNote, ServerOutput,
+    BrokenRule, ClientId, FollowerConfig, Place, Response, Server, ServerConfig, ServerId,
+    ServerInput, ServerNote, ServerOutput,
 };
 
-/// A machine that a server runs on. Nothing of the server is left when it stops.
+/// The machine of a server. When it stops, nothing of the server is left.
 #[derive(Debug)]
 pub(super) struct Host {
     pub(super) id: ServerId,
@@ -25,7 +25,6 @@ pub(super) struct Host {
     outage: Option<Outage>,
 }
 
-/// What such a machine is doing.
 #[derive(Debug)]
 pub(super) enum HostPower {
     Up(Server),
@@ -67,24 +66,23 @@ impl Simulation {
         &mut self.hosts[usize::from(id.get())]
     }
 
-    /// A server as the nodes know it: a client after the others.
+    /// Returns the client id that the nodes know a server by: those after the real clients.
     fn client_of(&self, id: ServerId) -> ClientId {
         ClientId(self.clients.len() as u64 + u64::from(id.get()))
     }
 
-    /// Who a client of the nodes is.
+    /// Returns the endpoint behind a client id.
     pub(super) fn end_of(&self, client: ClientId) -> Endpoint {
         let beyond = client.0.checked_sub(self.clients.len() as u64);
         let number = beyond.and_then(|number| u8::try_from(number).ok());
         number.map_or(Endpoint::Client(client), |number| Endpoint::Server(ServerId::new(number)))
     }
 
-    /// What a server asks of a node.
     pub(super) fn server_asks(&self, id: ServerId, request: crate::Request) -> crate::Input {
         crate::Input::Client { client: self.client_of(id), request }
     }
 
-    /// Starts a server that is down, if nothing keeps it from that.
+    /// Starts a server that is down, unless an outage prevents it.
     pub(super) fn start_server(&mut self, id: ServerId) -> Result<(), Violation> {
         let host = &mut self.hosts[usize::from(id.get())];
         if host.state() != MachineState::Down || host.outage.is_some() {
@@ -94,13 +92,13 @@ impl Simulation {
         let number = host.starts << 8 | u64::from(id.get());
         let follower = FollowerConfig {
             timing: self.config.timing,
-            weakness: self.config.weakness,
+            weakness: BrokenRule(self.config.weakness),
             ..FollowerConfig::new(
                 self.machines.iter().map(|machine| machine.id).collect(),
                 Rng::new(self.config.seed ^ number << 40).next_u64(),
             )
         };
-        // Its senders wait for as long as a node may be quiet.
+        // Senders wait for as long as a node may be quiet, so the server gives up before.
         let patience_ms = self.config.timing.suspicion_ms * 3 / 4;
         let config = ServerConfig { follower, patience_ms };
         host.power = HostPower::Up(Server::new(config, (self.new_bus)(), self.now));
@@ -117,7 +115,7 @@ impl Simulation {
         }
     }
 
-    /// Gives a server an input, unless its machine is down, or later, if it stands still.
+    /// Gives a server an input. A frozen machine handles it later, one that is down never.
     pub(super) fn serve(&mut self, id: ServerId, input: ServerInput) -> Result<(), Violation> {
         let now = self.now;
         match &mut self.host_mut(id).power {
@@ -143,11 +141,11 @@ impl Simulation {
         for output in outputs {
             match output {
                 ServerOutput::Send { to, request } => {
-                    self.send(who, Endpoint::Node(to), Letter::Request(request));
+                    self.send(who, Endpoint::Node(to), Packet::Request(request));
                 }
                 ServerOutput::Reply { ticket, reply } => {
                     let response = Response::Reply { ticket, reply };
-                    self.send(who, Endpoint::Balancer, Letter::Response(response));
+                    self.send(who, Endpoint::Balancer, Packet::Response(response));
                 }
                 ServerOutput::Changed(change) => self.check_change(client, &change)?,
                 ServerOutput::Note(note) => self.take_server_note(id, note),
@@ -189,13 +187,13 @@ impl Simulation {
             Fault::Destroy(_) => !host.is_destroyed(),
             Fault::Isolate(_) | Fault::Drain(_) | Fault::Undrain(_) | Fault::Weigh(..) => true,
             Fault::Kill(_) | Fault::PowerLoss(_) => state != MachineState::Down,
-            // It has no disk, and no clock that matters.
+            // A server has no disk, and its clock does not matter.
             _ => false,
         }
     }
 
-    /// Lets a fault happen to a server; what would end it.
-    pub(super) fn do_fault_to_server(
+    /// Applies a fault to a server, and returns its remedy.
+    pub(super) fn apply_server_fault(
         &mut self,
         id: ServerId,
         fault: Fault,
@@ -230,7 +228,7 @@ impl Simulation {
         host.wake = None;
     }
 
-    /// As with a node, what came in first is taken at the time when the machine began to stand still.
+    /// Wakes a frozen machine. It handles the first input at the time when it froze.
     fn thaw_server(&mut self, id: ServerId) -> Result<(), Violation> {
         let host = self.host_mut(id);
         let (server, since, inbox) = match core::mem::replace(&mut host.power, HostPower::Down) {

@@ -1,36 +1,36 @@
-//! What a client got out of the cluster.
+//! The service that a client got from the cluster.
 
 use everview_core::Timestamp;
 
 use crate::Health;
 
-/// What a client got out of the cluster since it started: of its time, and of its requests.
+/// The service that a client got since it started, as times and commands.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Service {
     /// Microseconds in which it followed a leader that it heard.
     pub live_us: i64,
     /// Microseconds in which it followed a leader that was quiet for too long.
     pub stale_us: i64,
-    /// Microseconds in which it followed nobody, or had its views restored.
+    /// Microseconds in which it followed no node, or restored its views.
     pub away_us: i64,
-    /// Commands it was asked to send.
+    /// The number of commands that it was given to send.
     pub asked: u64,
-    /// Commands of which it knows what came of them.
+    /// The number of commands whose outcome it knows.
     pub answered: u64,
-    /// The microseconds that those took, all together.
+    /// The microseconds from sending to outcome, in total.
     pub waited_us: i64,
-    /// The microseconds that the slowest of them took.
+    /// The microseconds of the slowest command.
     pub longest_us: i64,
 }
 
 impl Service {
-    /// All of its time.
+    /// Returns the total time.
     pub const fn total_us(&self) -> i64 {
         self.live_us + self.stale_us + self.away_us
     }
 
-    /// Adds the time from `since` to `now`, in which its health was `health`; it went stale at
-    /// `stale_at`, if that was before.
+    /// Adds the time from `since` to `now`. `health` is its state in that time, and `stale_at` the
+    /// time at which it went stale, if it did.
     pub(super) fn add_time(
         &mut self,
         since: Timestamp,

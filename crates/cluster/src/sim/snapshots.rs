@@ -1,8 +1,7 @@
-//! Snapshots: nodes are given them, and clients start from them.
+//! Snapshots in the simulation: hosts give them to nodes, and clients start from them.
 //!
-//! A host makes a snapshot of its node's log whenever that has grown by as many events as are
-//! retained. Since committed logs are one log, the views of one are the views of all; so they are
-//! folded once, and each host takes them for its own.
+//! A host makes a snapshot whenever its node's log has grown by the number of retained events. All
+//! committed logs are the same, so the views are folded only once, and every host uses them.
 
 use alloc::vec::Vec;
 
@@ -12,10 +11,10 @@ use super::machine::{MachineState, Power};
 use super::{Happening, Simulation, Sometimes, TraceEvent, Violation, bank};
 use crate::{ClientId, FollowerOutput, Input, NodeId, Snapshot};
 
-/// How long a client takes to restore its views from a snapshot.
+/// The time that a client needs to restore its views.
 const RESTORE_MS: i64 = 20;
 
-/// The views of the committed log, and the latest snapshot of them.
+/// The views of the committed log, and their latest snapshot.
 #[derive(Debug)]
 pub(super) struct Snapshots {
     definitions: Definitions,
@@ -31,7 +30,7 @@ impl Default for Snapshots {
 }
 
 impl Snapshots {
-    /// Some of what was committed was lost.
+    /// Removes committed events that were lost.
     pub(super) fn rewind(&mut self, head: Position) {
         if head < self.views.head() {
             self.views.rewind(head);
@@ -39,7 +38,7 @@ impl Snapshots {
         }
     }
 
-    /// The digest of the views at a position, if it was committed.
+    /// Returns the digest of the views at a position, or `None` if it is not committed.
     fn digest(&mut self, position: Position) -> Option<Digest> {
         let head = self.views.head();
         (position <= head).then(|| {
@@ -50,7 +49,7 @@ impl Snapshots {
         })
     }
 
-    /// An engine with the same views, and no events.
+    /// Creates an engine with the same views and no events.
     fn engine(&self) -> Result<Engine, DefineError> {
         let mut engine = Engine::default();
         engine.define(&self.definitions)?;
@@ -59,11 +58,11 @@ impl Snapshots {
 }
 
 impl Simulation {
-    /// From now on, snapshots are of these views; before, they are of [`bank::engine`]'s.
+    /// Changes the views that snapshots are made of. The default is those of [`bank::engine`].
     ///
     /// # Errors
     ///
-    /// When the definitions are wrong.
+    /// Returns an error if the definitions are invalid.
     pub fn define(&mut self, definitions: &Definitions) -> Result<(), DefineError> {
         let definitions = definitions.clone();
         let snapshots = Snapshots { definitions, ..Snapshots::default() };
@@ -75,14 +74,14 @@ impl Simulation {
         Ok(())
     }
 
-    /// Lets a host make a snapshot for its node, if it is time for another one.
+    /// Plans a snapshot of a node's log, if it is due.
     pub(super) fn plan_snapshot(&mut self, id: NodeId) {
         if self.due_snapshot(id).is_some() {
             self.plan(self.now, Happening::Snapshot(id));
         }
     }
 
-    /// Where a node's next snapshot is to be made, if its log has come so far.
+    /// Returns the position of a node's next snapshot, if its log has reached it.
     fn due_snapshot(&self, id: NodeId) -> Option<Position> {
         let retain = self.config.retain?.max(1);
         let machine = self.machine(id);
@@ -101,7 +100,7 @@ impl Simulation {
         if views.head() < due {
             let missing = self.checker.committed().after(views.head());
             for event in missing.take_while(|event| event.position <= due) {
-                // One that is refused shows in the digest.
+                // A refused event changes the digest, which the checker notices.
                 drop(views.append(event.epoch, &event.to_new()));
             }
             *made = Some(Snapshot::of(views, machine.durable().history()));
@@ -115,7 +114,6 @@ impl Simulation {
         self.give_snapshot(id)
     }
 
-    /// Gives a node the snapshot that its host has.
     pub(super) fn give_snapshot(&mut self, id: NodeId) -> Result<(), Violation> {
         let machine = self.machine(id);
         match (&machine.snapshot, &machine.power) {
@@ -124,14 +122,12 @@ impl Simulation {
         }
     }
 
-    /// A client has a snapshot to start from.
     pub(super) fn begin_restore(&mut self, id: ClientId, snapshot: Snapshot) {
         let at = self.now.plus_millis(RESTORE_MS);
         self.plan(at, Happening::Restored(id, snapshot));
     }
 
-    /// A client's views were restored, or could not be. Those it goes on with are what the committed
-    /// log makes of them, if that stays.
+    /// Ends restoring a client's views, and checks that they are the fold of the committed log.
     pub(super) fn end_restore(
         &mut self,
         id: ClientId,
@@ -154,6 +150,6 @@ impl Simulation {
             self.trace(self.end_of(id), TraceEvent::Starts(position));
             self.client_mut(id).changes.push_back(FollowerOutput::Restore(snapshot));
         }
-        self.do_for_client(id, outputs)
+        self.handle_client_outputs(id, outputs)
     }
 }

@@ -1,4 +1,4 @@
-//! What an onlooker who sees everything would say.
+//! The status of a simulated cluster, as seen from outside.
 
 use alloc::vec::Vec;
 
@@ -11,118 +11,118 @@ use super::service::Service;
 use crate::balance::{Strategy, TargetStatus};
 use crate::{ClientId, Health, Lineage, Node, NodeId, Place, Role, Server};
 
-/// The cluster and its client at a moment.
+/// The status of a cluster and its clients.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Status {
-    /// The moment.
+    /// The time.
     pub now: Timestamp,
-    /// The node that serves.
+    /// The node that leads.
     pub leader: Option<NodeId>,
-    /// Since when it has.
+    /// When it began to lead.
     pub leads_since: Option<Timestamp>,
-    /// The highest epoch a node has led at.
+    /// The highest epoch that a node has led at.
     pub epoch: Epoch,
-    /// The last event that a quorum is known to have.
+    /// The last committed position.
     pub committed: Position,
     /// The nodes, in order of id.
     pub nodes: Vec<NodeStatus>,
-    /// The servers, in order; without any, clients send to the leader.
+    /// The servers, in order. Without any, clients send to the leader.
     pub servers: Vec<ServerStatus>,
-    /// How commands are spread over them.
+    /// The strategy by which commands are spread over the servers.
     pub strategy: Strategy,
-    /// How many commands the balancer sent nowhere, since the servers had too much to do.
+    /// The number of commands that the balancer refused because the servers were too busy.
     pub shed: u64,
-    /// The followers of the clients, in order; there is at least one.
+    /// The followers of the clients, in order, at least one.
     pub followers: Vec<FollowerStatus>,
-    /// Commands of the client that were not decided yet.
+    /// The number of undecided commands of the first client.
     pub waiting: usize,
-    /// What the client got out of the cluster.
+    /// The service that the first client got.
     pub service: Service,
-    /// Events that clients were told of and that an asynchronous promotion lost.
+    /// The number of events that clients were told of and that an asynchronous promotion lost.
     pub lost: u64,
 }
 
-/// A node at a moment.
+/// The status of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeStatus {
     /// The node.
     pub id: NodeId,
-    /// Where it is.
+    /// The place of the node.
     pub place: Place,
-    /// Whether its machine runs.
+    /// Whether its machine is running.
     pub state: MachineState,
-    /// What its clock shows. What it heard, it heard by that clock.
+    /// The time that its clock shows. The times of its peers are by this clock.
     pub clock: Timestamp,
-    /// The part it plays, if it runs.
+    /// Its role, [`Role::Standby`] if it is down.
     pub role: Role,
     /// The highest epoch it knows.
     pub epoch: Epoch,
     /// The lineage of its log.
     pub lineage: Lineage,
-    /// The end of its log.
+    /// The last position of its log.
     pub head: Position,
-    /// The last event that it knows a quorum to have.
+    /// The last position that it knows to be committed.
     pub committed: Position,
-    /// Who leads or is about to, as far as it knows.
+    /// The node that leads or is about to, as far as it knows.
     pub leader: Option<NodeId>,
-    /// When anybody last heard it.
+    /// When any node last heard it.
     pub heard: Option<Timestamp>,
-    /// What it knows of the others.
+    /// The other nodes, as this one sees them.
     pub peers: Vec<PeerStatus>,
 }
 
-/// A server at a moment.
+/// The status of a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ServerStatus {
-    /// How the balancer sees it.
+    /// The balancer's view of it.
     pub target: TargetStatus,
-    /// Where it is.
+    /// The place of the server.
     pub place: Place,
-    /// Whether its machine runs.
+    /// Whether its machine is running.
     pub state: MachineState,
     /// The node it follows.
     pub node: Option<NodeId>,
-    /// The end of its copy of the log.
+    /// The last position of its copy of the log.
     pub position: Position,
-    /// How many commands it has that are not decided yet.
+    /// The number of its undecided commands.
     pub waiting: usize,
 }
 
-/// What a node knows of another.
+/// The status of a node as another one sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PeerStatus {
     /// The other node.
     pub id: NodeId,
-    /// When it was last heard, by the clock of the one that heard it.
+    /// When it was last heard, by the clock of the other one.
     pub heard: Option<Timestamp>,
-    /// Whether it is taken to be down.
+    /// Whether the other one suspects it to be down.
     pub is_suspected: bool,
-    /// How unlikely it is that it is only late, in thousandths of φ, if that is what the node goes by.
+    /// The suspicion level φ in thousandths, or `None` without phi-accrual detection.
     pub phi_milli: Option<u32>,
 }
 
-/// A client's follower at a moment.
+/// The status of a client's follower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FollowerStatus {
-    /// How far it can be relied on to be current.
+    /// How current the follower is.
     pub health: Health,
-    /// When it last heard the node it follows, or one that it followed before.
+    /// When it last heard the node that it follows, or one that it followed before.
     pub heard: Timestamp,
     /// The node it follows.
     pub node: Option<NodeId>,
-    /// The highest epoch it has heard of.
+    /// The highest epoch that it knows.
     pub epoch: Epoch,
-    /// The last event it has.
+    /// The last position that it has.
     pub position: Position,
-    /// How unlikely it is that the node it follows is only late, in thousandths of φ, if that is what
-    /// it goes by.
+    /// The suspicion level φ of the node that it follows in thousandths, or `None` without
+    /// phi-accrual detection.
     pub phi_milli: Option<u32>,
 }
 
 impl Simulation {
-    /// How everything is now.
+    /// Returns the current status.
     pub fn status(&self) -> Status {
-        let leads = self.led_by();
+        let leads = self.current_leader();
         let leader = self.failovers.leader().filter(|leader| leads == Some(leader.node));
         let client = &self.clients[0];
         Status {
@@ -154,14 +154,13 @@ impl Simulation {
         })
     }
 
-    /// What a client got out of the cluster until now, if there is such a client.
+    /// Returns the service that a client got until now, or `None` if there is no such client.
     pub fn service(&self, client: ClientId) -> Option<Service> {
         let client = self.clients.get(usize::try_from(client.0).ok()?)?;
         Some(client.service_at(self.now))
     }
 
-    /// The node that serves.
-    pub(super) fn led_by(&self) -> Option<NodeId> {
+    pub(super) fn current_leader(&self) -> Option<NodeId> {
         let leader = self.failovers.leader()?.node;
         let machine = self.machine(leader);
         let role = machine.node().map(Node::role);

@@ -1,10 +1,11 @@
-//! Scenarios out of seeds, by the thousand, with the promises as the only judges.
+//! Random scenarios from seeds, checked only against the promises of the cluster.
 //!
-//! Each seed makes a [`Script`]: five nodes in zones or regions, a minute of payments, more than a
-//! hundred faults, and a while after everything was mended in which all have to agree. Of one seed in
-//! five, it is a minute of regions with a log each; and of another one, of servers beside the nodes.
+//! Each seed makes a [`Script`]: five nodes in zones or regions, a minute of payments with more
+//! than a hundred faults, and a while without faults, after which all must agree. One seed in five
+//! has regions with a log each, and another one in five has servers beside the nodes.
 
 mod generate;
+mod keys;
 mod shrink;
 
 use alloc::vec::Vec;
@@ -16,20 +17,20 @@ use crate::{ClientId, FollowerOutput};
 
 pub use shrink::shrunk;
 
-/// What came of a run.
+/// The result of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Run {
-    /// How many faults happened.
+    /// The number of faults.
     pub faults: u64,
-    /// How many events were committed.
+    /// The number of committed events.
     pub events: u64,
-    /// How many acknowledged events asynchronous promotions lost.
+    /// The number of acknowledged events that asynchronous promotions lost.
     pub lost: u64,
-    /// How many failovers there were.
+    /// The number of failovers.
     pub failovers: u64,
     /// The states that were reached.
     pub coverage: Coverage,
-    /// What was broken, if something was.
+    /// The broken promise, if there is one.
     pub broken: Option<Broken>,
 }
 
@@ -38,11 +39,11 @@ pub struct Run {
 pub struct Broken {
     /// When it was noticed.
     pub at: Timestamp,
-    /// Which one.
+    /// The violation.
     pub violation: Violation,
 }
 
-/// The script of a seed.
+/// Returns the script of a seed.
 ///
 /// ```
 /// use everview_cluster::sim::swarm;
@@ -55,8 +56,8 @@ pub fn script(seed: u64) -> Script {
     generate::script(seed)
 }
 
-/// Plays a script, with a rule that is broken on purpose, if one is, and holds what happens against
-/// the promises: in every moment, and at the end the views of every client against the log.
+/// Runs a script, with a rule to break, if any. It checks the promises at every step, and at the
+/// end the views of every client against the log.
 pub fn run(script: &Script, weakness: Option<Weakness>) -> Run {
     if script.is_regional() {
         return run_regions(script, weakness);
@@ -86,9 +87,11 @@ fn run_regions(script: &Script, weakness: Option<Weakness>) -> Run {
     }
 }
 
-/// All have the same log, and the views of every client are what it says.
+/// Checks that all have the same log, that no idempotency key was forgotten, that no account is
+/// overdrawn, and that the views of every client are the fold of the log.
 fn check_end(simulation: &mut Simulation) -> Result<(), Violation> {
     simulation.check_settled()?;
+    keys::check(simulation)?;
     if let Some(position) = bank::overdraws(simulation.committed_log()) {
         return Err(Violation::Overdrawn { position });
     }
@@ -105,12 +108,12 @@ fn check_end(simulation: &mut Simulation) -> Result<(), Violation> {
     Ok(())
 }
 
-/// The views of a client that did what its follower said.
+/// Returns the views of a client that has applied these changes.
 fn followed(changes: Vec<FollowerOutput>) -> Engine {
     let mut views = bank::engine();
     for change in changes {
         match change {
-            // One that is refused shows in the digest.
+            // A refused event changes the digest.
             FollowerOutput::Apply(entry) => drop(views.append(entry.epoch, &entry.event)),
             FollowerOutput::Rewind(to) => views.rewind(to),
             FollowerOutput::Forget => drop(views.clear()),

@@ -1,4 +1,4 @@
-//! What happened, a line at a time.
+//! The trace of a simulation, one line for each thing that happened.
 
 use alloc::string::String;
 use core::fmt;
@@ -11,79 +11,79 @@ use crate::balance::{Refusal, Standing};
 use crate::clock::Stamp;
 use crate::{ClientId, NodeId, Note, ServerId, ServerNote, SnapshotRefused, Ticket};
 
-/// How many lines are kept until somebody takes them.
+/// The most lines that are kept until they are read.
 const KEPT: usize = 10_000;
 
-/// Something that happened.
+/// A line of a trace.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TraceLine {
-    /// When.
+    /// The time.
     pub at: Timestamp,
-    /// To whom; none for a fault of several.
+    /// The endpoint that it happened to; `None` for a fault that hits several.
     pub who: Option<Endpoint>,
-    /// What.
+    /// The event.
     pub event: TraceEvent,
 }
 
-/// What can happen.
+/// An event of a trace.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TraceEvent {
     /// A fault was injected or mended.
     Fault(Fault),
     /// A fault ended by itself.
     Ended(Fault),
-    /// A crash took so many events that had not been synced, the last of them in parts.
+    /// A crash removed events that had not been synced.
     Unsynced {
-        /// How many.
+        /// The number of events.
         count: u64,
-        /// Whether a part of one was there, and was cut off.
+        /// Whether the last one was torn and cut off.
         is_torn: bool,
     },
-    /// A promotion lost events that clients had been told of, as asynchronous replication may.
+    /// A promotion lost events that clients had been told of, as asynchronous replication allows.
     Lost(u64),
-    /// A node did or noticed something.
+    /// A note of a node.
     Note(Note),
-    /// A server noticed something.
+    /// A note of a server.
     Server(ServerNote),
-    /// The balancer finds a server to be so now.
+    /// The standing of a server has changed.
     Standing(ServerId, Standing),
-    /// The balancer sends a command of a client nowhere.
+    /// The balancer refused a client's command.
     Shed(ClientId, Ticket, Refusal),
     /// The client asks a node for the events after a position.
     Connects {
         /// The node.
         node: NodeId,
-        /// The last event the client has.
+        /// The last position that the client has.
         after: Position,
     },
-    /// The client follows a new leader.
+    /// The client follows another leader.
     Follows {
         /// The leader.
         node: NodeId,
         /// Its epoch.
         epoch: Epoch,
     },
-    /// The client forgets the events after a position.
+    /// The client removes the events after a position.
     Rewinds(Position),
     /// The client starts from a snapshot at this position.
     Starts(Position),
-    /// The client does not use a snapshot.
+    /// The client refuses a snapshot.
     Refuses(SnapshotRefused),
     /// A region made a change to a row.
     Made {
-        /// Which change it is.
+        /// The stamp of the change.
         stamp: Stamp,
         /// The row.
         row: String,
     },
-    /// A region learned of a change, and so many that it had folded follow it.
+    /// A region learned of a change.
     Merged {
-        /// Which change it is.
+        /// The stamp of the change.
         stamp: Stamp,
-        /// How many.
+        /// The number of changes that follow it, and are folded again.
         following: usize,
     },
-    /// The client knows what came of a command.
+    /// The client knows the outcome of a command.
     Decided(Ticket, Decided),
 }
 
@@ -144,7 +144,7 @@ impl fmt::Display for TraceLine {
 }
 
 impl Simulation {
-    /// What happened since the last call; of a long time without one, the latest 10,000 lines.
+    /// Returns what happened since the last call, at most the latest 10,000 lines.
     pub fn drain_trace(&mut self) -> impl Iterator<Item = TraceLine> {
         self.trace.drain(..)
     }

@@ -1,73 +1,73 @@
-//! What is built, and what is asked of it.
+//! The designs that a study compares, and their load.
 
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-/// A design: how many machines, where, and what they do.
+/// A design: the number of machines, their places and their tasks.
 ///
 /// Each region has a log of its own, with a replica in each of its zones.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Configuration {
-    /// What it is called.
+    /// The name of the design.
     pub name: String,
-    /// How many regions take requests; from 1 to 8.
+    /// The number of regions that take requests, from 1 to 8.
     pub regions: u8,
-    /// How many zones a region has; from 1 to 9.
+    /// The number of zones in a region, from 1 to 9.
     pub zones: u8,
-    /// Which machines answer requests.
+    /// The machines that answer requests.
     pub serving: Serving,
-    /// How a region's log is replicated.
+    /// The replication of a region's log.
     pub replication: Replication,
 }
 
-/// Which machines answer requests.
+/// The machines that answer requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Serving {
-    /// The leader of the log, which carries the whole load: active-passive.
+    /// Active-passive: the leader of the log carries the whole load.
     Leader,
-    /// Servers beside the replicas of the log, all of them: active-active.
+    /// Active-active: all servers beside the replicas of the log share the load.
     Servers {
-        /// How many there are in each zone; from 1 to 99.
+        /// The number of servers in each zone, from 1 to 99.
         per_zone: u8,
-        /// How many of all are needed to carry the whole load, in whichever region they are.
+        /// The number of servers, in any region, that can carry the whole load.
         needed: u16,
     },
 }
 
-/// How a log is replicated.
+/// The replication of a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Replication {
-    /// A write is acknowledged when more than half of the replicas have it. None is lost, and
-    /// without so many there are no writes.
+    /// A write is acknowledged once more than half of the replicas have it. None is lost, but there
+    /// are no writes without a quorum.
     Quorum,
-    /// A write is acknowledged when the leader has it; the others follow behind. One replica is
-    /// enough to go on, without what it did not have yet.
+    /// A write is acknowledged once the leader has it. One replica is enough to go on, but it lacks
+    /// the latest writes.
     Asynchronous,
 }
 
-/// What clients do, and what takes time beside failovers. The defaults are assumptions: every installation
-/// should put in its own.
+/// The behaviour of clients, and delays other than failovers. The defaults are assumptions: every
+/// installation should set its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Load {
-    /// Acknowledged writes a second.
+    /// The number of acknowledged writes a second.
     pub writes_per_second: u32,
-    /// How many of a hundred requests only read. Servers answer them without the leader.
+    /// The percentage of requests that only read. Servers answer them without the leader.
     pub reads_percent: u8,
-    /// How far asynchronous replicas are behind.
+    /// The delay of asynchronous replicas.
     pub replication_lag: Duration,
-    /// How long an event takes from one region to another.
+    /// The delay of an event from one region to another.
     pub exchange_lag: Duration,
-    /// Of two writes chosen at random, one pair in so many is to the same row.
+    /// Of this many pairs of random writes, one pair is to the same row.
     pub same_row_one_in: u64,
-    /// How long a region takes no writes before its clients are sent to another.
+    /// The time without writes after which the clients of a region are sent to another one.
     pub reroute_after: Duration,
 }
 
 impl Default for Load {
-    /// 100 writes a second, 80 % reads; a second and 50 ms behind; one pair in a million; 90
-    /// seconds: three health checks of 10 s and a minute that names are kept for.
+    /// 100 writes a second, 80 % reads, delays of 1 s and 50 ms, and one pair in a million. Clients
+    /// are rerouted after 90 s: three health checks of 10 s, and a minute for cached names.
     fn default() -> Self {
         Self {
             writes_per_second: 100,
@@ -80,20 +80,20 @@ impl Default for Load {
     }
 }
 
-/// A configuration that makes no sense.
+/// The configuration is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the configuration `{name}`: expected {expected}, found {found}")]
 pub struct ConfigurationError {
-    /// Its name.
+    /// The name of the configuration.
     pub name: String,
-    /// What was expected.
+    /// The expected value.
     pub expected: &'static str,
-    /// What was found.
+    /// The value found.
     pub found: u64,
 }
 
 impl Configuration {
-    /// The four that are compared unless others are asked for.
+    /// Returns the four designs that are compared by default.
     pub fn standard() -> Vec<Self> {
         let one = |name: &str, zones, serving, replication| Self {
             name: name.into(),
@@ -111,7 +111,7 @@ impl Configuration {
         ]
     }
 
-    /// How many machines are paid for.
+    /// Returns the number of machines to pay for.
     pub fn machines(&self) -> u32 {
         let in_zone = match self.serving {
             Serving::Leader => 1,
@@ -120,7 +120,7 @@ impl Configuration {
         u32::from(self.regions) * u32::from(self.zones) * in_zone
     }
 
-    /// How many replicas it takes to acknowledge a write.
+    /// Returns the number of replicas that must acknowledge a write.
     pub(super) fn quorum(&self) -> usize {
         match self.replication {
             Replication::Quorum => usize::from(self.zones) / 2 + 1,

@@ -1,24 +1,23 @@
-//! Random times, by whole numbers only.
+//! Random times, computed with whole numbers only.
 
 use everview_core::Rng;
 
 /// The natural logarithm of 2, in parts of 2^32.
 const LN_2: u128 = 2_977_044_472;
 
-/// A time from the exponential distribution with this mean, in microseconds: what passes until
-/// something happens that may happen at any moment.
+/// Draws a time from the exponential distribution with this mean, in microseconds.
 pub(super) fn exponential(rng: &mut Rng, mean: i64) -> i64 {
-    // A number above 0 and up to 1, in parts of 2^64, and minus its logarithm.
+    // A uniform number above 0 and up to 1 in parts of 2^64, and minus its logarithm.
     let uniform = rng.next_u64() | 1;
     let nepers = (u128::from(minus_log2(uniform)) * LN_2) >> 32;
     let drawn = nepers.saturating_mul(u128::from(mean.max(0).unsigned_abs())) >> 32;
     i64::try_from(drawn).unwrap_or(i64::MAX)
 }
 
-/// Minus the logarithm to base 2 of a number of parts of 2^64, in parts of 2^32.
+/// Returns minus the binary logarithm of `parts` in 2^64, in parts of 2^32.
 fn minus_log2(parts: u64) -> u64 {
     let leading = u64::from(parts.leading_zeros());
-    // From 1 to 2, in parts of 2^63; each squaring brings out one binary digit of the logarithm.
+    // From 1 to 2, in parts of 2^63. Each squaring gives one binary digit of the logarithm.
     let mut mantissa = parts << leading;
     let mut digits: u64 = 0;
     for _ in 0..32 {

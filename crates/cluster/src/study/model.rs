@@ -1,33 +1,33 @@
-//! A year of a configuration, from one failure or repair to the next.
+//! Runs a year of a configuration, from one failure or repair to the next.
 
 use alloc::vec::Vec;
 
 use everview_core::Rng;
 
-use super::region::{Health, Region, Rules};
+use super::region::{RegionHealth, RegionModel, Rules};
 use super::unit::{Part, Unit};
 use super::{Configuration, Replication, Serving, StudyConfig, Year};
 use crate::availability::{Tally, micros, narrow};
 
-/// Shares of requests are counted in parts of this.
+/// The whole of all requests, for counting shares.
 const ALL: u64 = 1_000_000_000;
 
 const SECOND: u128 = 1_000_000;
 
-/// A year that is under way. Times are microseconds from its beginning.
+/// A year in progress. Times are microseconds since its beginning.
 pub(super) struct Model<'a> {
     study: &'a StudyConfig,
     one: &'a Configuration,
     units: Vec<Unit>,
-    regions: Vec<Region>,
+    regions: Vec<RegionModel>,
     now: i64,
     end: i64,
     year: Year,
-    /// Microseconds times parts of the requests that were not served.
+    /// The unserved time: microseconds times the unserved share of the requests.
     unserved: u128,
-    /// Microseconds squared times writes a second squared.
-    meetings: u128,
-    /// Of each network between regions that is down, since when.
+    /// The concurrent pairs of writes: microseconds squared times writes per second squared.
+    concurrent: u128,
+    /// The networks between regions that are down, and since when.
     cut_since: Vec<(Part, i64)>,
 }
 
@@ -40,17 +40,16 @@ impl<'a> Model<'a> {
             study,
             one,
             units: parts.map(|part| Unit::new(part, &study.rates, seed)).collect(),
-            regions: (0..one.regions).map(|_| Region::new(servers, rng.fork())).collect(),
+            regions: (0..one.regions).map(|_| RegionModel::new(servers, rng.fork())).collect(),
             now: 0,
             end: signed(micros(study.objective.period)),
             year: Year { seed, ..Year::default() },
             unserved: 0,
-            meetings: 0,
+            concurrent: 0,
             cut_since: Vec::new(),
         }
     }
 
-    /// Lives through the year.
     pub(super) fn run(mut self) -> Year {
         loop {
             let healths: Vec<_> = (0..self.one.regions).map(|region| self.health(region)).collect();
@@ -69,13 +68,13 @@ impl<'a> Model<'a> {
         let total = self.end.unsigned_abs();
         let bad = narrow(self.unserved.div_ceil(u128::from(ALL))).min(total);
         self.year.time = Tally { good: total - bad, bad };
-        let pairs = self.meetings / (SECOND * SECOND);
+        let pairs = self.concurrent / (SECOND * SECOND);
         self.year.conflicts = narrow(pairs / u128::from(self.study.load.same_row_one_in.max(1)));
         self.year
     }
 
-    /// What can be reached of a region.
-    fn health(&self, region: u8) -> Health {
+    /// Returns which machines of a region can be reached.
+    fn health(&self, region: u8) -> RegionHealth {
         let is_up = |part: Part| {
             self.units.iter().find(|unit| unit.part == part).is_none_or(|unit| unit.is_up)
         };
@@ -92,10 +91,10 @@ impl<'a> Model<'a> {
                 servers.push(is_reached && is_up(Part::Server { region, zone, number }));
             }
         }
-        Health { replicas, servers, is_sound: is_up(Part::Release { region }) }
+        RegionHealth { replicas, servers, is_sound: is_up(Part::Release { region }) }
     }
 
-    fn look(&mut self, healths: &[Health]) {
+    fn look(&mut self, healths: &[RegionHealth]) {
         let rules = Rules {
             quorum: self.one.quorum(),
             has_servers: self.one.serving != Serving::Leader,
@@ -124,7 +123,7 @@ impl<'a> Model<'a> {
         units.chain(regions).min().unwrap_or(i64::MAX)
     }
 
-    /// Fails and repairs what is due.
+    /// Applies the failures and repairs that are due.
     fn turn(&mut self) {
         let now = self.now;
         for unit in self.units.iter_mut().filter(|unit| unit.next <= now) {
@@ -134,7 +133,7 @@ impl<'a> Model<'a> {
                     self.cut_since.retain(|(part, _)| *part != unit.part);
                 }
                 Part::RegionNetwork { .. } => self.cut_since.push((unit.part, now)),
-                // What was acknowledged a moment ago has not left the region.
+                // The latest acknowledged writes have not left the region yet.
                 Part::Region { .. } if !unit.is_up && self.regions.len() > 1 => {
                     let load = self.study.load;
                     let writes = u128::from(load.writes_per_second) / self.regions.len() as u128;
@@ -146,10 +145,10 @@ impl<'a> Model<'a> {
         }
     }
 
-    /// Lets the time until `next` pass, in which nothing changes.
-    fn pass(&mut self, next: i64, healths: &[Health]) {
+    /// Counts the time until `next`, in which nothing changes.
+    fn pass(&mut self, next: i64, healths: &[RegionHealth]) {
         let length = (next - self.now).unsigned_abs();
-        let is_open = |region: &Region| !region.is_avoided(self.now, self.reroute_after());
+        let is_open = |region: &RegionModel| !region.is_avoided(self.now, self.reroute_after());
         let all = || self.regions.iter().zip(healths);
         let mut open: Vec<_> = all().filter(|(region, _)| is_open(region)).collect();
         if open.is_empty() {
@@ -160,19 +159,19 @@ impl<'a> Model<'a> {
         let served = served.sum::<u64>() / count;
         let used: u64 = open.iter().map(|(region, health)| self.used(region, health)).sum();
         let numbered = (0..self.one.regions).zip(&self.regions);
-        let writes = |(_, region): &(u8, &Region)| region.is_led() && is_open(region);
+        let writes = |(_, region): &(u8, &RegionModel)| region.is_led() && is_open(region);
         let writing: Vec<u8> = numbered.filter(writes).map(|(number, _)| number).collect();
-        let met = self.meetings_until(next, &writing) / u128::from(count * count);
+        let met = self.concurrent_until(next, &writing) / u128::from(count * count);
 
         let paid = u64::from(self.one.machines());
         self.unserved += u128::from(ALL - served) * u128::from(length);
         self.year.machines.good += used * length;
         self.year.machines.bad += (paid - used.min(paid)) * length;
-        self.meetings = self.meetings.saturating_add(met);
+        self.concurrent = self.concurrent.saturating_add(met);
     }
 
-    /// The share of its requests that a region serves, when the load is spread over `count`.
-    fn served(&self, region: &Region, health: &Health, count: u64) -> u64 {
+    /// Returns the share of its requests that a region serves, if the load is spread over `count`.
+    fn served(&self, region: &RegionModel, health: &RegionHealth, count: u64) -> u64 {
         let leads = if region.is_led() { ALL } else { 0 };
         if !health.is_sound {
             return 0;
@@ -190,15 +189,14 @@ impl<'a> Model<'a> {
         part(part(reached, carried), possible)
     }
 
-    /// How many machines of a region answer requests.
-    fn used(&self, region: &Region, health: &Health) -> u64 {
+    /// Returns the number of machines of a region that answer requests.
+    fn used(&self, region: &RegionModel, health: &RegionHealth) -> u64 {
         u64::from(region.is_led()) + region.servers(self.now, health).1
     }
 
-    /// The pairs of writes in two of these regions that do not know of each other, of those until
-    /// `next` and as if each region had all writes: in microseconds squared times writes a second
-    /// squared.
-    fn meetings_until(&self, next: i64, writing: &[u8]) -> u128 {
+    /// Returns the concurrent pairs of writes in two of these regions until `next`, as if each
+    /// region had all writes, in microseconds squared times writes per second squared.
+    fn concurrent_until(&self, next: i64, writing: &[u8]) -> u128 {
         let length = u128::from((next - self.now).unsigned_abs());
         let square = |from: i64, to: i64| u128::from((to - from).unsigned_abs()).pow(2);
         let lag = u128::from(micros(self.study.load.exchange_lag));
@@ -211,7 +209,8 @@ impl<'a> Model<'a> {
             for &one in &writing[..place] {
                 met += match cut_since(one, other) {
                     None => 2 * lag * length,
-                    // Every write in one region meets all in the other since then.
+                    // A write in one region is concurrent with all writes in the other since the
+                    // cut.
                     Some(since) => square(since, next) - square(since, self.now),
                 };
             }
@@ -228,7 +227,6 @@ fn servers_of(one: &Configuration) -> usize {
     }
 }
 
-/// All parts of a configuration that can fail.
 fn parts(one: &Configuration) -> Vec<Part> {
     let mut parts = Vec::new();
     for region in 0..one.regions {

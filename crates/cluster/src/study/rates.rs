@@ -1,4 +1,4 @@
-//! How often parts fail, and how long they then are down.
+//! The failure rates of parts, and their repair times.
 
 use core::fmt;
 use core::str::FromStr;
@@ -6,18 +6,18 @@ use core::time::Duration;
 
 use alloc::string::{String, ToString as _};
 
-/// How often a part fails, and how long its repair takes.
+/// The failure rate and the repair time of a part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rate {
-    /// From a repair to the next failure, on average. [`Duration::MAX`] is never.
+    /// The mean time from a repair to the next failure. [`Duration::MAX`] means never.
     pub between_failures: Duration,
-    /// From a failure until the part works again, on average.
+    /// The mean time from a failure to its repair.
     pub to_repair: Duration,
 }
 
-/// How often each kind of part fails. Every installation should put in its own.
+/// The failure rate of each kind of part. Every installation should set its own.
 ///
-/// The defaults, and where they are from:
+/// The defaults and their sources:
 ///
 /// | part | fails | for | source |
 /// |---|---|---|---|
@@ -35,18 +35,18 @@ pub struct Rate {
 /// 4. Beyer and others, "Site Reliability Engineering", 2016, chapter 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rates {
-    /// A machine, or the process on it.
+    /// A machine, or its process.
     pub machine: Rate,
-    /// A zone, with all machines in it.
+    /// A zone with all of its machines.
     pub zone: Rate,
-    /// What connects a zone with the others and with clients.
+    /// The connection of a zone to the others and to clients.
     pub zone_network: Rate,
-    /// A region, with all its zones. Its disks survive.
+    /// A region with all of its zones. Its disks survive.
     pub region: Rate,
-    /// What connects two regions.
+    /// The connection between two regions.
     pub region_network: Rate,
-    /// A change by people that takes down the servers of a region. Regions are changed one after
-    /// the other, so it is found before it reaches the next.
+    /// A faulty release that takes down the servers of a region. Regions are updated one after the
+    /// other, so the fault is found before it reaches the next.
     pub release: Rate,
 }
 
@@ -71,13 +71,12 @@ impl Default for Rates {
 }
 
 impl Rate {
-    /// What never fails.
+    /// A part that never fails.
     pub const NEVER: Self =
         Self { between_failures: Duration::MAX, to_repair: Duration::from_mins(1) };
 }
 
-/// As it can be written, such as `657d/10min`: from a repair to the next failure, and from there to its
-/// repair.
+/// Writes a rate such as `657d/10min`: the time between failures, and the time to repair.
 impl fmt::Display for Rate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.between_failures == Duration::MAX {
@@ -87,22 +86,22 @@ impl fmt::Display for Rate {
     }
 }
 
-/// A rate that is not written as one.
+/// The text is not a rate.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RateError {
-    /// There is no time to repair.
+    /// The time to repair is missing.
     #[error("expected the time to repair after `/`, or `never`")]
     NoRepair,
-    /// Something is no time.
+    /// A part of the text is not a time.
     #[error("expected a time such as 90d, 6h, 10min, 30s or 250ms, found `{found}`")]
     Time {
-        /// What is there.
+        /// The text found.
         found: String,
     },
 }
 
-/// Reads a rate as it is written, with times in `y`, `d`, `h`, `min`, `s` or `ms`.
+/// Parses a rate with times in `y`, `d`, `h`, `min`, `s` or `ms`, or `never`.
 ///
 /// ```
 /// use everview_cluster::study::Rate;
@@ -124,7 +123,7 @@ impl FromStr for Rate {
     }
 }
 
-/// Units of time, the longest first, in milliseconds.
+/// The units of time in milliseconds, the longest first.
 const UNITS: [(&str, u64); 6] = [
     ("y", 365 * 86_400_000),
     ("d", 86_400_000),
@@ -143,7 +142,7 @@ fn time(text: &str) -> Result<Duration, RateError> {
     millis.ok_or_else(|| RateError::Time { found: text.to_string() })
 }
 
-/// A time in the longest unit that it is whole in, of those up to days.
+/// Shows a time in the longest unit, up to days, in which it is a whole number.
 pub(super) struct Time(pub(super) Duration);
 
 impl fmt::Display for Time {
@@ -156,8 +155,8 @@ impl fmt::Display for Time {
 }
 
 impl Rates {
-    /// Where the default of each part is from, in the order of [`Rates::named`], in a few words: the
-    /// documentation of [`Rates`] has the titles.
+    /// The sources of the defaults, in the order of [`Rates::named`]. The documentation of
+    /// [`Rates`] has the titles.
     pub const SOURCES: [&str; 6] = [
         "Dean 2009; the repair is assumed",
         "Dean 2009",
@@ -167,7 +166,7 @@ impl Rates {
         "assumed",
     ];
 
-    /// Nothing ever fails.
+    /// Rates with which nothing ever fails.
     pub const NEVER: Self = Self {
         machine: Rate::NEVER,
         zone: Rate::NEVER,
@@ -177,7 +176,7 @@ impl Rates {
         release: Rate::NEVER,
     };
 
-    /// Each rate with the name of its part, to be shown and to be set by.
+    /// Returns each rate with the name of its part, for showing and setting it.
     pub fn named(&mut self) -> [(&'static str, &mut Rate); 6] {
         [
             ("machine", &mut self.machine),

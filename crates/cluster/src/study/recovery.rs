@@ -1,4 +1,4 @@
-//! How long it takes to go on after a failure, as the simulator's state machines had it.
+//! Recovery times after failures, as measured in the simulator.
 
 use alloc::format;
 use alloc::sync::Arc;
@@ -11,10 +11,10 @@ use crate::balance::Standing;
 use crate::sim::{Failover, Fault, Phase, SimConfig, Simulation, Target, Violation, bank};
 use crate::{Place, ServerId, Ticket};
 
-/// The microseconds of the phases of a failover.
+/// The length of each phase of a failover, in microseconds.
 pub(super) type Phases = [i64; Phase::ALL.len()];
 
-/// Failures to draw from, each with how long it took to go on.
+/// Measured recovery times, to draw from at random.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recovery {
     failovers: Arc<[Phases]>,
@@ -22,67 +22,66 @@ pub struct Recovery {
     missed: Arc<[i64]>,
 }
 
-/// When something fails at the earliest, in milliseconds: then there is a leader, and all follow it.
+/// The earliest time of a failure in milliseconds. By then, all follow a leader.
 const BEGUN_MS: i64 = 3_000;
 
-/// How long the simulator is given for a failure, and for what comes after it.
+/// The simulated time for a failure and the recovery from it.
 const SETTLE_MS: i64 = 6_000;
 
-/// How often a client behind servers asks for something, and it is looked what came of it.
+/// The time between two commands of a client behind servers.
 const LOOK_MS: i64 = 20;
 
 impl Recovery {
-    /// What comes of so many failures of each kind in the simulator, with its default timing and links:
-    /// three nodes in three zones whose leader is killed at a random moment, the same with three servers
-    /// that decide what a client asks for all the time, and one of these servers that is killed. One of
-    /// each is made at least.
+    /// Measures a number of failures of each kind in the simulator, with its default timing and
+    /// links. There are three kinds. The leader of three nodes in three zones is killed at a random
+    /// time. The same happens behind three servers that decide a client's commands. And one of
+    /// these servers is killed. At least one of each kind is measured.
     ///
     /// # Errors
     ///
-    /// If the simulator finds a promise broken: then there is nothing to be studied.
+    /// Returns a broken promise. Then there is nothing to study.
     pub fn measured(seed: u64, failures: u32) -> Result<Self, Violation> {
         let mut measuring = Measuring::new(seed, failures);
         while measuring.step()? {}
         Ok(measuring.finish())
     }
 
-    /// The phases of these failovers, behind servers too, where a server that died is missed as soon as a
-    /// leader; none if none of them has ended.
+    /// Uses the phases of these failovers for both designs, and the detection of a lost leader for
+    /// that of a dead server. Returns `None` if none of the failovers has ended.
     pub fn of(failovers: &[Failover]) -> Option<Self> {
         let failovers = complete(failovers)?;
         let missed = failovers.iter().map(|phases| phases[Phase::Detect as usize]).collect();
         Some(Self { behind_servers: failovers.clone(), failovers, missed })
     }
 
-    /// The microseconds of the phases of each failover where clients send to the leader, in the order of
-    /// [`Phase::ALL`].
+    /// Returns the phases of each failover where clients send to the leader, in microseconds and in
+    /// the order of [`Phase::ALL`].
     pub fn phases(&self) -> &[Phases] {
         &self.failovers
     }
 
-    /// The same where clients send to servers. The last phase ends when the first thing that was asked
-    /// for after the failure is decided.
+    /// Returns the same where clients send to servers. The last phase ends when the first command
+    /// sent after the failure is decided.
     pub fn phases_behind_servers(&self) -> &[Phases] {
         &self.behind_servers
     }
 
-    /// For how many microseconds each server that died was still sent to.
+    /// Returns the microseconds for which requests were still sent to each dead server.
     pub fn missed(&self) -> &[i64] {
         &self.missed
     }
 
-    /// A failover, where clients send to servers or not.
     pub(super) fn draw(&self, has_servers: bool, rng: &mut Rng) -> Phases {
         draw(if has_servers { &self.behind_servers } else { &self.failovers }, rng)
     }
 
-    /// How long a server that died is still sent to.
+    /// Draws the time for which requests are still sent to a dead server.
     pub(super) fn draw_missed(&self, rng: &mut Rng) -> i64 {
         draw(&self.missed, rng)
     }
 }
 
-/// What comes of failures in the simulator, one of each kind at a time: see [`Recovery::measured`].
+/// Measures recovery times, one failure of each kind at a time. See [`Recovery::measured`].
 ///
 /// ```
 /// use everview_cluster::study::{Measuring, Recovery};
@@ -95,7 +94,7 @@ impl Recovery {
 #[derive(Debug, Clone)]
 pub struct Measuring {
     rng: Rng,
-    /// Drawn apart, so that failovers without servers are the same whatever is measured beside them.
+    /// Separate, so that failovers without servers do not depend on what else is measured.
     tier: Rng,
     left: u32,
     failovers: Vec<Failover>,
@@ -104,7 +103,7 @@ pub struct Measuring {
 }
 
 impl Measuring {
-    /// So many of each kind are to come, and one at least.
+    /// Creates a measurement of `failures` of each kind, at least one.
     pub fn new(seed: u64, failures: u32) -> Self {
         Self {
             rng: Rng::new(seed),
@@ -116,11 +115,11 @@ impl Measuring {
         }
     }
 
-    /// Lets the next one of each kind happen, unless all have; whether there are more.
+    /// Measures the next failure of each kind. Returns true if there are more.
     ///
     /// # Errors
     ///
-    /// If the simulator finds a promise broken.
+    /// Returns a promise that the simulator found broken.
     pub fn step(&mut self) -> Result<bool, Violation> {
         let Some(left) = self.left.checked_sub(1) else { return Ok(false) };
         self.left = left;
@@ -129,7 +128,7 @@ impl Measuring {
         let moment = BEGUN_MS + random(&mut self.rng, 1_000);
         self.failovers.extend(failovers(config, moment)?);
 
-        let mut tier = Tier::new(self.tier.next_u64());
+        let mut tier = ServerTier::new(self.tier.next_u64());
         let server = ServerId::new(u8::try_from(self.tier.below(3)).unwrap_or(0));
         tier.advance(BEGUN_MS + random(&mut self.tier, 1_000))?;
         self.missed.extend(tier.lose_server(server)?);
@@ -138,7 +137,7 @@ impl Measuring {
         Ok(0 < left)
     }
 
-    /// What came of those that have happened.
+    /// Returns the results so far.
     pub fn finish(self) -> Recovery {
         let none = || [[0; Phase::ALL.len()]].into();
         let Self { behind_servers, missed, .. } = self;
@@ -155,7 +154,7 @@ fn draw<T: Copy + Default>(all: &[T], rng: &mut Rng) -> T {
     all.get(place).copied().unwrap_or_default()
 }
 
-/// The phases of those that have ended, if any has.
+/// Returns the phases of the failovers that have ended, if there are any.
 fn complete(failovers: &[Failover]) -> Option<Arc<[Phases]>> {
     let phases = |failover: &Failover| {
         let mut micros = [0; Phase::ALL.len()];
@@ -170,7 +169,7 @@ fn complete(failovers: &[Failover]) -> Option<Arc<[Phases]>> {
     (!found.is_empty()).then_some(found)
 }
 
-/// What comes of killing the leader at a moment, where clients follow it.
+/// Returns the failovers after the leader is killed at a given time, where clients follow it.
 fn failovers(config: SimConfig, moment: i64) -> Result<Vec<Failover>, Violation> {
     let mut simulation = Simulation::new(config, |_| None, CommandBus::new);
     simulation.advance(Timestamp::from_millis(moment))?;
@@ -181,15 +180,14 @@ fn failovers(config: SimConfig, moment: i64) -> Result<Vec<Failover>, Violation>
     Ok(simulation.failovers())
 }
 
-/// Servers before the nodes, and a client that asks them for something all the time.
-struct Tier {
+/// Servers in front of the nodes, and a client that constantly sends them commands.
+struct ServerTier {
     simulation: Simulation,
-    /// What was asked for since the last failure.
     asked: Vec<Ticket>,
     count: i64,
 }
 
-impl Tier {
+impl ServerTier {
     fn new(seed: u64) -> Self {
         let servers = [1, 2, 3].map(|zone| Place::new(1, zone)).into();
         let config = SimConfig { seed, servers, ..SimConfig::default() };
@@ -197,7 +195,7 @@ impl Tier {
         Self { simulation, asked: Vec::new(), count: 0 }
     }
 
-    /// Asks for something, and lets a little time pass.
+    /// Sends a command, and lets a little time pass.
     fn look(&mut self) -> Result<(), Violation> {
         self.count += 1;
         let account = format!("account-{}", self.count % 16);
@@ -212,7 +210,7 @@ impl Tier {
         Ok(())
     }
 
-    /// Kills a server until the balancer sends it nothing more; after how many microseconds that was.
+    /// Kills a server. Returns the microseconds until the balancer stops sending to it.
     fn lose_server(&mut self, server: ServerId) -> Result<Option<i64>, Violation> {
         let from = self.simulation.now();
         self.simulation.inject(Fault::Kill(Target::Server(server)))?;
@@ -232,7 +230,7 @@ impl Tier {
         Ok(took)
     }
 
-    /// Kills the leader; the phases until something that was asked for afterwards is decided.
+    /// Kills the leader. Returns the phases until a later command is decided.
     fn lose_leader(&mut self) -> Result<Option<Phases>, Violation> {
         let Some(leader) = self.simulation.status().leader else { return Ok(None) };
         self.simulation.inject(Fault::Kill(leader.into()))?;
@@ -249,7 +247,7 @@ impl Tier {
     }
 }
 
-/// The phases of a failover whose last one ends at a moment; none if it had not come so far.
+/// Returns the phases of a failover whose last one ends at `end`, if there is a new leader.
 fn phases_until(failover: &Failover, end: Timestamp) -> Option<Phases> {
     let mut failover = *failover;
     let led = failover.ends[Phase::CatchUp as usize]?;

@@ -1,4 +1,4 @@
-//! A region: who leads its log, and which servers requests are sent to.
+//! The model of a region: its log's leader, and the servers that requests are sent to.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -8,63 +8,60 @@ use everview_core::Rng;
 use super::Recovery;
 use crate::sim::Phase;
 
-/// What works of a region at a moment.
+/// The reachable machines of a region.
 #[derive(Debug, Clone)]
-pub(super) struct Health {
-    /// Of each zone, whether its replica can be reached.
+pub(super) struct RegionHealth {
+    /// Whether each zone's replica can be reached.
     pub(super) replicas: Vec<bool>,
-    /// Of each server, whether it can be reached.
+    /// Whether each server can be reached.
     pub(super) servers: Vec<bool>,
-    /// Whether the release that is out works.
+    /// Whether the current release works.
     pub(super) is_sound: bool,
 }
 
-/// Who leads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Leadership {
-    /// The one that led last.
+enum LeaderState {
+    /// The last leader still leads.
     Led,
-    /// Nobody yet: this replica will.
+    /// This replica is taking over.
     Failover { to: usize, until: i64, phases: [i64; Phase::ALL.len()] },
-    /// Nobody can: too few replicas.
+    /// Too few replicas can be reached for a leader.
     Waiting,
 }
 
-/// What happened when a region looked at its health.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Happened {
-    /// A failover ended, with these phases.
+    /// The phases of a failover that has ended.
     pub(super) recovered: Option<[i64; Phase::ALL.len()]>,
-    /// And it is another one that leads now.
+    /// Whether another replica leads than before.
     pub(super) by_another: bool,
 }
 
-/// The conditions under which a region looks at its health.
+/// The fixed conditions of a region.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Rules<'a> {
-    /// How many replicas it takes to go on.
+    /// The number of replicas that a leader needs.
     pub(super) quorum: usize,
-    /// Whether clients send to servers.
     pub(super) has_servers: bool,
     pub(super) recovery: &'a Recovery,
 }
 
 #[derive(Debug, Clone)]
-pub(super) struct Region {
-    leadership: Leadership,
-    /// Who led last.
+pub(super) struct RegionModel {
+    leadership: LeaderState,
+    /// The replica that led last.
     leader: usize,
-    /// Of each server that cannot be reached, until when requests are still sent to it.
+    /// For each server that cannot be reached, until when requests are still sent to it.
     missed_at: Vec<Option<i64>>,
-    /// Since when it takes no writes.
+    /// When it stopped taking writes.
     failing_since: Option<i64>,
     rng: Rng,
 }
 
-impl Region {
+impl RegionModel {
     pub(super) fn new(servers: usize, rng: Rng) -> Self {
         Self {
-            leadership: Leadership::Led,
+            leadership: LeaderState::Led,
             leader: 0,
             missed_at: vec![None; servers],
             failing_since: None,
@@ -73,16 +70,16 @@ impl Region {
     }
 
     pub(super) fn is_led(&self) -> bool {
-        self.leadership == Leadership::Led
+        self.leadership == LeaderState::Led
     }
 
-    /// Whether it has taken no writes for so long that clients are sent to others.
+    /// Returns true if it has taken no writes for so long that clients are sent to other regions.
     pub(super) fn is_avoided(&self, now: i64, after: i64) -> bool {
         self.failing_since.is_some_and(|since| since.saturating_add(after) <= now)
     }
 
-    /// How many servers requests are sent to, and how many of those answer.
-    pub(super) fn servers(&self, now: i64, health: &Health) -> (u64, u64) {
+    /// Returns the number of servers that requests are sent to, and how many of them answer.
+    pub(super) fn servers(&self, now: i64, health: &RegionHealth) -> (u64, u64) {
         let all = self.missed_at.iter().zip(&health.servers);
         let is_tried =
             |(missed, up): &(&Option<i64>, &bool)| **up || missed.is_some_and(|at| now < at);
@@ -90,19 +87,19 @@ impl Region {
         (all.filter(is_tried).count() as u64, answering as u64)
     }
 
-    /// When it has to be looked at again if nothing fails before.
+    /// Returns the time of the next update, if nothing fails or is repaired before.
     pub(super) fn next(&self, now: i64, avoided_after: i64) -> i64 {
         let failover = match self.leadership {
-            Leadership::Failover { until, .. } => Some(until),
-            Leadership::Led | Leadership::Waiting => None,
+            LeaderState::Failover { until, .. } => Some(until),
+            LeaderState::Led | LeaderState::Waiting => None,
         };
         let avoided = self.failing_since.map(|since| since.saturating_add(avoided_after));
         let missed = self.missed_at.iter().flatten().copied();
         missed.chain(failover).chain(avoided).filter(|at| now < *at).min().unwrap_or(i64::MAX)
     }
 
-    /// Takes note of what works at `now`.
-    pub(super) fn look(&mut self, now: i64, health: &Health, rules: Rules<'_>) -> Happened {
+    /// Updates the region with what can be reached at `now`.
+    pub(super) fn look(&mut self, now: i64, health: &RegionHealth, rules: Rules<'_>) -> Happened {
         for (missed, up) in self.missed_at.iter_mut().zip(&health.servers) {
             match (*missed, up) {
                 (_, true) => *missed = None,
@@ -120,30 +117,30 @@ impl Region {
         happened
     }
 
-    fn lead(&mut self, now: i64, health: &Health, rules: Rules<'_>) -> Happened {
+    fn lead(&mut self, now: i64, health: &RegionHealth, rules: Rules<'_>) -> Happened {
         let has_quorum = rules.quorum <= health.replicas.iter().filter(|up| **up).count();
         let is_up = |replica: usize| health.replicas[replica];
         match self.leadership {
-            Leadership::Led if is_up(self.leader) && has_quorum => {}
-            Leadership::Failover { to, until, phases } if is_up(to) && has_quorum => {
+            LeaderState::Led if is_up(self.leader) && has_quorum => {}
+            LeaderState::Failover { to, until, phases } if is_up(to) && has_quorum => {
                 if until <= now {
                     let by_another = to != self.leader;
-                    (self.leader, self.leadership) = (to, Leadership::Led);
+                    (self.leader, self.leadership) = (to, LeaderState::Led);
                     return Happened { recovered: Some(phases), by_another };
                 }
             }
-            // Somebody has to notice first, or the leader finds that it has no quorum.
-            Leadership::Led | Leadership::Failover { .. } => {
+            // The loss has to be noticed first, by another replica or by a leader without a quorum.
+            LeaderState::Led | LeaderState::Failover { .. } => {
                 self.fail_over(now, health, rules, true);
             }
-            Leadership::Waiting if has_quorum => self.fail_over(now, health, rules, false),
-            Leadership::Waiting => {}
+            LeaderState::Waiting if has_quorum => self.fail_over(now, health, rules, false),
+            LeaderState::Waiting => {}
         }
         Happened::default()
     }
 
-    /// Begins a failover to the first replica that can be reached, if enough can.
-    fn fail_over(&mut self, now: i64, health: &Health, rules: Rules<'_>, unnoticed: bool) {
+    /// Begins a failover to the first reachable replica, if there are enough.
+    fn fail_over(&mut self, now: i64, health: &RegionHealth, rules: Rules<'_>, unnoticed: bool) {
         let reached = || (0..health.replicas.len()).filter(|replica| health.replicas[*replica]);
         let another = reached().find(|replica| *replica != self.leader);
         self.leadership = match another.or_else(|| reached().next()) {
@@ -152,9 +149,9 @@ impl Region {
                 if !unnoticed {
                     phases[Phase::Detect as usize] = 0;
                 }
-                Leadership::Failover { to, until: now + phases.iter().sum::<i64>(), phases }
+                LeaderState::Failover { to, until: now + phases.iter().sum::<i64>(), phases }
             }
-            _ => Leadership::Waiting,
+            _ => LeaderState::Waiting,
         };
     }
 }

@@ -1,4 +1,4 @@
-//! What many years of a configuration come to.
+//! Statistics over many years of a configuration.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -8,81 +8,81 @@ use super::Configuration;
 use crate::availability::{Availability, Objective, Tally};
 use crate::sim::Phase;
 
-/// A year of a configuration.
+/// The results of one year of a configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Year {
-    /// Its seed.
+    /// The seed of the year.
     pub seed: u64,
-    /// Its microseconds: those of which the requests were served, and the others. Of a time in
-    /// which some were, the share of those counts.
+    /// The microseconds in which requests were served, and the others. If only a share of the
+    /// requests was served, that share of the time counts as good.
     pub time: Tally,
-    /// The microseconds of the phases of each failover, in the order of [`Phase::ALL`].
+    /// The phases of each failover in microseconds, in the order of [`Phase::ALL`].
     pub failovers: Vec<[i64; Phase::ALL.len()]>,
-    /// Acknowledged writes that were lost.
+    /// The number of acknowledged writes that were lost.
     pub writes_lost: u64,
-    /// Acknowledged writes that others saw only when their region was back.
+    /// The number of acknowledged writes that others saw only when their region was back.
     pub writes_late: u64,
-    /// Conflicts that are to be expected, rounded down.
+    /// The expected number of conflicts, rounded down.
     pub conflicts: u64,
-    /// The microseconds of all machines: those in which they answered requests, and the others.
+    /// The microseconds in which machines answered requests, and the others, for all machines.
     pub machines: Tally,
 }
 
-/// A figure over many years, or over many failovers: by nearest rank.
+/// The percentiles of a figure over many years or failovers, by nearest rank.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Spread<T> {
-    /// One in twenty is at most this (the 5th percentile).
+    /// The 5th percentile: one value in twenty is at most this.
     pub low: T,
-    /// Half are at most this.
+    /// The median.
     pub median: T,
-    /// One in twenty is at least this (the 95th percentile).
+    /// The 95th percentile: one value in twenty is at least this.
     pub high: T,
 }
 
-/// What was found for a configuration.
+/// The results of a configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Summary {
     /// The configuration's name.
     pub name: String,
-    /// How many machines are paid for.
+    /// The number of machines to pay for.
     pub machines: u32,
-    /// Which share of them answered requests, over all years.
+    /// The share of machine time in which requests were answered, over all years.
     pub used: Availability,
-    /// How many years were run.
+    /// The number of years.
     pub years: usize,
-    /// How available they were.
+    /// The availability of the years.
     pub availability: Spread<Availability>,
-    /// How many years met the objective.
+    /// The number of years that met the objective.
     pub met: usize,
-    /// What that means.
+    /// Whether the objective is met.
     pub verdict: Verdict,
-    /// How many failovers there were in all years.
+    /// The number of failovers in all years.
     pub failovers: usize,
-    /// The microseconds that failovers took; none if there were none.
+    /// The length of the failovers in microseconds; `None` if there were none.
     pub recovery: Option<Spread<i64>>,
-    /// And each phase, in the order of [`Phase::ALL`].
+    /// The length of each phase, in the order of [`Phase::ALL`].
     pub phases: Option<[Spread<i64>; Phase::ALL.len()]>,
-    /// Acknowledged writes that were lost in a year.
+    /// The number of acknowledged writes that were lost in a year.
     pub writes_lost: Spread<u64>,
-    /// Acknowledged writes that others saw late in a year.
+    /// The number of acknowledged writes that others saw late in a year.
     pub writes_late: Spread<u64>,
-    /// Conflicts to be expected in a year.
+    /// The expected number of conflicts in a year.
     pub conflicts: Spread<u64>,
 }
 
-/// Whether an objective is reached.
+/// Whether a design meets the objective.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// In 19 of 20 years or more: the 5th percentile reaches it.
+    /// At least in 19 of 20 years: the 5th percentile meets it.
     Met,
-    /// In half of the years or more: the median reaches it.
+    /// At least in half of the years: the median meets it.
     MetInMostYears,
-    /// In fewer.
+    /// In fewer years.
     Missed,
 }
 
 impl<T: Ord + Copy> Spread<T> {
-    /// The figures of these values; none if there are none.
+    /// Returns the percentiles of the values, or `None` if there are none.
     ///
     /// ```
     /// use everview_cluster::study::Spread;
@@ -93,7 +93,7 @@ impl<T: Ord + Copy> Spread<T> {
     pub fn of(values: impl IntoIterator<Item = T>) -> Option<Self> {
         let mut sorted: Vec<T> = values.into_iter().collect();
         sorted.sort_unstable();
-        // The smallest value that so many in a hundred do not exceed.
+        // The smallest value that this percentage of the values does not exceed.
         let rank = |percent: usize| {
             let rank = (sorted.len() * percent).div_ceil(100);
             sorted.get(rank.saturating_sub(1)).copied()
@@ -103,7 +103,6 @@ impl<T: Ord + Copy> Spread<T> {
 }
 
 impl Summary {
-    /// What these years of a configuration come to.
     pub(super) fn new(one: &Configuration, years: &[Year], objective: Objective) -> Self {
         let share = |tally: Tally| tally.availability().unwrap_or(Availability::ALWAYS);
         let nothing = Spread { low: 0, median: 0, high: 0 };

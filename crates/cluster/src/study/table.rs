@@ -1,4 +1,4 @@
-//! What a study found, as people read it.
+//! The results of a study as text.
 
 use alloc::borrow::ToOwned as _;
 use alloc::format;
@@ -12,7 +12,7 @@ use super::{Load, Rates, Spread, StudyConfig, Summary};
 use crate::availability::Objective;
 use crate::sim::Phase;
 
-/// What was found, as the rows of a table: what each is about, and a figure for each design.
+/// Returns the results as the rows of a table: a label, and a figure for each design.
 pub fn table(summaries: &[Summary], objective: Objective) -> Vec<(String, Vec<String>)> {
     let wanted = objective.availability;
     let row = |label: &str, of: &dyn Fn(&Summary) -> String| {
@@ -42,7 +42,7 @@ pub fn table(summaries: &[Summary], objective: Objective) -> Vec<(String, Vec<St
     rows
 }
 
-/// Under which conditions the figures hold, a line each: every rate and the load, and where it is from.
+/// Returns the conditions of a study, one line each: every rate, the load and their sources.
 ///
 /// ```
 /// use everview_cluster::study::{Recovery, StudyConfig, conditions};
@@ -96,7 +96,7 @@ fn times(spread: Option<Spread<i64>>) -> String {
     )
 }
 
-/// A count divided by another, to a tenth, rounded down.
+/// Returns the quotient to one decimal place, rounded down.
 fn tenths(count: usize, by: usize) -> String {
     let tenths = (count * 10).checked_div(by).unwrap_or(0);
     format!("{}.{}", tenths / 10, tenths % 10)

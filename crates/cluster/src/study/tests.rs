@@ -14,7 +14,7 @@ use crate::NodeId;
 use crate::availability::{Availability, Objective, Tally, WHOLE};
 use crate::sim::Failover;
 
-/// A failover with phases of 1, 2, 3, 4 and 5 tenths of a second.
+/// Returns recovery times with phases of 1, 2, 3, 4 and 5 tenths of a second.
 fn recovery() -> Recovery {
     let ends = [100, 300, 600, 1_000, 1_500].map(|end| Some(Timestamp::from_millis(end)));
     let failover = Failover {
@@ -75,7 +75,7 @@ fn a_single_machine_is_as_available_as_its_mean_times_say() {
         ..config(one, rates, 200)
     });
 
-    // On paper 90 %, and with each repair a failover of 1.4 seconds without detection.
+    // On paper it is 90 %. Each repair adds a failover of 1.4 s, without the phase of detection.
     let median = found.availability.median;
     assert!(percent("89.5") < median && median < percent("90.5"), "{median}");
     assert!((85..115).contains(&found.met), "{} of 200", found.met);
@@ -84,7 +84,7 @@ fn a_single_machine_is_as_available_as_its_mean_times_say() {
 }
 
 #[test]
-fn simulated_years_come_to_what_the_design_promises_on_paper() {
+fn simulated_years_match_the_availability_on_paper() {
     let (machine, release) = (often(90, 600), often(95, 300));
     let mut study =
         Study::new(config(standard(0), Rates { machine, release, ..Rates::NEVER }, 300)).unwrap();
@@ -95,7 +95,7 @@ fn simulated_years_come_to_what_the_design_promises_on_paper() {
     let quorum = Availability::at_least(2, &[part(machine); 3]);
     let paper = Availability::in_series(&[quorum, part(release)]);
     assert_eq!(paper.to_string(), "92.34 %");
-    // The years have failovers, which the paper leaves out: a few seconds in a day.
+    // The simulated years have failovers, which the formula leaves out: a few seconds a day.
     let lived = lived.availability().unwrap();
     assert!(lived < paper && paper.parts() - lived.parts() < WHOLE / 500, "{lived}");
 }
@@ -120,14 +120,14 @@ fn a_server_that_dies_costs_its_share_until_it_is_missed() {
     let reads = Load { reads_percent: 100, ..Load::default() };
     let found = run(StudyConfig { load: reads, ..config(standard(2), rates, 100) });
 
-    // 26 times a year a third of the requests for 0.1 s: 0.9 s.
+    // A third of the requests is lost for 0.1 s, 26 times a year: 0.9 s.
     let down = found.availability.median.downtime(Duration::from_hours(24 * 365));
     assert!((400..1_600).contains(&down.as_millis()), "{down:?}");
 }
 
 #[test]
 fn capacity_that_is_missing_is_not_served() {
-    // One of three zones is nearly always away, and two of two servers are needed.
+    // The only zone is down nearly all of the time.
     let rates = Rates { zone: often(1, 60 * 24 * 365), ..Rates::NEVER };
     let serving = Serving::Servers { per_zone: 1, needed: 1 };
     let alone = Configuration { zones: 1, serving, ..standard(2) };
@@ -142,7 +142,7 @@ fn an_asynchronous_promotion_loses_what_was_not_replicated() {
     let rates = Rates { machine: often(1_000, 60), ..Rates::NEVER };
     let found = run(config(standard(1), rates, 50));
 
-    // A second of 100 writes for each promotion of the other replica.
+    // Each promotion of the other replica loses a second of 100 writes.
     assert_eq!(found.writes_lost.median % 100, 0);
     assert!((400..1_500).contains(&found.writes_lost.median), "{}", found.writes_lost.median);
 }
@@ -156,7 +156,8 @@ fn clients_of_a_lost_region_go_to_another_which_a_single_region_cannot_offer() {
     let [single, twice] =
         [&single, &multi].map(|found| found.availability.median.downtime(year).as_secs());
     assert!(30_000 < single, "four times ten hours: {single} s");
-    // Twice as many regions to lose, half of the clients for 90 s, and now and then both are lost.
+    // There are twice as many regions to lose. Half of the clients wait for 90 s each time, and now
+    // and then both regions are lost.
     assert!((200..5_000).contains(&twice), "{twice} s");
     assert!(0 < multi.writes_late.median && multi.writes_lost.high == 0);
 }
@@ -164,13 +165,13 @@ fn clients_of_a_lost_region_go_to_another_which_a_single_region_cannot_offer() {
 #[test]
 fn conflicts_grow_with_the_lag_and_with_the_time_apart() {
     let base = run(config(standard(3), Rates::NEVER, 1)).conflicts.median;
-    // 50 × 50 writes a second, within 50 ms of each other either way, one pair in a million.
+    // 50 × 50 writes a second within 50 ms of each other either way, one pair in a million.
     assert_eq!(base, 50 * 50 * 31_536_000 / 10 / 1_000_000);
 
     let rates = Rates { region_network: often(1_000, 60), ..Rates::NEVER };
     let apart = run(config(standard(3), rates, 20)).conflicts.median;
-    // Some nine hours apart, each of which has 50 × 50 × 3,600² pairs, and twice that since long
-    // ones count for more.
+    // The regions are apart for some nine hours. Each hour has 50 × 50 × 3,600² pairs, and the
+    // result doubles, because long cuts weigh more.
     assert!((150_000..1_200_000).contains(&apart), "{apart}");
 }
 
@@ -230,7 +231,7 @@ fn the_simulator_gives_failovers_behind_servers_and_servers_that_are_missed() {
 }
 
 #[test]
-fn each_design_draws_from_what_was_measured_of_it() {
+fn each_design_draws_from_its_own_measurements() {
     let rates = Rates { machine: often(1_000, 1), ..Rates::NEVER };
     let recovery = Recovery::measured(7, 5).unwrap();
     let all = |place| {
@@ -241,7 +242,7 @@ fn each_design_draws_from_what_was_measured_of_it() {
         study.years[0].iter().flat_map(|year| year.failovers.clone()).collect::<Vec<_>>()
     };
     let from = |found: &[[i64; 5]], of: &[[i64; 5]]| {
-        // Of a failover that was noticed before, the first phase is none.
+        // A failover whose cause was known before has no phase of detection.
         found.iter().all(|one| of.iter().any(|known| one[1..] == known[1..]))
     };
     let (passive, active) = (all(0), all(2));

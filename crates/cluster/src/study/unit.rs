@@ -1,4 +1,4 @@
-//! Parts that fail and are repaired.
+//! The parts that fail and are repaired.
 
 use everview_core::Rng;
 
@@ -6,7 +6,6 @@ use super::draw::exponential;
 use super::{Rate, Rates};
 use crate::availability::micros;
 
-/// What a part is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Part {
     Replica { region: u8, zone: u8 },
@@ -30,7 +29,7 @@ impl Part {
         }
     }
 
-    /// A number of its own, the same in every configuration.
+    /// Returns a number that identifies the part, the same in every configuration.
     fn code(self) -> u64 {
         let (kind, numbers) = match self {
             Self::Replica { region, zone } => (0, [region, zone, 0]),
@@ -45,7 +44,7 @@ impl Part {
     }
 }
 
-/// A part and when it fails or is repaired next.
+/// A part with the time of its next failure or repair.
 #[derive(Debug, Clone)]
 pub(super) struct Unit {
     pub(super) part: Part,
@@ -80,7 +79,7 @@ impl Unit {
 
     fn plan(&mut self, now: i64) {
         let mean = if self.is_up { self.between_failures } else { self.to_repair };
-        // What never fails needs no luck.
+        // A part that never fails needs no random number.
         let after = if mean == i64::MAX { mean } else { exponential(&mut self.rng, mean) };
         self.next = now.saturating_add(after.max(1));
     }

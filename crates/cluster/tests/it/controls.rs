@@ -1,10 +1,10 @@
-//! Clusters that are broken on purpose: a check that has never failed proves nothing.
+//! Clusters that break a rule on purpose, to show that the checks notice.
 //!
-//! Those that take many seeds to be noticed are left to `cargo xtask simulate --controls`.
+//! Rules that need many seeds are left to `cargo xtask simulate --controls`.
 
 use everview_cluster::sim::{Action, Fault, Script, Violation, Weakness, swarm};
 
-/// Breaks a rule, and gives the first seed that shows it, with what is broken.
+/// Breaks a rule, and returns the first seed that shows it, with the broken promise.
 fn noticed(weakness: Weakness, seeds: u64) -> Option<(u64, swarm::Broken)> {
     (0..seeds).find_map(|seed| {
         let broken = swarm::run(&swarm::script(seed), Some(weakness)).broken?;

@@ -1,4 +1,4 @@
-//! What the cluster does as a whole, told as stories and tried by the thousand.
+//! The cluster as a whole, in scenarios and in thousands of random runs.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 

@@ -1,4 +1,4 @@
-//! Two regions that exchange their logs late and out of order show the same in the end.
+//! Two regions that exchange their logs late and out of order end with the same views.
 
 use everview_cluster::clock::{HybridClock, Inbox, MergedLog, Region, Stamp, VersionVector};
 use everview_core::{Engine, Epoch, NewEvent, Position, Rng, Timestamp};
@@ -7,7 +7,7 @@ use everview_cluster::sim::bank::engine;
 
 const EVENTS: u64 = 120;
 
-/// A region with its views, which fold the merged log.
+/// A region with views that fold the merged log.
 struct Site {
     region: Region,
     clock: HybridClock,
@@ -57,7 +57,7 @@ impl Site {
         }
     }
 
-    /// Puts an event where it belongs: rewind, and replay what follows.
+    /// Inserts an event at its place: rewinds, and replays the events that follow.
     fn fold(&mut self, Letter { stamp, event, .. }: Letter) {
         let Some(following) = self.log.insert(stamp, event) else { return };
         let head = self.views.head().get();
@@ -85,7 +85,7 @@ fn late_events_of_another_region_are_folded_in_where_they_belong() {
             let from = usize::try_from(rng.below(2)).unwrap();
             let letter = sites[from].pay(now, rng.below(5), step + 1);
             letters[1 - from].push(letter);
-            // Some arrive, in no order, and one of them twice.
+            // Some events arrive, in any order, and one of them twice.
             for (site, letters) in sites.iter_mut().zip(&mut letters) {
                 while !letters.is_empty() && rng.chance(300_000) {
                     let at = usize::try_from(rng.below(letters.len() as u64)).unwrap();

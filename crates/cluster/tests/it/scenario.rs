@@ -1,13 +1,13 @@
-//! Runs every story in `tests/scenarios` and compares what happens with what is told there.
+//! Runs every scenario in `tests/scenarios` and compares its transcript.
 //!
-//! A story is a script, a line of dashes, and a transcript. `UPDATE=1 cargo test -p everview-cluster`
-//! writes what happens into the files.
+//! A file has a script, a line of dashes, and the transcript.
+//! `UPDATE=1 cargo test -p everview-cluster` writes the current transcripts into the files.
 
 use std::path::{Path, PathBuf};
 
 use everview_cluster::sim::Script;
 
-fn stories() -> Vec<(PathBuf, String)> {
+fn scenarios() -> Vec<(PathBuf, String)> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios");
     let mut paths: Vec<PathBuf> =
         std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
@@ -17,9 +17,9 @@ fn stories() -> Vec<(PathBuf, String)> {
 }
 
 #[test]
-fn every_story_goes_as_it_is_told() {
+fn every_scenario_has_its_transcript() {
     let mut changed = Vec::new();
-    for (path, told) in stories() {
+    for (path, told) in scenarios() {
         let script: Script = told.split("----\n").next().unwrap().parse().unwrap();
         let happened = format!("{script}----\n{}", script.transcript());
         if told != happened {

@@ -1,7 +1,7 @@
-//! Random faults by the hundred seeds, and only the promises as judges.
+//! Hundreds of random runs, checked only against the promises.
 //!
-//! `EVERVIEW_SEEDS=10000 cargo test -p everview-cluster` tries more of them here, and
-//! `cargo xtask simulate --seeds 1000000` many more, faster; a failure names its seed.
+//! `EVERVIEW_SEEDS=10000 cargo test -p everview-cluster` tries more seeds here, and
+//! `cargo xtask simulate --seeds 1000000` many more, faster. A failure names its seed.
 
 use everview_cluster::sim::{Coverage, Sometimes, swarm};
 
@@ -18,7 +18,7 @@ fn whatever_fails_no_promise_is_broken_and_every_state_is_reached() {
         coverage = coverage.and(run.coverage);
         (faults, events) = (faults + run.faults, events + run.events);
     }
-    // The faults are real, and so is the work.
+    // There are real faults, and real work.
     assert!(100 * seeds() < faults, "only {faults} faults");
     assert!(100 * seeds() < events, "only {events} events");
     let missing: Vec<_> = coverage.missing().map(Sometimes::name).collect();

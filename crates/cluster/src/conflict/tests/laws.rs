@@ -1,4 +1,4 @@
-//! What holds whatever three regions do, and in whatever order they hear of it.
+//! Laws that hold whatever three regions do, and in whatever order they hear of it.
 
 use alloc::sync::Arc;
 use alloc::vec;
@@ -53,8 +53,8 @@ fn deed(rng: &mut Rng, policy: &Policy) -> Deed {
     Deed::write(writes)
 }
 
-/// What three regions do to a row whose clocks differ by up to two seconds and which hear of each
-/// other now and then; of each, what it knows of the row.
+/// Returns the random changes of three regions to a row, and the row as each region has it. Their
+/// clocks differ by up to two seconds, and they hear of each other now and then.
 fn history(start: u64, policy: &Policy) -> (Vec<Change>, [Row; 3]) {
     let mut rng = Rng::new(start);
     let regions = [1, 2, 3].map(Region::new);

@@ -1,20 +1,18 @@
-//! What was seen of a log, to compare logs without reading them again.
+//! Hashes of a log's events, to compare logs without reading them again.
 
 use alloc::vec::Vec;
 
 use everview_core::{Epoch, Position};
 
-/// Of each event of a log, its epoch and a hash of its text.
+/// The epoch and a hash of each event of a log.
 #[derive(Debug, Clone, Default)]
-pub(in super::super) struct Seen(Vec<(Epoch, u64)>);
+pub(in super::super) struct EventHashes(Vec<(Epoch, u64)>);
 
-impl Seen {
-    /// The last position that was seen.
+impl EventHashes {
     pub(in super::super) fn head(&self) -> Position {
         Position::new(self.0.len() as u64)
     }
 
-    /// Forgets what is after a position.
     pub(in super::super) fn truncate(&mut self, last: Position) {
         self.0.truncate(usize::try_from(last.get()).unwrap_or(usize::MAX));
     }
@@ -24,7 +22,7 @@ impl Seen {
         self.0.get(index).copied()
     }
 
-    /// Whether two logs have the same event there.
+    /// Returns true if two logs have the same event at a position.
     pub(in super::super) fn is_same_at(&self, other: &Self, position: Position) -> bool {
         let event = self.get(position);
         event.is_some() && event == other.get(position)
@@ -34,10 +32,10 @@ impl Seen {
         self.0.push((epoch, hash));
     }
 
-    /// How far two logs are the same, if one is known to be from the start.
+    /// Returns the last position up to which two logs are the same.
     pub(super) fn shared(&self, other: &Self) -> Position {
         let mut shared = self.head().min(other.head());
-        // Within an epoch there is one log, so where two events are the same, all before them are.
+        // Within an epoch there is only one log, so everything before a common event is the same.
         while shared != Position::START && self.get(shared) != other.get(shared) {
             shared = shared.previous();
         }

@@ -1,15 +1,16 @@
-//! What a broken promise looks like.
+//! The promises that a simulation can find broken.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use everview_core::{Epoch, Position};
 
-use super::super::Endpoint;
 use super::super::service::Service;
+use super::super::{Decided, Endpoint};
 use crate::clock::Stamp;
 use crate::{ClientId, NodeId, Ticket};
 
-/// A promise was broken. The simulation stops where it was.
+/// A broken promise. The simulation stops at that moment.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Violation {
@@ -18,12 +19,12 @@ pub enum Violation {
     TwoLeaders {
         /// The epoch.
         epoch: Epoch,
-        /// Who led first.
+        /// The node that led first.
         first: NodeId,
-        /// Who leads too.
+        /// The other node.
         second: NodeId,
     },
-    /// A number of a region names two changes.
+    /// The same number of a region names two changes.
     #[error("expected one change {stamp}, found another on {node}")]
     TwoChanges {
         /// The node.
@@ -31,27 +32,27 @@ pub enum Violation {
         /// The change that came second.
         stamp: Stamp,
     },
-    /// A region takes in a change before one that it had seen, or one that claims to be earlier.
+    /// A region accepted a change before one of its causes, or with no later time than theirs.
     #[error("expected {cause} before {effect}, found it missing or later on {node}")]
     EffectBeforeCause {
         /// The node.
         node: NodeId,
-        /// What had been seen.
+        /// The cause.
         cause: Stamp,
-        /// By what.
+        /// The effect.
         effect: Stamp,
     },
-    /// Regions that reach each other do not know the same, or do not show the same.
+    /// Regions that can reach each other have different changes, or show different rows.
     #[error("expected {node} to show what {other} does, found another {what}")]
     RegionsDiffer {
         /// The node.
         node: NodeId,
-        /// The one that it is compared with.
+        /// The node it is compared with.
         other: NodeId,
-        /// What differs.
+        /// The part that differs.
         what: String,
     },
-    /// A change that somebody was told of is nowhere.
+    /// A confirmed change is missing.
     #[error("expected {stamp}, which was confirmed, found it missing on {node}")]
     ChangeLost {
         /// The node.
@@ -59,8 +60,8 @@ pub enum Violation {
         /// The change.
         stamp: Stamp,
     },
-    /// A change neither shows, nor was seen by what replaced it, nor is told of in a conflict.
-    #[error("expected {stamp} to show or to be told of as overruled in {row}, found neither")]
+    /// A change does not show, was not seen by the one that replaced it, and is in no conflict.
+    #[error("expected {stamp} to show in {row} or to be listed as overruled, found neither")]
     OverruledUntold {
         /// The change.
         stamp: Stamp,
@@ -74,43 +75,43 @@ pub enum Violation {
         node: NodeId,
         /// The epoch.
         epoch: Epoch,
-        /// Where.
+        /// The position.
         position: Position,
     },
-    /// A node counts another event as committed than was committed before, or leads without it.
+    /// A node has another event than the committed one, or leads without it.
     #[error("expected the committed `{expected}` at {position}, found `{found}` on {node}")]
     CommittedChanged {
         /// The node.
         node: NodeId,
-        /// Where.
+        /// The position.
         position: Position,
         /// The event that was committed.
         expected: String,
-        /// The event that is there now; empty when there is none.
+        /// The event that is there now; empty if there is none.
         found: String,
     },
-    /// A node takes events of an epoch below the one it has promised.
+    /// A node accepts events of an epoch below the one it has promised.
     #[error("expected {node} to take nothing from before {expected}, found it at {found}")]
     PromiseForgotten {
         /// The node.
         node: NodeId,
-        /// What it has promised.
+        /// The promised epoch.
         expected: Epoch,
-        /// What it is at.
+        /// The epoch it is at.
         found: Epoch,
     },
-    /// A leader counts an event as committed that fewer nodes have than it promises.
+    /// A leader counts an event as committed that too few nodes have.
     #[error(
         "expected {expected} nodes to have what {node} counts as committed at {position}, found {found}"
     )]
     HeldByFew {
         /// The leader.
         node: NodeId,
-        /// Where.
+        /// The position.
         position: Position,
-        /// How many nodes have to have it.
+        /// The number of nodes that must have the event.
         expected: usize,
-        /// How many do.
+        /// The number that do.
         found: usize,
     },
     /// A client was told of an event that is not in the committed log.
@@ -120,21 +121,33 @@ pub enum Violation {
     AcknowledgedLost {
         /// The command.
         ticket: Ticket,
-        /// Where its event should be.
+        /// The position of its event.
         position: Position,
     },
-    /// A command was done twice.
-    #[error("expected the event `{id}` once, found it at {second} too, or what it does")]
+    /// A command was carried out twice.
+    #[error("expected the event `{id}` once, found it or its effect again at {second}")]
     Doubled {
         /// The event.
         id: String,
-        /// Where it was first, if it has the same id.
+        /// The first position, if both have the same id.
         first: Position,
-        /// Where it is too.
+        /// The second position.
         second: Position,
     },
-    /// A payment was decided on another state of its account than the one it follows.
-    #[error("expected no account to be overdrawn, found the payment at {position} to do so")]
+    /// A repeated payment got another outcome, or another payment with its key was accepted.
+    #[error("expected `{key}` to stand for the payment at {position} alone, found {answers:?}")]
+    KeyForgotten {
+        /// The idempotency key.
+        key: String,
+        /// The position of the payment.
+        position: Position,
+        /// The outcomes of the same payment, and of the other one.
+        answers: Vec<Option<Decided>>,
+    },
+    /// A payment overdrew its account: it was decided on a state other than the one it follows.
+    #[error(
+        "expected no account to be overdrawn, found that the payment at {position} overdraws one"
+    )]
     Overdrawn {
         /// The payment.
         position: Position,
@@ -142,62 +155,62 @@ pub enum Violation {
     /// A follower was given an event out of turn.
     #[error("expected {client} to be given {expected}, found {found}")]
     FollowerGap {
-        /// Whose follower.
+        /// The client.
         client: ClientId,
-        /// What comes next.
+        /// The next position.
         expected: Position,
-        /// What came.
+        /// The position of the event that came.
         found: Position,
     },
-    /// A follower goes back to before the snapshot that it started from.
+    /// A follower rewinds to before the snapshot that it started from.
     #[error("expected {client} to go back no further than its snapshot at {base}, found {found}")]
     BeforeSnapshot {
-        /// Whose follower.
+        /// The client.
         client: ClientId,
-        /// Where the snapshot is.
+        /// The position of the snapshot.
         base: Position,
-        /// Where it goes back to.
+        /// The position that it rewinds to.
         found: Position,
     },
     /// A follower has an event that is not in the committed log.
     #[error("expected {client} to have the committed event at {position}, found `{found}`")]
     FollowerDiffers {
-        /// Whose follower.
+        /// The client.
         client: ClientId,
-        /// Where.
+        /// The position.
         position: Position,
-        /// What the follower has there.
+        /// The follower's event there.
         found: String,
     },
-    /// The times or the requests of a client do not add up.
+    /// The times or the commands of a client do not add up.
     #[error("expected {client} to account for {passed_us} µs and all it asked, found {service:?}")]
     DoesNotAddUp {
         /// The client.
         client: ClientId,
         /// The time that passed.
         passed_us: i64,
-        /// What it accounts for.
+        /// The times and commands that the client counted.
         service: Service,
     },
-    /// After everything was mended, somebody does not get to the end of the committed log.
-    #[error("expected {who} to get to {expected}, found it at {found}")]
+    /// Some time after all faults were mended, somebody lacks committed events.
+    #[error("expected {who} to reach {expected}, found it at {found}")]
     NotConverged {
-        /// Who does not.
+        /// The node, server or client.
         who: Endpoint,
         /// The end of the committed log.
         expected: Position,
-        /// Where it is.
+        /// The last position that it has.
         found: Position,
     },
-    /// After everything was mended, a command is still not decided.
+    /// Some time after all faults were mended, commands are undecided.
     #[error("expected every command of {client} to be decided, found {waiting} that are not")]
     Undecided {
         /// The client.
         client: ClientId,
-        /// How many.
+        /// The number of undecided commands.
         waiting: usize,
     },
-    /// The views of a client are not what the log says.
+    /// The views of a client differ from the fold of the log.
     #[error("expected the views of {client} to be the fold of the log up to {position}")]
     ViewsDiffer {
         /// The client.

@@ -1,7 +1,7 @@
 use super::super::{Script, bank};
 use super::*;
 
-/// A day with a failover and a payment every hour or so.
+/// A day with a failover now and then and a payment every hour or so.
 const DAY: &str = "\
 seed 7
 clients 2
@@ -42,7 +42,7 @@ fn skipping_idle_time_changes_nothing_but_what_was_idle() {
         let [whole, skipped] = [&whole, &skipped].map(|one| one.service(client).unwrap());
         assert_eq!(whole.total_us(), skipped.total_us());
         assert_eq!(whole.asked, skipped.asked);
-        // What differs is when in a heartbeat a fault came.
+        // The results differ only by how far into a heartbeat a fault came.
         assert!((whole.live_us - skipped.live_us).abs() < 3_000_000, "{whole:?} {skipped:?}");
     }
 }

@@ -1,4 +1,4 @@
-//! What regions promise each other.
+//! The promises that regions make to each other.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::ToString as _;
@@ -13,28 +13,27 @@ use crate::clock::{Region, Stamp, VersionVector};
 use crate::conflict::{Change, Deed, Field, Resolved, Write};
 use crate::exchange::Site;
 
-/// An onlooker who sees everything.
+/// Sees all regions, and compares them with the promises.
 #[derive(Debug, Default)]
-pub(super) struct Checker {
-    /// The changes that somebody was told of.
+pub(super) struct RegionsChecker {
+    /// All changes that another region or a client was told of.
     told: BTreeMap<(Region, u64), Arc<Change>>,
-    /// What each node has taken in, in whatever order.
+    /// The changes that each node has accepted since its last crash.
     taken: BTreeMap<NodeId, VersionVector>,
     confirmed: BTreeSet<Stamp>,
 }
 
-impl Checker {
+impl RegionsChecker {
     pub(super) fn confirmed(&self) -> u64 {
         self.confirmed.len() as u64
     }
 
-    /// A region made a change and says so.
     pub(super) fn confirm(&mut self, node: NodeId, change: &Arc<Change>) -> Result<(), Violation> {
         self.confirmed.insert(change.stamp);
         self.same(node, change)
     }
 
-    /// A node takes in a change, its own or another's.
+    /// Checks a change that a node adds to its log, its own or another's.
     pub(super) fn taken(&mut self, node: NodeId, change: &Arc<Change>) -> Result<(), Violation> {
         let effect = change.stamp;
         let known = self.taken.entry(node).or_default();
@@ -51,14 +50,14 @@ impl Checker {
                 return Err(Violation::EffectBeforeCause { node, cause, effect });
             }
         }
-        // Its own, until it is on disk, may still be forgotten and be another one then.
+        // A node's own change may still be lost before it is synced, and its number be used again.
         if self.told.contains_key(&(effect.region, effect.number)) {
             self.same(node, change)?;
         }
         Ok(())
     }
 
-    /// A node has this of its log left after a crash.
+    /// Resets a node to the log that a crash has left.
     pub(super) fn restarted(&mut self, node: NodeId, log: &[Arc<Change>]) {
         let mut known = VersionVector::new();
         for change in log {
@@ -76,7 +75,7 @@ impl Checker {
         Err(Violation::TwoChanges { node, stamp: change.stamp })
     }
 
-    /// All sites know and show the same, and nothing is lost or untold.
+    /// Checks that all sites have and show the same, and that nothing is lost.
     pub(super) fn settled(
         &self,
         sites: &[(NodeId, &Site, Digest)],
@@ -113,14 +112,18 @@ impl Checker {
         }
         for (row, resolved) in rows.iter().zip(resolved.iter().flatten()) {
             let changes = agreed.iter().filter(|change| change.event.subject == *row);
-            untold(row, resolved, &changes.collect::<Vec<_>>())?;
+            check_overruled(row, resolved, &changes.collect::<Vec<_>>())?;
         }
         Ok(())
     }
 }
 
-/// Every value that was put shows, or was replaced by somebody who knew of it, or is in a conflict.
-fn untold(row: &str, resolved: &Resolved, changes: &[&Arc<Change>]) -> Result<(), Violation> {
+/// Checks that every value shows, was replaced by a change that had seen it, or is in a conflict.
+fn check_overruled(
+    row: &str,
+    resolved: &Resolved,
+    changes: &[&Arc<Change>],
+) -> Result<(), Violation> {
     for change in changes {
         let Deed::Write(writes) = &change.deed else { continue };
         for (field, write) in writes {

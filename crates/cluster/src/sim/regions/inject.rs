@@ -1,21 +1,21 @@
-//! Faults of regions, and their ends.
+//! Injecting faults into regions, and ending them.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::super::inject::{Remedy, endpoint, is_at, trouble};
 use super::super::{Endpoint, Fault, Sometimes, Target, TraceEvent, Violation};
-use super::{Happening, Power, Regions};
+use super::{RegionHappening, Regions, SitePower};
 use crate::NodeId;
 
 impl Regions {
-    /// Lets a fault, or its end, happen now, and end after so many milliseconds, if it has an end. The
-    /// leader is the first region's site. A fault that cannot happen does nothing: there is no handing
-    /// over, and no site is destroyed for good, since nobody else has what it has.
+    /// Injects a fault, or mends one. With `millis`, the fault ends after that time, if it can end.
+    /// The leader is the first region's site. A fault that does not apply does nothing: regions
+    /// have no handover, and no site can be destroyed, since only it has its latest changes.
     ///
     /// # Errors
     ///
-    /// When a promise was broken before.
+    /// Returns a promise that was broken before.
     pub fn inject(&mut self, fault: Fault, millis: Option<i64>) -> Result<(), Violation> {
         if let Some(violation) = &self.violation {
             return Err(violation.clone());
@@ -28,19 +28,18 @@ impl Regions {
         if self.is_possible(fault) {
             self.trace(node(fault), TraceEvent::Fault(fault));
             self.faults += 1;
-            if let (Some(remedy), Some(millis)) = (self.do_fault(fault), millis) {
-                self.agenda.add(self.now.plus_millis(millis), Happening::Remedy(remedy));
+            if let (Some(remedy), Some(millis)) = (self.apply_fault(fault), millis) {
+                self.agenda.add(self.now.plus_millis(millis), RegionHappening::Remedy(remedy));
             }
         }
         Ok(())
     }
 
-    /// Ends a fault, if it did not end before.
     pub(super) fn remedy(&mut self, remedy: Remedy) {
         match remedy {
             Remedy::Fault(fault) if self.is_possible(fault) => {
                 self.trace(node(fault), TraceEvent::Fault(fault));
-                self.do_fault(fault);
+                self.apply_fault(fault);
             }
             Remedy::Fault(_) => {}
             Remedy::Condition(condition, fault) => {
@@ -78,23 +77,22 @@ impl Regions {
         let Target::Node(id) = target else { return false };
         let Some(machine) = self.machines.get(usize::from(id.get())) else { return false };
         match (fault, &machine.power) {
-            (Fault::Restart(_), power) => matches!(power, Power::Down),
-            (Fault::Freeze(_), power) => matches!(power, Power::Up(_)),
-            (Fault::Thaw(_), power) => matches!(power, Power::Frozen { .. }),
+            (Fault::Restart(_), power) => matches!(power, SitePower::Down),
+            (Fault::Freeze(_), power) => matches!(power, SitePower::Up(_)),
+            (Fault::Thaw(_), power) => matches!(power, SitePower::Frozen { .. }),
             (Fault::StallDisk(_), _) => !machine.is_stalled,
             (Fault::ResumeDisk(_), _) => machine.is_stalled,
             (Fault::Isolate(_) | Fault::Skew(..) | Fault::Drift(..), _) => true,
-            (_, power) => !matches!(power, Power::Down),
+            (_, power) => !matches!(power, SitePower::Down),
         }
     }
 
-    /// Lets a fault happen; what would end it.
-    fn do_fault(&mut self, fault: Fault) -> Option<Remedy> {
+    fn apply_fault(&mut self, fault: Fault) -> Option<Remedy> {
         if let Some((which, trouble)) = trouble(fault) {
             return Some(Remedy::Condition(self.network.begin(which, trouble), fault));
         }
         if let Some(target @ Target::Node(id)) = fault.target() {
-            return self.do_fault_to(id, target, fault);
+            return self.apply_node_fault(id, target, fault);
         }
         match fault {
             Fault::ZoneOutage(_) | Fault::RegionOutage(_) => {
@@ -121,7 +119,7 @@ impl Regions {
         None
     }
 
-    fn do_fault_to(&mut self, id: NodeId, target: Target, fault: Fault) -> Option<Remedy> {
+    fn apply_node_fault(&mut self, id: NodeId, target: Target, fault: Fault) -> Option<Remedy> {
         let now = self.now;
         let ends_with = |fault| Some(Remedy::Fault(fault));
         match fault {
@@ -132,8 +130,8 @@ impl Regions {
             Fault::Freeze(_) => {
                 let machine = self.machine_mut(id);
                 let since = machine.clock.at(now);
-                machine.power = match core::mem::replace(&mut machine.power, Power::Down) {
-                    Power::Up(site) => Power::Frozen { site, since, inbox: Vec::new() },
+                machine.power = match core::mem::replace(&mut machine.power, SitePower::Down) {
+                    SitePower::Up(site) => SitePower::Frozen { site, since, inbox: Vec::new() },
                     other => other,
                 };
                 ends_with(Fault::Thaw(target))
@@ -161,7 +159,7 @@ impl Regions {
                 self.sync(id);
                 None
             }
-            // Whatever ended it, a site is left with what was synced.
+            // All crashes are the same here: only what was synced is left.
             _ => {
                 self.crash(id);
                 ends_with(Fault::Restart(target))
@@ -173,7 +171,7 @@ impl Regions {
         let machine = self.machine_mut(id);
         let known = machine.site().map_or(0, |site| site.log().len());
         let lost = known.saturating_sub(machine.disk.len()) as u64;
-        machine.power = Power::Down;
+        machine.power = SitePower::Down;
         machine.waiting = VecDeque::new();
         (machine.sync, machine.wake) = (None, None);
         if 0 < lost {
@@ -182,15 +180,15 @@ impl Regions {
         }
     }
 
-    /// It acts on what came in as if it had come before it stood still.
+    /// Wakes a frozen machine. It handles the first input at the time when it froze.
     fn thaw(&mut self, id: NodeId) {
         let machine = self.machine_mut(id);
-        let power = core::mem::replace(&mut machine.power, Power::Down);
-        let Power::Frozen { site, since, inbox } = power else {
+        let power = core::mem::replace(&mut machine.power, SitePower::Down);
+        let SitePower::Frozen { site, since, inbox } = power else {
             machine.power = power;
             return;
         };
-        machine.power = Power::Up(site);
+        machine.power = SitePower::Up(site);
         machine.wake = None;
         let mut clock = since;
         for input in inbox {
@@ -201,7 +199,6 @@ impl Regions {
     }
 }
 
-/// The node that a fault is told of.
 fn node(fault: Fault) -> Option<NodeId> {
     match fault.target().and_then(endpoint)? {
         Endpoint::Node(id) => Some(id),

@@ -1,4 +1,4 @@
-//! What is written, and how it is resolved.
+//! The rows of simulated regions: their policy, their views, and random writes to them.
 
 use alloc::borrow::ToOwned as _;
 use alloc::format;
@@ -14,7 +14,7 @@ use super::super::Edits;
 use crate::conflict::{Custom, Deed, Policy, Resolution, Rule, Write};
 use crate::exchange::SiteInput;
 
-/// How the rows of the simulated regions are resolved.
+/// Returns the policy for the rows of simulated regions.
 pub fn policy() -> Policy {
     let highest = Custom::new("the highest bid", |_, versions| {
         let number = |place: &usize| match &versions[*place].value {
@@ -30,7 +30,8 @@ pub fn policy() -> Policy {
         .with("price", Rule::Open)
 }
 
-/// What writing a value to a field does, if there is such a field and it can take the value.
+/// Returns the operation that writes a value to a field, or `None` if there is no such field or it
+/// cannot take the value.
 ///
 /// ```
 /// use everview_cluster::conflict::{Deed, Write};
@@ -54,12 +55,12 @@ pub fn deed(field: &str, value: &str) -> Option<Deed> {
     Some(Deed::write([(field, write)]))
 }
 
-/// The data of the event that does it.
+/// Returns the data of the event that writes a value to a field.
 pub(super) fn data(field: &str, value: &str) -> String {
     ObjectWriter::new().text("field", field).text("value", value).finish()
 }
 
-/// Ordinary views of the merged log: of each row, the last thing that was written to it.
+/// Creates views of the merged log: the last write to each row.
 pub(super) fn views() -> Engine {
     let set = [("field", "data.field"), ("value", "data.value"), ("source", "source")];
     let clause = Clause {
@@ -79,21 +80,20 @@ pub(super) fn views() -> Engine {
     engine
 }
 
-/// Writes that come by themselves.
 #[derive(Debug)]
-pub(super) struct Work {
+pub(super) struct RandomWrites {
     edits: Option<Edits>,
     rng: Rng,
     at: Timestamp,
     number: u64,
 }
 
-impl Work {
+impl RandomWrites {
     pub(super) fn new(edits: Option<Edits>, rng: Rng) -> Self {
         Self { edits, rng, at: Timestamp::default(), number: 0 }
     }
 
-    /// How long after the start the next one comes; none when it ends.
+    /// Returns the time of the next write since the start, or `None` at the end.
     pub(super) fn next(&mut self) -> Option<Timestamp> {
         let edits = self.edits?;
         let pause = self.rng.between(0, 2 * edits.every_ms);
@@ -101,7 +101,7 @@ impl Work {
         (self.at < edits.until).then_some(self.at)
     }
 
-    /// Where one is made, of so many regions, and what.
+    /// Returns the index of a random region, and a random write for it.
     pub(super) fn edit(&mut self, regions: usize) -> (usize, SiteInput) {
         self.number += 1;
         let rows = self.edits.map_or(1, |edits| edits.rows);
@@ -120,7 +120,6 @@ impl Work {
         (place, SiteInput::Write { row, deed, data: data(field, &value) })
     }
 
-    /// Once in a while.
     pub(super) fn wants_restore(&mut self) -> bool {
         self.rng.chance(10_000)
     }

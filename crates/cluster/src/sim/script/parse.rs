@@ -1,4 +1,4 @@
-//! Text into scripts.
+//! Parsing scenarios.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -12,41 +12,40 @@ use super::{Action, Edits, Payments, Script, Step, Work};
 use crate::balance::Strategy;
 use crate::{ClientId, Detection, NodeId, Phi, Place, Region, Replication, Serve, ServerId, Zone};
 
-/// A line of a scenario could not be read.
+/// A line of a scenario is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {problem}")]
 pub struct ScriptError {
-    /// The line, from 1.
+    /// The number of the line, from 1.
     pub line: usize,
-    /// What is wrong with it.
+    /// The problem.
     pub problem: ScriptProblem,
 }
 
-/// What can be wrong with a line.
+/// A problem with a line.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ScriptProblem {
-    /// A word is not what is needed there.
+    /// A word is not one of the expected ones.
     #[error("expected {expected}, found `{found}`")]
     Unexpected {
-        /// What is needed.
+        /// The expected words.
         expected: &'static str,
         /// The word; empty at the end of the line.
         found: String,
     },
-    /// A time comes before the one of the step before.
-    #[error("expected a time after the step before, found {found} ms")]
+    /// A step is earlier than the one before it.
+    #[error("expected a time not before the previous step, found {found} ms")]
     TimeBack {
         /// The time.
         found: i64,
     },
 }
 
-/// The most nodes: they are named by letters.
+/// The most nodes, since letters name them.
 const MOST_NODES: usize = 26;
-/// The most steps.
 const MOST_STEPS: usize = 10_000;
-/// The most events that nodes send at least: whoever wants more, retains all.
+/// The most events that can be retained. Without `retain`, nodes send all events.
 const MOST_RETAINED: u64 = 1_000_000;
 const DAY_MS: i64 = 86_400_000;
 
@@ -150,7 +149,7 @@ fn parse_balance(words: &mut Words<'_>) -> Parsed<Balance> {
 
 fn parse_timing(config: &mut SimConfig, words: &mut Words<'_>) -> Parsed<()> {
     while let Some(word) = words.take() {
-        // Some are shared out among retries, and no share may be nothing.
+        // Some of these times are divided by the number of retries, and no part may be 0.
         let (setting, least) = match word {
             "heartbeat" => (&mut config.timing.heartbeat_ms, 1),
             "suspicion" => (&mut config.timing.suspicion_ms, 20),
@@ -244,7 +243,7 @@ fn parse_orders(words: &mut Words<'_>) -> Parsed<Work> {
 }
 
 impl Step {
-    /// What happens at a time, from a line of a script without `at` and the time.
+    /// Parses a step from a line of a script without `at` and the time.
     ///
     /// ```
     /// use everview_cluster::sim::Step;
@@ -257,7 +256,7 @@ impl Step {
     ///
     /// # Errors
     ///
-    /// What is wrong with the line.
+    /// Returns the problem with the line.
     pub fn parse(at: Timestamp, text: &str) -> Result<Self, ScriptProblem> {
         if let Some((_, rest)) = text.split_once('\n') {
             return Err(unexpected("one line", rest));
@@ -342,7 +341,6 @@ fn place(word: &str) -> Parsed<Place> {
     parts.ok_or_else(|| unexpected("a place such as 1.2", word))
 }
 
-/// A node by its name, as it is shown.
 fn node(word: &str) -> Option<NodeId> {
     let number = match word.as_bytes() {
         [letter @ b'A'..=b'Z'] => letter - b'A',
@@ -352,7 +350,6 @@ fn node(word: &str) -> Option<NodeId> {
     Some(NodeId::new(number))
 }
 
-/// A server by its name, as it is shown.
 fn server(word: &str) -> Option<ServerId> {
     let number: u8 = word.strip_prefix('S')?.parse().ok()?;
     number.checked_sub(1).map(ServerId::new)
@@ -376,7 +373,6 @@ fn unexpected(expected: &'static str, found: &str) -> ScriptProblem {
     ScriptProblem::Unexpected { expected, found: found.into() }
 }
 
-/// What is left of a line.
 struct Words<'a>(&'a str);
 
 impl<'a> Words<'a> {
@@ -425,7 +421,7 @@ impl<'a> Words<'a> {
         found.map(|(_, value)| *value).ok_or_else(|| unexpected(expected, word))
     }
 
-    /// A number of seconds with up to three digits after the point, and the `s` after it.
+    /// Parses seconds with up to three digits after the point, followed by `s`.
     fn seconds(&mut self) -> Parsed<Timestamp> {
         let expected = "seconds such as 1.25, and `s`";
         let word = self.need(expected)?;
@@ -457,13 +453,12 @@ impl<'a> Words<'a> {
     }
 
     fn target(&mut self) -> Parsed<Target> {
-        let word = self.need("whom it hits")?;
-        target(word).ok_or_else(|| {
-            unexpected("a node, `leader`, `lease`, a client, `balancer` or a server", word)
-        })
+        let expected = "a node, `leader`, `lease`, a client, `balancer` or a server";
+        let word = self.need(expected)?;
+        target(word).ok_or_else(|| unexpected(expected, word))
     }
 
-    /// Nodes, up to the end or `for`.
+    /// Parses nodes up to the end or `for`.
     fn group(&mut self) -> Parsed<Group> {
         let mut nodes = Vec::new();
         loop {

@@ -1,4 +1,4 @@
-//! Scripts into text.
+//! Printing scenarios.
 
 use core::fmt;
 
@@ -32,7 +32,7 @@ impl fmt::Display for Script {
     }
 }
 
-/// What differs from the usual.
+/// Writes the settings that differ from the defaults.
 fn write_config(config: &SimConfig, f: &mut fmt::Formatter<'_>) -> fmt::Result {
     let usual = SimConfig::default();
     writeln!(f, "seed {}", config.seed)?;
@@ -138,7 +138,7 @@ fn write_fault(fault: Fault, f: &mut fmt::Formatter<'_>) -> fmt::Result {
     }
 }
 
-/// A time in seconds, with as many digits as it takes.
+/// A time in seconds, with as many digits as it needs.
 struct Seconds(Timestamp);
 
 impl fmt::Display for Seconds {

@@ -61,7 +61,7 @@ fn a_script_that_is_read_and_printed_is_the_same() {
 }
 
 #[test]
-fn what_is_left_out_is_as_usual() {
+fn omitted_settings_are_the_defaults() {
     let script: Script = "until 3 s".parse().unwrap();
 
     assert_eq!(script, Script { until: Timestamp::from_millis(3_000), ..Script::default() });
@@ -71,7 +71,7 @@ fn what_is_left_out_is_as_usual() {
 }
 
 #[test]
-fn what_cannot_be_read_is_told_with_its_line() {
+fn an_invalid_line_is_reported_with_its_number() {
     let problem = |text: &str| text.parse::<Script>().unwrap_err().to_string();
 
     assert_eq!(
@@ -85,14 +85,14 @@ fn what_cannot_be_read_is_told_with_its_line() {
     );
     assert_eq!(
         problem("at 2 s heal\nat 1 s heal"),
-        "line 2: expected a time after the step before, found 1000 ms"
+        "line 2: expected a time not before the previous step, found 1000 ms"
     );
     assert_eq!(problem("at 2 s slow A B"), "line 1: expected `by`, found ``");
     assert_eq!(problem("at 2 s heal links"), "line 1: expected `for` or the end, found `links`");
 }
 
 #[test]
-fn what_a_simulation_cannot_be_made_of_is_refused_with_its_line() {
+fn settings_out_of_range_are_refused_with_their_line() {
     for (line, expected) in [
         ("places", "expected a place such as 1.2, found ``"),
         ("clients 0", "expected 1 to 64 clients, found `0`"),

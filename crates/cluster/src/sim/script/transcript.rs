@@ -1,4 +1,4 @@
-//! What happens in a scenario, as text.
+//! The transcript of a scenario.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -11,8 +11,8 @@ use super::super::{Failover, Simulation};
 use super::Script;
 
 impl Script {
-    /// What happens, a line at a time, then the log that all have or the promise that is broken,
-    /// and how long each failover took.
+    /// Runs the scenario and returns what happened, one line each. Then follow the common log or
+    /// the broken promise, and the duration of each failover.
     pub fn transcript(&self) -> String {
         if self.is_regional() {
             return self.transcript_of_regions();
@@ -25,17 +25,15 @@ impl Script {
             put(&mut out, format_args!("{}  {line}", since(start, line.at)));
         }
         match played {
-            Ok(()) => tell_log(&simulation, &mut out),
+            Ok(()) => write_log(&simulation, &mut out),
             Err(violation) => put(&mut out, format_args!("broken: {violation}")),
         }
         for failover in simulation.failovers() {
-            tell_failover(&failover, &mut out);
+            write_failover(&failover, &mut out);
         }
         out
     }
-}
 
-impl Script {
     fn transcript_of_regions(&self) -> String {
         let mut regions = self.regions(None);
         let played = self.play_regions(&mut regions).and_then(|()| regions.check_settled());
@@ -44,14 +42,14 @@ impl Script {
             put(&mut out, format_args!("{}  {line}", seconds(line.at.micros())));
         }
         match played {
-            Ok(()) => tell_rows(&regions, &mut out),
+            Ok(()) => write_rows(&regions, &mut out),
             Err(violation) => put(&mut out, format_args!("broken: {violation}")),
         }
         out
     }
 }
 
-fn tell_rows(regions: &Regions, out: &mut String) {
+fn write_rows(regions: &Regions, out: &mut String) {
     let now = seconds(regions.now().micros());
     put(out, format_args!("{now}  -       all know and show the same"));
     let status = regions.status();
@@ -78,7 +76,7 @@ fn tell_rows(regions: &Regions, out: &mut String) {
     }
 }
 
-fn tell_log(simulation: &Simulation, out: &mut String) {
+fn write_log(simulation: &Simulation, out: &mut String) {
     let now = since(simulation.start_time(), simulation.now());
     put(out, format_args!("{now}  -       all have the same log"));
     for event in simulation.committed_log().after(Position::START) {
@@ -91,7 +89,7 @@ fn tell_log(simulation: &Simulation, out: &mut String) {
     }
 }
 
-fn tell_failover(failover: &Failover, out: &mut String) {
+fn write_failover(failover: &Failover, out: &mut String) {
     let shown = |micros: i64| seconds(micros).trim_start().to_string();
     let phases: Vec<_> = failover
         .phases()

@@ -1,4 +1,4 @@
-//! A script out of a seed.
+//! Generates a script from a seed.
 
 use alloc::vec::Vec;
 
@@ -12,14 +12,13 @@ use crate::{
 };
 
 const NODES: u8 = 5;
-/// When faults begin and end, and how long everybody then has to get over them.
+/// When faults begin and end, and how long the cluster then has to recover.
 const CALM_MS: u64 = 1_000;
 const CHAOS_MS: u64 = 60_000;
 const PEACE_MS: u64 = 7_000;
-/// How long after a fault the next one comes, on average.
 const PAUSE_MS: u64 = 450;
 
-/// As fast as links allow, so that leaders come and go.
+/// As fast as the links allow, so that leaders change often.
 const FAST: Timing = Timing {
     heartbeat_ms: 100,
     suspicion_ms: 400,
@@ -28,13 +27,13 @@ const FAST: Timing = Timing {
     drift_ms: 60,
 };
 
-/// One seed in so many is of regions with a log each, and one of servers beside the nodes.
+/// One seed in this many has regions with a log each, and another one has servers.
 const REGIONAL: u64 = 5;
 
-/// What is drawn apart from all else, so that a seed's script is otherwise as it would be without.
+/// Separates the randomness of `retain`, so that it does not change the rest of a seed's script.
 const RETAINS: u64 = 0x7265_7461_696e;
 
-/// How many commands a server can carry at once that is soon too busy.
+/// The capacity of a server that is soon too busy.
 const LITTLE: u32 = 12;
 
 pub(super) fn script(seed: u64) -> Script {
@@ -54,13 +53,13 @@ pub(super) fn script(seed: u64) -> Script {
         accounts: dice.rng.between(10, 200),
         until: millis(CHAOS_MS + 1_000),
     };
-    // Servers that can carry little take a while for what was not done before.
+    // Servers with little capacity need longer for the commands that are left.
     let overload_ms = if config.balance.capacity == LITTLE { PEACE_MS } else { 0 };
     let until = millis(CHAOS_MS + PEACE_MS + overload_ms);
     Script { about: Vec::new(), work: Work::Payments(payments), steps, until, config }
 }
 
-/// Two to five regions that all take writes, with the same faults.
+/// Generates a script for two to five regions that all take writes, with the same kinds of faults.
 fn regional(seed: u64, rng: &mut Rng) -> Script {
     let places = (1..=u8::try_from(rng.between(2, 5)).unwrap_or(2)).map(|at| Place::new(at, at));
     let config = SimConfig { places: places.collect(), clients: 1, batch: 16, ..config(seed, rng) };
@@ -102,13 +101,13 @@ fn config(seed: u64, rng: &mut Rng) -> SimConfig {
     }
 }
 
-/// Of some clusters, how few events it sends its clients.
+/// Returns a small number of retained events for some seeds, and `None` for the others.
 fn retain(seed: u64) -> Option<u64> {
     let mut rng = Rng::new(seed ^ RETAINS);
     rng.chance(400_000).then(|| [1, 4, 8, 16][usize::try_from(rng.below(4)).unwrap_or(0)])
 }
 
-/// Two to four servers, where nodes are; rarely ones that can carry little.
+/// Adds two to four servers at places of nodes, some with little capacity.
 fn add_servers(config: &mut SimConfig, rng: &mut Rng) {
     let count = rng.between(2, 4);
     let nodes = config.places.len() as u64;
@@ -132,7 +131,6 @@ fn three_regions() -> [Place; NODES as usize] {
     [(1, 1), (1, 2), (2, 3), (2, 4), (3, 5)].map(|(region, zone)| Place::new(region, zone))
 }
 
-/// What decides which faults come.
 struct Dice<'a> {
     rng: Rng,
     config: &'a SimConfig,
@@ -140,7 +138,7 @@ struct Dice<'a> {
 }
 
 impl Dice<'_> {
-    /// Faults all the time, and then everything is mended.
+    /// Returns random faults, followed by one step that mends everything.
     fn steps(&mut self) -> Vec<Step> {
         let mut steps = Vec::new();
         let mut at = CALM_MS;
@@ -223,7 +221,7 @@ impl Dice<'_> {
         ServerId::new(u8::try_from(self.rng.below(servers)).unwrap_or(0))
     }
 
-    /// One of five may be gone for ever, if the others can go on without it.
+    /// Destroys a node, at most once and if the others can go on, or kills it.
     fn destruction(&mut self, hit: Target) -> Fault {
         let can = self.destroyed == 0 && self.config.replication != Replication::Synchronous;
         if can && self.rng.chance(200_000) {
@@ -233,13 +231,13 @@ impl Dice<'_> {
         Fault::Kill(hit)
     }
 
-    /// Rarely so long that a message of one term arrives in another.
+    /// Returns a delay. It is rarely so long that a message of one term arrives in another.
     fn slowness(&mut self) -> i64 {
         let longest = if self.rng.chance(200_000) { 6_000 } else { 600 };
         signed(self.rng.between(longest / 60, longest))
     }
 
-    /// Often the leader is hit.
+    /// Returns the target of a fault, often the leader.
     fn hit(&mut self) -> Target {
         if self.rng.chance(450_000) { Target::Leader } else { Target::Node(self.node()) }
     }
@@ -264,7 +262,7 @@ impl Dice<'_> {
         }
     }
 
-    /// Some of the nodes, and not all.
+    /// Returns a partition with some of the nodes, but not all.
     fn partition(&mut self) -> Fault {
         let nodes = u8::try_from(self.config.places.len()).unwrap_or(NODES);
         let bits = self.rng.between(1, (1 << nodes) - 2);

@@ -1,4 +1,4 @@
-//! The shortest script that still shows what was broken.
+//! Shrinks a script that breaks a promise.
 
 use alloc::vec::Vec;
 use core::mem::discriminant;
@@ -7,11 +7,10 @@ use super::super::script::{Action, Payments, Step, Work};
 use super::super::{Fault, Script, Violation, Weakness};
 use super::run;
 
-/// How many scripts are tried at most.
 const TRIES: u32 = 1_500;
 
-/// The shortest script found that still breaks the same promise as this one: with fewer faults, which
-/// end sooner, and no longer than it takes. The script itself, if it breaks none.
+/// Returns the shortest script found that breaks the same promise, with fewer and shorter faults
+/// and an earlier end. A script that breaks none is returned as it is.
 pub fn shrunk(script: &Script, weakness: Option<Weakness>) -> Script {
     let Some(broken) = run(script, weakness).broken else { return script.clone() };
     let mut search = Search { weakness, violation: broken.violation, left: TRIES };
@@ -29,8 +28,8 @@ struct Search {
 }
 
 impl Search {
-    /// Takes a script if it still breaks the promise.
-    fn try_out(&mut self, best: &mut Script, candidate: Script) -> bool {
+    /// Replaces the best script if the candidate breaks the same promise.
+    fn accept_if_broken(&mut self, best: &mut Script, candidate: Script) -> bool {
         if self.left == 0 {
             return false;
         }
@@ -44,7 +43,7 @@ impl Search {
         is_same
     }
 
-    /// Nothing that comes after the promise was broken matters, if it was not broken at the end.
+    /// Removes everything after the promise was broken, unless only the final checks notice it.
     fn cut_end(&mut self, best: &mut Script, broken_ms: i64) {
         let mut candidate = best.clone();
         candidate.steps.retain(|step| is_mending(step) || step.at.millis() <= broken_ms);
@@ -55,10 +54,10 @@ impl Search {
         if candidate.until < best.until {
             candidate.steps.retain(|step| step.at <= candidate.until);
         }
-        self.try_out(best, candidate);
+        self.accept_if_broken(best, candidate);
     }
 
-    /// Leaves out as many steps as it can: first halves, then smaller parts, at last one by one.
+    /// Removes as many steps as possible: first halves, then smaller parts, at last single steps.
     fn drop_steps(&mut self, best: &mut Script) {
         let mut size = best.steps.len().div_ceil(2);
         while size > 0 {
@@ -70,7 +69,7 @@ impl Search {
                 let kept: Vec<Step> = candidate.steps.drain(from..to).filter(is_mending).collect();
                 let is_less = kept.len() < to - from;
                 candidate.steps.splice(from..from, kept);
-                if is_less && self.try_out(best, candidate) {
+                if is_less && self.accept_if_broken(best, candidate) {
                     dropped = true;
                 } else {
                     from = to;
@@ -83,13 +82,12 @@ impl Search {
         }
     }
 
-    /// Ends faults sooner.
     fn shorten(&mut self, best: &mut Script) {
         for index in 0..best.steps.len() {
             while let Some(millis) = best.steps[index].for_ms.filter(|millis| 20 <= *millis) {
                 let mut candidate = best.clone();
                 candidate.steps[index].for_ms = Some(millis / 2);
-                if !self.try_out(best, candidate) {
+                if !self.accept_if_broken(best, candidate) {
                     break;
                 }
             }
@@ -97,7 +95,7 @@ impl Search {
     }
 }
 
-/// What everybody needs to agree in the end is never left out.
+/// The final mending is never removed, since the nodes need it to agree.
 fn is_mending(step: &Step) -> bool {
     matches!(step.action, Action::Fault(Fault::Mend))
 }
