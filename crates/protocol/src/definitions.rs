@@ -30,38 +30,41 @@ mod write;
 
 pub use write::to_toml;
 
-/// A definitions file that cannot be read. Nothing of it is used.
+/// Views that suit any events: a row for each stream, and one for each type of event.
+pub const ANY_STREAM: &str = include_str!("definitions/any_stream.toml");
+
+/// The error of a definitions file. Nothing of the file is used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum DefinitionsError {
-    /// The text is no TOML or JSON, or has a field that is unknown or of the wrong kind.
+    /// The text is not TOML or JSON, or has a field that is unknown or of the wrong type.
     #[error("line {line}, column {column}: {problem}")]
     Shape {
         /// The line, from 1.
         line: usize,
         /// The column, from 1.
         column: usize,
-        /// What was expected and what was found.
+        /// The expected and the found text.
         problem: String,
     },
-    /// A part can be read and makes no sense.
+    /// A part has no meaning, although it can be read.
     #[error("{place}: {problem}")]
     Meaning {
         /// The part, such as `views.orders.on.OrderPlaced`.
         place: String,
-        /// What is wrong with it.
+        /// The problem.
         problem: String,
     },
 }
 
-/// Reads a definitions file. A text whose first character that is not blank is `{` is JSON, any
-/// other is TOML.
+/// Reads a definitions file. If the first character that is not blank is `{`, it is JSON, otherwise
+/// TOML.
 ///
-/// Only the shape is checked here: the engine that the views are given to knows what they mean.
+/// Only the structure is checked. The engine checks the expressions when it defines the views.
 ///
 /// # Errors
 ///
-/// Returns [`DefinitionsError`] at the first place that is wrong.
+/// Returns [`DefinitionsError`] for the first problem.
 pub fn parse(text: &str) -> Result<Definitions, DefinitionsError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let read = || shape::definitions(&tree::read(text)?);

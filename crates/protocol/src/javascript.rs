@@ -1,7 +1,7 @@
-//! What crosses the border to JavaScript in the npm package.
+//! The data that programs and the npm package exchange.
 //!
-//! The TypeScript types of the package are generated from these, so that there is one description
-//! of each. Names are in camel case there.
+//! The TypeScript types of the package are generated from these types and their comments. There,
+//! names are in camel case.
 
 mod argument;
 mod building;
@@ -15,7 +15,7 @@ use everview_core as core;
 use serde::{Deserialize, Serialize};
 use tsify::Tsify;
 
-pub use argument::ArgumentError;
+pub use argument::{ArgumentError, InputForm};
 pub use building::{Progress, Quarantined, Rehearsal};
 pub use cell::Cell;
 pub use command::{Command, Outcome, Pending};
@@ -23,7 +23,7 @@ pub use fork::{Edit, Inserted, NewEvent};
 pub use reading::{Answer, AsOf, Batch, Explain, Index, Query, RowError, Violation, moment};
 pub use timeline::{Cause, Contribution, Diff, RowHistory, SourceRow, Why, Written};
 
-/// How records follow each other in an input.
+/// The arrangement of the records in an input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "kebab-case")]
 pub enum Format {
@@ -31,107 +31,107 @@ pub enum Format {
     Ndjson,
     /// One JSON array of objects.
     JsonArray,
-    /// Lines of fields after a line with their names.
+    /// Lines of fields, after a line with their names.
     Csv,
 }
 
-/// For each part of an event, the field of the record that holds it: a name or a path such as
-/// `meta.type`.
+/// The field of a record for each part of an event: a name, or a path such as `meta.type`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Mapping {
-    /// The event's id. Without one, the record's number in its input is the id.
+    /// The id of the event. Without it, the number of the record in its input is used.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub id: Option<String>,
-    /// Where the event comes from. Without one, it is the input's name.
+    /// The source of the event. Without it, the name of the input is used.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub source: Option<String>,
-    /// What happened. Without one, every event is a `record`.
+    /// The type of the event. Without it, every event is a `record`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub r#type: Option<String>,
-    /// The stream. Without one, it is the source.
+    /// The stream of the event. Without it, the source is used.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub subject: Option<String>,
-    /// When it happened.
+    /// The time of the event.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub time: Option<String>,
-    /// The source's own count.
+    /// The number that the source gave the event.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub sequence: Option<String>,
-    /// What is to be known about it. Without one, it is the whole record.
+    /// The data of the event. Without it, the whole record is used.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub data: Option<String>,
 }
 
-/// What is known of an input before it is read.
+/// The options for reading an input.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct ReadOptions {
-    /// Its name, the source of events whose records name none; `/input` without one.
+    /// The name of the input, which is the source of events that have none. The default is
+    /// `/input`.
     #[tsify(optional)]
     pub name: Option<String>,
-    /// Its format; without one, its first bytes tell.
+    /// The format. Without it, the first bytes decide.
     #[tsify(optional)]
     pub format: Option<Format>,
-    /// Its envelope mapping; without one, its records are CloudEvents.
+    /// The mapping of fields. Without it, the records must be CloudEvents.
     #[tsify(optional)]
     pub mapping: Option<Mapping>,
 }
 
-/// What became of the records of all inputs so far.
+/// The results of reading all inputs so far.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Intake {
-    /// Events that are in the log because of them.
+    /// The number of events that were added to the log.
     pub accepted: u64,
-    /// Events that were in the log already and were dropped.
+    /// The number of events that were dropped, because the log already had them.
     pub duplicates: u64,
-    /// How many records were refused.
+    /// The number of records that were refused.
     pub refused: u64,
-    /// The first 1,000 of those.
+    /// The first 1,000 refused records.
     pub refusals: Vec<Refusal>,
-    /// How often a source left out numbers of its own count.
+    /// The number of gaps in the numbers that sources give their events.
     pub gaps: u64,
 }
 
-/// Bytes of memory by what they are for. What derived views keep beside their rows is not counted.
+/// The bytes of memory by purpose, without the internal state of derived views.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Memory {
     /// The events of the log.
     pub log: u64,
-    /// What repeated events are recognised by.
+    /// The index that finds duplicate events.
     pub duplicates: u64,
     /// The rows of all views.
     pub rows: u64,
-    /// What events did to the rows, for going back.
+    /// The changes that events made to the rows, which are needed to go back.
     pub history: u64,
     /// The texts and large numbers of all rows.
     pub dictionary: u64,
-    /// Rows as they were at checkpoints, and are no more.
+    /// The rows at checkpoints that have changed since.
     pub checkpoints: u64,
-    /// How many checkpoints there are: from the nearest, a seek goes event by event.
+    /// The number of checkpoints. A seek starts at the nearest one, and goes on event by event.
     pub checkpoint_count: u64,
-    /// All of that, which is what a budget is about.
+    /// The sum of these, which the budget limits.
     pub total: u64,
-    /// What it shall not take more of, if it can; nothing without a limit.
+    /// The budget, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub budget: Option<u64>,
-    /// What lies in its file instead, and in that of its forks.
+    /// The bytes in the engine's file, including those of its forks.
     pub spilled: u64,
-    /// Why that file took no more, if it did not.
+    /// The reason why the file took no more, if it refused data.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub full: Option<String>,
-    /// What all engines together have taken from the host, which never gets any back.
+    /// The memory that all engines together have taken from the host. It is never given back.
     pub taken: u64,
 }
 
@@ -139,13 +139,13 @@ pub struct Memory {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Refusal {
-    /// The line it begins in, from 1.
+    /// The line in which it begins, from 1.
     pub line: u64,
-    /// Bytes before it in the input.
+    /// The number of bytes before it in the input.
     pub offset: u64,
-    /// Why.
+    /// The reason.
     pub reason: String,
-    /// How it begins.
+    /// The beginning of the record.
     pub excerpt: String,
 }
 
@@ -157,41 +157,41 @@ pub struct ViewSummary {
     pub name: String,
     /// The names of its columns.
     pub columns: Vec<String>,
-    /// How many of them, the first ones, show the key; none do in a derived view.
+    /// The number of leading columns that show the key; 0 in a derived view.
     pub key_columns: u64,
-    /// How many rows it has.
+    /// The number of rows.
     pub rows: u64,
-    /// 32 hexadecimal digits that are equal for equal rows.
+    /// The digest, 32 hexadecimal digits that are equal for equal rows.
     pub digest: String,
-    /// How many events up to the playhead it refused.
+    /// The number of events up to the playhead that the view refused.
     pub quarantined: u64,
 }
 
-/// Rows of a view, with what they are true at.
+/// Rows of a view, with the position that they reflect.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 #[tsify(missing_as_null)]
 pub struct Page {
     /// The names of the columns.
     pub columns: Vec<String>,
-    /// The rows in the view's order, each with a cell for each column.
+    /// The rows in the view's order, with a cell for each column.
     pub rows: Vec<Vec<Cell>>,
-    /// How many rows the view has.
+    /// The number of rows in the view.
     pub total: u64,
-    /// The position it is true at.
+    /// The position that the rows reflect.
     pub position: u64,
-    /// The leadership term at that position.
+    /// The epoch at that position.
     pub epoch: u64,
-    /// The view's digest.
+    /// The digest of the view.
     pub digest: String,
 }
 
-/// One row's net change. Without `before` it is new, without `after` it is gone.
+/// The net change of a row. Without `before` the row is new, without `after` it is gone.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 #[tsify(missing_as_null)]
 pub struct Delta {
-    /// What names the row in its view.
+    /// The key of the row.
     pub key: Vec<Cell>,
     /// The row before.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -207,25 +207,25 @@ pub struct Delta {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct RecordedEvent {
-    /// Its place in the log.
+    /// The position in the log.
     pub position: u64,
-    /// The leadership term it was accepted in.
+    /// The epoch in which the event was accepted.
     pub epoch: u64,
-    /// Its number in its stream, from 1.
+    /// The number in the stream, from 1.
     pub version: u64,
-    /// Its name, unique within the source.
+    /// The id, unique within the source.
     pub id: String,
-    /// Who says so.
+    /// The source.
     pub source: String,
-    /// What happened.
+    /// The type.
     pub r#type: String,
-    /// The stream it belongs to.
+    /// The stream.
     pub subject: String,
-    /// When it happened, in RFC 3339.
+    /// The time at which it happened, in RFC 3339.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub time: Option<String>,
-    /// What is to be known about it: JSON text.
+    /// The data, as JSON text.
     pub data: String,
 }
 

@@ -1,16 +1,19 @@
-//! What the dashboard's page and its worker say to each other.
+//! The messages between the dashboard's page and its worker.
 //!
-//! The page sends a [`Request`] with a number; the worker answers each one with one [`Reply`] of the
-//! same number, and sends an [`Update`] whenever something changed that people see. All of it is
-//! plain data: what has a type of its own inside (a position, a digest) crosses as the number or
-//! text that is shown.
+//! The page sends each [`Request`] with a number, and the worker answers it with one [`Reply`] of
+//! the same number. The worker also sends an [`Update`] whenever something changes that the page
+//! shows. Messages are plain data: positions are numbers, and digests are texts.
 
 mod capsule;
+mod chart;
 mod cluster;
 mod command;
+mod connection;
 mod diff;
 mod event;
+mod fields;
 mod fork;
+mod incident;
 mod opening;
 mod regions;
 mod row;
@@ -23,17 +26,21 @@ mod view;
 use serde::{Deserialize, Serialize};
 
 pub use capsule::{OpenedCapsule, SharedCapsule, SharedPlace, Verdict};
+pub use chart::{Bar, ChartPage, ChartQuery, RowsFormat, RowsQuery};
 pub use cluster::{
     BalancerState, BeliefState, BelievedRole, ChaosState, ClusterState, DigestCheck, FailoverState,
     FaultState, Leadership, NodeRole, NodeState, ObserverCondition, ObserverState, PastCluster,
     Phase, ServerState, Standing, StepState, TermState,
 };
 pub use command::{CommandOutcome, CommandResult};
+pub use connection::{CaughtUp, Condition, ConnectionState, KnownCommand, KnownField, NodeReport};
 pub use diff::{DiffCell, DiffPage, DiffQuery, DiffRow, RowChange};
 pub use event::{EventDetail, EventPage, EventRow, Exported, Filter, SearchState};
+pub use fields::{FieldFacts, TypeFields};
 pub use fork::{ForkState, WhatIf};
+pub use incident::{IncidentMoment, IncidentState};
 pub use opening::{
-    FieldMapping, InputFormat, MappingQuestion, OpeningState, RefusedRecord, SampleRecord,
+    FieldMapping, InputFormat, MappingQuestion, Noticed, OpeningState, RefusedRecord, SampleRecord,
 };
 pub use regions::{
     ConflictState, ConflictsState, LinkState, RegionRow, RegionState, RegionsRequest, RegionsState,
@@ -45,7 +52,7 @@ pub use row::{
 };
 pub use sla::{AlertState, SlaState};
 pub use storage::{Keeping, KeptSession, KeptSessions, MemoryState};
-pub use study::{DesignState, DesignVerdict, StudyRow, StudyState};
+pub use study::{DesignState, DesignVerdict, StudyQuery, StudyRow, StudyState};
 pub use travel::{FindQuery, Found, Goal, Moment, OnsetQuery, Onsets, Pace};
 pub use view::{
     CellKind, Column, MissingRow, QuarantinedEvent, Sort, ViewPage, ViewQuery, ViewSummary,
@@ -54,224 +61,266 @@ pub use view::{
 /// A request and the number that its reply will carry.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Asked {
-    /// Chosen by the page, never used twice.
+    /// The number, which the page uses only once.
     pub id: u32,
-    /// What the page wants.
+    /// The request.
     pub request: Request,
 }
 
-/// What the page may ask of its worker.
+/// A request of the page to its worker.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Request {
-    /// Makes the simulated cluster of this seed the source.
+    /// Opens the simulated cluster of a seed.
     Simulate {
-        /// The same seed gives the same history.
+        /// The seed. The same seed gives the same history.
         seed: u64,
+    },
+    /// Opens the simulated cluster of a seed, and does to it again what was done.
+    Replay {
+        /// The seed.
+        seed: u64,
+        /// The steps, in order.
+        steps: Vec<StepState>,
+        /// An event until which it goes on.
+        at: Option<u64>,
     },
     /// Opens the file that is posted beside this message.
     OpenFile {
-        /// Its name, as it is shown.
+        /// The file's name.
         name: String,
     },
-    /// Opens what an address answers.
+    /// Opens the file at an address.
     OpenUrl {
-        /// An absolute address.
+        /// The absolute address.
+        url: String,
+    },
+    /// Opens a file of made-up orders.
+    OpenExample,
+    /// Opens the log of a server, and follows it.
+    Connect {
+        /// The server's absolute address.
         url: String,
     },
     /// Opens a session that the browser keeps.
     Reopen {
-        /// Its name.
+        /// The session's name.
         name: String,
     },
-    /// The sessions that the browser keeps.
+    /// Lists the sessions that the browser keeps.
     Kept,
-    /// A capsule of what is open.
+    /// Makes a capsule of the open log.
     Capsule(SharedPlace),
-    /// Opens a capsule. Nothing of it is dispatched.
+    /// Opens a capsule. Its events are replayed, and no commands are sent.
     OpenCapsule {
-        /// The capsule.
+        /// The bytes of the capsule.
         bytes: Vec<u8>,
     },
-    /// What the engine takes of the computer's memory.
+    /// Returns the memory that the engine takes.
     Memory,
-    /// Lets the engine give up what it can do without when it takes more memory.
+    /// Sets the memory budget of the engine, which drops or spills data to stay within it.
     Budget {
-        /// Than so many bytes.
+        /// The budget in bytes.
         bytes: u64,
     },
     /// Deletes a session that the browser keeps. If it is open, it stays open.
     Forget {
-        /// Its name.
+        /// The session's name.
         name: String,
     },
-    /// Goes on with the file that waits for its mapping.
+    /// Reads the file that waits for its mapping.
     ConfirmMapping(FieldMapping),
-    /// Opens what has come of the file that is being opened. The rest is read into it.
+    /// Shows the events so far of the file that is being opened. The rest is added to them.
     ShowOpening,
-    /// Gives up the file that is being opened; what was open before stays, and so does what has come
-    /// if it is shown already.
+    /// Cancels the file that is being opened. The open log stays, even if it is the events so far
+    /// of that file.
     CancelOpening,
     /// Moves the playhead.
     Seek {
-        /// Where to; beyond the head means the head.
+        /// The position. Beyond the head, it means the head.
         position: u64,
     },
     /// Moves the playhead to the head and keeps it there.
     Follow,
-    /// Moves the playhead to the next event that the filter lets through.
+    /// Moves the playhead to the next or previous event that passes the filter.
     Step {
-        /// Towards the head, else towards the start.
+        /// True for the next event.
         forward: bool,
     },
-    /// Moves the playhead on by what is due after some time.
+    /// Moves the playhead to the next or previous event, whether it passes the filter or not.
+    StepUnfiltered {
+        /// True for the next event.
+        forward: bool,
+    },
+    /// Moves the playhead by the events that are due after some time.
     Play {
-        /// Milliseconds that have passed.
+        /// The time that has passed, in milliseconds.
         elapsed_ms: u32,
-        /// How they become events.
+        /// The speed of playback.
         pace: Pace,
-        /// A position that is not passed.
+        /// The position at which playback stops.
         limit: Option<u64>,
     },
     /// Moves the playhead by recorded time.
     StepTime {
-        /// By so many milliseconds, back if they are negative.
+        /// The time in milliseconds. If it is negative, the playhead moves back.
         milliseconds: i64,
     },
-    /// Looks for a position, one stretch of the way.
+    /// Searches a stretch of the log for a position.
     Find(FindQuery),
-    /// Looks for where a breakpoint stops, one stretch of the way.
+    /// Searches a stretch of the log for positions at which a breakpoint stops.
     Onsets(OnsetQuery),
-    /// Where views set events aside, one stretch of the way.
+    /// Searches a stretch of the log for events that views set aside.
     SetAside {
-        /// The position before the first event that is looked at.
+        /// The position before the first event to look at.
         after: u64,
     },
-    /// Where regions with a log each wrote without knowing of each other, as far as that is known.
+    /// Returns the positions of the known conflicts between regions with a log each.
     Conflicts {
-        /// The position before the first event that is looked at.
+        /// The position before the first event to look at.
         after: u64,
     },
-    /// Why a cell is what it is at the playhead.
+    /// Explains the value of a cell at the playhead.
     Why(WhyQuery),
-    /// What became of a row up to the playhead.
+    /// Returns changes of a row up to the playhead.
     History(HistoryQuery),
-    /// Starts to look for the events that the list shall show.
+    /// Filters the list of events. The worker then searches for the events that pass.
     Filter(Filter),
-    /// Stops looking; what was found stays.
+    /// Stops that search. The events that were found stay in the list.
     StopFilter,
-    /// Some rows of the list of events.
+    /// Returns some rows of the list of events.
     Events {
-        /// The first row's place in the list, from 0.
+        /// The index of the first row, from 0.
         first: u64,
-        /// How many.
+        /// The number of rows.
         count: u32,
     },
-    /// The place in the list of the last event at or before a position.
+    /// Returns the index in the list of the last event at or before a position.
     RowOf {
         /// The position.
         position: u64,
     },
-    /// One event with its data.
+    /// Returns an event with its data.
     Event {
-        /// Where it is.
+        /// The event's position.
         position: u64,
     },
-    /// How dense the events are in stretches of the log.
+    /// Returns the density of the events in stretches of the log.
     Density {
-        /// Where each stretch ends and the next one begins, in order; no more than a few thousand.
+        /// The positions between the stretches, in order. At most a few thousand are used.
         edges: Vec<u64>,
     },
-    /// When the events of the log happened.
+    /// Returns the times of some events.
     Moments {
-        /// From one event to another one, where more shall be told than elsewhere.
+        /// The first and last position of a stretch of which more events are returned.
         closer: Option<(u64, u64)>,
     },
-    /// Events as lines of CloudEvents, one stretch of the way.
+    /// Returns a stretch of the log as lines of CloudEvents.
     Export {
-        /// The first event.
+        /// The position of the first event.
         from: u64,
-        /// The last one; beyond the head means the head.
+        /// The position of the last event. Beyond the head, it means the head.
         to: u64,
     },
-    /// Some rows of a view.
+    /// Returns some rows of a view.
     View(ViewQuery),
-    /// Some rows of a view that differ between two positions.
+    /// Returns a view as a chart.
+    Chart(ChartQuery),
+    /// Returns all rows of a view as a file.
+    Rows(RowsQuery),
+    /// Returns the fields of the open events.
+    Fields,
+    /// Returns some rows of a view that differ between two positions.
     Diff(DiffQuery),
-    /// Makes another future of what is looked at, and looks at that.
+    /// Forks the log or fork that is shown, and shows the new fork.
     Fork(WhatIf),
-    /// Looks at another future, or at the log itself.
+    /// Shows a fork, or the log itself.
     LookAt {
-        /// Its number; none for the log itself.
+        /// The fork's number; none for the log itself.
         fork: Option<u64>,
     },
-    /// Forgets another future and those that were made of it.
+    /// Deletes a fork and those that were made from it.
     Discard {
-        /// Its number.
+        /// The fork's number.
         fork: u64,
     },
-    /// The text of the definitions: of those that views are being built by, if any are.
+    /// Returns the text of the definitions: of those that are being built, if there are any.
     Definitions,
-    /// Begins to build views by other definitions, which take over once they are built.
+    /// Begins to build views from other definitions. They replace the current views once they are
+    /// built.
     Define {
-        /// A definitions file.
+        /// The text of a definitions file.
         text: String,
     },
-    /// Gives up the views that are being built.
+    /// Cancels the views that are being built.
     CancelDefine,
-    /// Begins to build the views by the definitions before.
+    /// Begins to build the views of the previous definitions.
     UndoDefine,
-    /// The records that were refused.
+    /// Returns the records that were refused.
     Refused,
-    /// Sends a command to the leader of the simulated cluster.
+    /// Returns notices about the open events.
+    Noticed,
+    /// Returns the names in the views that no event has.
+    Misspelt,
+    /// Puts the events into the order of their times.
+    OrderByTime,
+    /// Sends a command to the server that is followed, or to the leader of the simulated cluster.
     Dispatch {
-        /// A repeated key is answered with the first result.
+        /// The idempotency key. A command with the same key is carried out only once.
         key: String,
-        /// The stream that decides it.
+        /// The stream.
         stream: String,
-        /// Its type.
+        /// The command's type.
         command_type: String,
-        /// What it says, as JSON text.
+        /// The command's data, as JSON text.
         data: String,
     },
-    /// Makes the cluster that a scenario tells of the source, and lets happen what it says.
+    /// Opens the simulated cluster of a scenario, and plays the scenario.
     Scenario {
         /// A script of the simulator.
         text: String,
     },
-    /// Lets a fault happen in the simulated cluster now, or mends one.
+    /// Carries out a step in the simulated cluster now, such as a fault or a repair.
     Inject {
         /// A step of a script without its time, such as `kill A for 5 s`.
         text: String,
     },
-    /// The script of all that went wrong so far.
+    /// Returns a script of all steps so far.
     Script,
-    /// The simulated cluster as it was when its client had an event as the last one.
+    /// Returns the simulated cluster as it was when its client had an event as the last one.
     ClusterAt {
-        /// The event.
+        /// The event's position.
         position: u64,
-        /// When, in simulated milliseconds; none means when the event came.
+        /// The moment in simulated milliseconds. Without it, the one at which the event arrived.
         at_ms: Option<u64>,
     },
-    /// Something of regions with a log each: of the scenario that is played, if it has some, else of
-    /// some that are simulated beside what is open.
+    /// Returns what happened around the failover that began at a moment, in simulated milliseconds.
+    Incident {
+        /// The moment.
+        at_ms: u64,
+    },
+    /// A request to regions with a log each. They are those of the scenario that is played, if it
+    /// has any, or else regions that are simulated beside the open log.
     Regions(RegionsRequest),
-    /// Begins a study of so many years of each design, in place of one that is under way.
+    /// Begins a study of this many years for each design, otherwise with the usual settings.
     Study {
-        /// From 1 to 10,000.
+        /// The number of years.
         years: u32,
     },
-    /// Gives up the study that is under way; what was found stays.
+    /// Begins a study, which replaces the current one.
+    StudyWith(StudyQuery),
+    /// Cancels the study. The results so far stay.
     CancelStudy,
 }
 
 /// The answer to one request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Reply {
-    /// It is done, or begun; an [`Update`] tells what came of it.
+    /// The request is done, or has begun. In that case, an [`Update`] contains the result.
     Done,
     /// To [`Request::Events`].
     Events(EventPage),
-    /// To [`Request::RowOf`], [`Request::Step`] and the like: the place, when there is one.
+    /// To [`Request::RowOf`], [`Request::Play`], [`Request::Step`] and [`Request::StepTime`]: the
+    /// index or position, if there is one.
     Place(Option<u64>),
     /// To [`Request::Find`].
     Found(Found),
@@ -281,29 +330,42 @@ pub enum Reply {
     Why(WhyPage),
     /// To [`Request::History`].
     History(HistoryPage),
-    /// To [`Request::Event`]: nothing when the log ends before it.
+    /// To [`Request::Event`]; none if there is no such event.
     Event(Option<EventDetail>),
-    /// To [`Request::Density`]: events a second of each stretch, on a logarithmic scale from 0 to 1.
+    /// To [`Request::Density`]: the events per second in each stretch, on a logarithmic scale from
+    /// 0 to 1.
     Density(Vec<f32>),
-    /// To [`Request::Moments`]: positions in order, those that tell the most of where time passed.
+    /// To [`Request::Moments`]: the events in order, chosen to show idle times.
     Moments(Vec<Moment>),
     /// To [`Request::Export`].
     Exported(Exported),
-    /// To [`Request::View`]: nothing when there is no view of that name.
+    /// To [`Request::View`]; none if there is no such view.
     View(Option<ViewPage>),
-    /// To [`Request::Diff`]: nothing when there is no view of that name.
+    /// To [`Request::Chart`]; none if the view has no numbers, or too many rows to draw.
+    Chart(Option<ChartPage>),
+    /// To [`Request::Rows`]; none if there is no such view.
+    Rows(Option<String>),
+    /// To [`Request::Fields`], the most frequent type first.
+    Fields(Vec<TypeFields>),
+    /// To [`Request::Diff`]; none if there is no such view.
     Diff(Option<DiffPage>),
     /// To [`Request::Definitions`].
     Definitions(String),
-    /// To [`Request::Define`], [`Request::Scenario`] and [`Request::Inject`] when the text is not valid:
-    /// why, with the place.
+    /// To [`Request::Define`], [`Request::Scenario`], [`Request::Inject`] and [`Request::Regions`]
+    /// if the text is invalid: the reason, with the place.
     Invalid(String),
-    /// To [`Request::Script`]; none when there is no simulated cluster.
+    /// To [`Request::Script`]; none without a simulated cluster.
     Script(Option<String>),
-    /// To [`Request::ClusterAt`]; none when there is no simulated cluster.
+    /// To [`Request::ClusterAt`]; none without a simulated cluster.
     Cluster(Option<Box<PastCluster>>),
+    /// To [`Request::Incident`]; none if there is no such failover.
+    Incident(Option<IncidentState>),
     /// To [`Request::Refused`].
     Refused(Vec<RefusedRecord>),
+    /// To [`Request::Misspelt`]: a sentence for each name, with the closest one.
+    Misspelt(Vec<String>),
+    /// To [`Request::Noticed`].
+    Noticed(Noticed),
     /// To [`Request::Kept`].
     Kept(KeptSessions),
     /// To [`Request::Capsule`].
@@ -312,115 +374,128 @@ pub enum Reply {
     Memory(MemoryState),
     /// To [`Request::Dispatch`].
     Command(CommandOutcome),
-    /// It cannot be done now: why.
+    /// The request is impossible now, for this reason.
     Impossible(String),
 }
 
-/// What the worker tells the page.
+/// A message of the worker to the page.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Told {
-    /// The answer to a request.
+    /// A reply to a request.
     Reply {
         /// The request's number.
         id: u32,
-        /// The answer.
+        /// The reply.
         reply: Reply,
     },
     /// News.
     Update(Update),
 }
 
-/// News from the worker, unasked.
+/// News from the worker.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Update {
-    /// The worker listens from now on.
+    /// The worker accepts requests from now on.
     Ready,
-    /// What is open and where the playhead stands.
+    /// The open log and its playhead.
     Session(SessionState),
-    /// How far the search for the list has come.
+    /// The progress of the search for the list of events.
     Search(SearchState),
-    /// What regions with a log each show, while somebody looks at it.
+    /// The regions with a log each, while they are watched.
     Regions(ConflictsState),
     /// The study.
     Study(StudyState),
     /// The simulated cluster.
     Cluster(Box<ClusterState>),
-    /// How far the file that is being opened has come; nothing when it is over.
+    /// The connection to the server that is the source.
+    Connection(Box<ConnectionState>),
+    /// The progress of the file that is being opened; none once that is over.
     Opening(Option<OpeningState>),
-    /// The file that is being opened is not CloudEvents: somebody has to say what is what.
+    /// A question about the file that is being opened, which waits for the answer.
     Mapping(MappingQuestion),
-    /// The file could not be opened, or not be read to its end. What is open stays open.
+    /// The file could not be opened, or not be read to its end. The open log stays.
     OpeningFailed {
         /// The file's name.
         name: String,
-        /// Why, in a sentence.
+        /// The reason, as a sentence.
         reason: String,
-        /// Whether what had come of it is what is open.
+        /// True if the events so far are shown.
         is_shown: bool,
     },
     /// A capsule was opened.
     Capsule(OpenedCapsule),
-    /// The worker has panicked and answers no more.
+    /// The worker has panicked. It does not answer any more.
     Crashed {
         /// The panic's message.
         message: String,
     },
 }
 
-/// Where the open events come from.
+/// The source of the open events.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Source {
-    /// The simulated cluster.
+    /// The simulated cluster of a seed.
     Simulation {
-        /// Its seed.
+        /// The seed.
         seed: u64,
     },
     /// The simulated cluster of a scenario.
     Scenario {
-        /// Its script.
+        /// The scenario's script.
         text: String,
+    },
+    /// A server.
+    Server {
+        /// The server's address.
+        url: String,
     },
     /// A file.
     File {
-        /// Its name.
+        /// The file's name.
         name: String,
-        /// Its address, when it was opened from one.
+        /// The file's address, if it was opened from one.
         url: Option<String>,
     },
 }
 
 impl Source {
-    /// Whether it is a simulated cluster, which goes on by itself and takes commands.
+    /// Returns true if it is a simulated cluster.
     pub const fn is_simulated(&self) -> bool {
         matches!(self, Self::Simulation { .. } | Self::Scenario { .. })
     }
 
-    /// What a scenario is about, in a line.
+    /// Returns true if it adds events by itself and accepts commands, as a server or a simulated
+    /// cluster does.
+    pub const fn goes_on(&self) -> bool {
+        self.is_simulated() || matches!(self, Self::Server { .. })
+    }
+
+    /// Returns the title of a scenario: its first line, if that is a comment.
     pub fn title(text: &str) -> &str {
         let about = text.lines().next().and_then(|line| line.strip_prefix('#'));
         about.map_or("a scenario", str::trim)
     }
 }
 
-/// What is open and where the playhead stands.
+/// The open log and its playhead.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SessionState {
-    /// Where the events come from.
+    /// The source of the events.
     pub source: Source,
-    /// The position of the snapshot that the views went on from: the events up to it are not there. 0
-    /// where all are.
+    /// The position of the snapshot from which the log goes on, without the events up to it; 0 if
+    /// the log has all events.
     pub base: u64,
     /// The last position.
     pub head: u64,
-    /// The playhead: what the views are true at.
+    /// The position of the playhead, which the views reflect.
     pub position: u64,
-    /// Whether the playhead stays at the head.
+    /// True if the playhead stays at the head.
     pub is_following: bool,
     /// The type of the event at the playhead.
     pub event_type: Option<String>,
     /// The time of the event at the playhead, in milliseconds since 1970.
     pub time_ms: Option<i64>,
-    /// Milliseconds from the event before to the one at the playhead.
+    /// The time between the previous event and the one at the playhead, in milliseconds.
     pub gap_ms: Option<i64>,
     /// The epoch at the playhead.
     pub epoch: u64,
@@ -428,55 +503,57 @@ pub struct SessionState {
     pub digest: String,
     /// The views, in the order of their definitions.
     pub views: Vec<ViewSummary>,
-    /// The event types, most frequent first.
+    /// The event types, the most frequent first.
     pub types: Vec<TypeCount>,
-    /// How many streams there are.
+    /// The number of streams.
     pub streams: u64,
-    /// What became of the records that were read.
+    /// The numbers of accepted, repeated and refused records.
     pub intake: IntakeState,
-    /// Grows whenever the views are defined anew, or another source or another future is looked at.
+    /// A number that grows whenever other views, another source or another fork are shown.
     pub generation: u32,
-    /// Grows whenever events were taken back: the same position may be another event.
+    /// A number that grows whenever events were removed, since a position may then mean another
+    /// event.
     pub rewinds: u32,
-    /// How far views that are being built have come, if any are.
+    /// The progress of the views that are being built, if there are any.
     pub building: Option<BuildingState>,
-    /// Whether there are definitions from before to go back to.
+    /// True if there are previous definitions to return to.
     pub can_go_back: bool,
-    /// Whether it will be there again.
+    /// Tells if the browser keeps the session.
     pub keeping: Keeping,
-    /// The future that is looked at; none is the log itself.
+    /// The fork that is shown; none for the log itself.
     pub fork: Option<u64>,
-    /// The other futures, each after the one that it was made of.
+    /// The forks, each after the one from which it was made.
     pub forks: Vec<ForkState>,
 }
 
-/// How far views that are being built have come.
+/// The progress of views that are being built.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BuildingState {
-    /// Events that are folded.
+    /// The number of events that are folded.
     pub done: u64,
-    /// Events to fold.
+    /// The number of events to fold.
     pub total: u64,
 }
 
-/// An event type and how often it occurs in the open log.
+/// An event type and its frequency.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TypeCount {
     /// The type.
     pub name: String,
-    /// How many events have it.
+    /// The number of events of this type.
     pub count: u64,
 }
 
-/// What became of the records that were read.
+/// The numbers of accepted, repeated and refused records.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IntakeState {
-    /// Recorded as events.
+    /// The number of records that became events.
     pub accepted: u64,
-    /// Dropped, since an event of the same source and id was there.
+    /// The number of records that were dropped because the log has an event with their source and
+    /// id.
     pub duplicates: u64,
-    /// Not readable as an event.
+    /// The number of records that cannot be read as events.
     pub refused: u64,
-    /// Places where the numbers that the records carry leave some out or step back.
+    /// The number of gaps and backward steps in the records' own sequence numbers.
     pub gaps: u64,
 }

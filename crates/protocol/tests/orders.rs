@@ -1,4 +1,4 @@
-//! The views of the order domain: declared, written in Rust, and computed here in the plainest way.
+//! The views of the order domain: declared, written in Rust, and computed here in the simplest way.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
@@ -12,7 +12,7 @@ use everview_protocol::definitions;
 
 const EVENTS: usize = 5_000;
 
-/// What is known of an order, in the order of the columns of the view `orders`.
+/// An order, with the columns of the view `orders`.
 #[derive(Clone)]
 struct Naive {
     customer: String,
@@ -62,7 +62,7 @@ fn naive_orders(engine: &Engine) -> BTreeMap<String, Naive> {
     orders
 }
 
-/// Orders and cents by a part of those that are paid.
+/// Returns the number and the total in cents of the paid orders, by a part of the order.
 fn revenue(
     orders: &BTreeMap<String, Naive>,
     by: impl Fn(&Naive) -> &str,
@@ -85,7 +85,7 @@ fn text(text: &str) -> Value {
 }
 
 #[track_caller]
-fn are_as_computed(engine: &Engine) {
+fn require_computed_rows(engine: &Engine) {
     let orders = naive_orders(engine);
     let row = |(subject, order): (&String, &Naive)| {
         vec![
@@ -124,10 +124,10 @@ fn are_as_computed(engine: &Engine) {
 fn the_declared_views_are_what_a_plain_computation_gives_at_every_position() {
     let mut engine = engine();
     engine.define(&declared()).unwrap();
-    are_as_computed(&engine);
+    require_computed_rows(&engine);
     for position in [0, 1, 2, 17, 4_000, 1_234, 4_999, 1, 5_000] {
         engine.seek(Position::new(position));
-        are_as_computed(&engine);
+        require_computed_rows(&engine);
     }
 }
 

@@ -1,4 +1,4 @@
-//! What a definitions file may say, read from its tree.
+//! Reads definitions from the tree of a file.
 
 use everview_core::{
     Append, Clause, ColumnDefinition, ColumnType, Definitions, IndexDefinition, Retain,
@@ -11,8 +11,25 @@ use super::{span, upcaster};
 const VIEW: [&str; 8] = ["key", "each", "columns", "on", "retain", "sql", "indexes", "unique"];
 const CLAUSE: [&str; 7] = ["when", "set", "add", "max", "min", "append", "delete"];
 
+/// The newest version of definitions files. Each version up to it keeps its own reader, so that
+/// files of earlier releases can still be read.
+const VERSION: u64 = 1;
+
+/// Reads a file by its `version`, which is 1 if the file has none.
 pub(super) fn definitions(file: &Node<'_>) -> Result<Definitions, Wrong> {
-    let file = file.fields(&["views", "upcasters"])?;
+    let Some(version) = file.member("version") else { return version_1(file) };
+    match version.count("a version such as 1")? {
+        1 => version_1(file),
+        found if found > VERSION => Err(version.wrong(format!(
+            "the file is of version {found}, and this Everview reads no newer one than version \
+             {VERSION}: update Everview"
+        ))),
+        found => Err(version.wrong(format!("there is no version {found}, the first is 1"))),
+    }
+}
+
+fn version_1(file: &Node<'_>) -> Result<Definitions, Wrong> {
+    let file = file.fields(&["views", "upcasters", "version"])?;
     let mut definitions = Definitions::default();
     for (name, node) in file.need("views")?.entries()? {
         let fields = node.fields(&VIEW)?;
@@ -92,15 +109,15 @@ fn column_type(node: &Node<'_>) -> Result<ColumnType, Wrong> {
     })
 }
 
-/// A constant expression; integers and booleans may do without quotes. A number with a fraction may
-/// not: JSON and TOML have it as one that is rounded.
+/// Reads a constant expression. Integers and booleans need no quotes. Decimals do, since JSON and
+/// TOML would round them.
 fn constant(node: &Node<'_>) -> Result<String, Wrong> {
     let expected = "a constant: an expression in quotes, an integer, true or false";
     let text = node.as_str().map(str::to_owned);
     text.or_else(|| node.as_plain()).ok_or_else(|| node.unlike(expected))
 }
 
-/// What the events of each type do: one clause, or several in order.
+/// Reads the clauses of each event type: one clause, or several in order.
 fn clauses(node: &Node<'_>) -> Result<Vec<(String, Clause)>, Wrong> {
     let mut clauses = Vec::new();
     for (event_types, node) in node.entries()? {
@@ -111,10 +128,27 @@ fn clauses(node: &Node<'_>) -> Result<Vec<(String, Clause)>, Wrong> {
             None => return Err(node.unlike("a clause or a list of clauses")),
         };
         for node in nodes {
+            check_dots(event_types, node)?;
             clauses.push((event_types.to_owned(), clause(node.fields(&CLAUSE)?)?));
         }
     }
     Ok(clauses)
+}
+
+/// Returns an error if an event type with dots lacks quotes. TOML reads it as nested tables.
+fn check_dots(event_type: &str, node: &Node<'_>) -> Result<(), Wrong> {
+    let (mut name, mut inner) = (event_type.to_owned(), node);
+    while let Some((part, next)) = inner.entries().ok().and_then(|mut entries| entries.next())
+        && !CLAUSE.contains(&part)
+        && next.is_table()
+    {
+        name = format!("{name}.{part}");
+        inner = next;
+    }
+    if name == event_type || !CLAUSE.iter().any(|field| inner.member(field).is_some()) {
+        return Ok(());
+    }
+    Err(node.wrong(format!("an event type with dots is written in quotes: on.\"{name}\"")))
 }
 
 fn clause(fields: Fields<'_, '_>) -> Result<Clause, Wrong> {

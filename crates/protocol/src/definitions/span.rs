@@ -1,4 +1,4 @@
-//! Spans of time as people write them: `30 days`.
+//! Durations as text, such as `30 days`.
 
 use core::time::Duration;
 
@@ -18,7 +18,7 @@ pub(super) fn parse(text: &str) -> Result<Duration, String> {
     Ok(Duration::from_secs(seconds))
 }
 
-/// Writes a span in the largest unit that it is a whole number of.
+/// Writes a duration in the largest unit that divides it.
 pub(super) fn write(span: Duration) -> String {
     let seconds = span.as_secs();
     let fits = |(_, unit): &&(&str, u64)| seconds.is_multiple_of(*unit);

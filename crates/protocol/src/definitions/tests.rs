@@ -103,6 +103,25 @@ fn toml_and_json_of_the_same_shape_mean_the_same() {
 }
 
 #[test]
+fn a_file_may_say_its_version_and_a_newer_one_is_refused() {
+    assert_eq!(parse(&format!("version = 1\n{TOML}")), Ok(expected()));
+    assert_eq!(parse(&JSON.replacen('{', "{\"version\": 1,", 1)), Ok(expected()));
+    let newer = "the file is of version 2, and this Everview reads no newer one than version 1: \
+                 update Everview";
+    let toml = "version = 2\n[things.that.are.not]\nthere = \"yet\"\n";
+    assert_eq!(refusal(toml), format!("line 1, column 11: {newer}"));
+    assert_eq!(refusal(r#"{"views":{},"version":2}"#), format!("line 1, column 23: {newer}"));
+    assert_eq!(
+        refusal("version = 0\nviews = {}"),
+        "line 1, column 11: there is no version 0, the first is 1"
+    );
+    assert_eq!(
+        refusal("version = '1'\nviews = {}"),
+        "line 1, column 11: invalid type: string \"1\", expected a version such as 1"
+    );
+}
+
+#[test]
 fn columns_stay_in_the_order_written() {
     let file = "[views.v]\nkey = 'subject'\n[views.v.on.E]\nset = { z = '1', a = '2', m = '3' }\n";
     let ViewDefinition::Table(table) = &parse(file).unwrap().views[0].1 else {
@@ -175,7 +194,7 @@ fn everything_that_a_table_view_can_say_is_read_and_written() {
 }
 
 #[test]
-fn what_belongs_to_a_table_view_is_refused_in_a_query() {
+fn fields_of_a_table_view_are_refused_in_a_query() {
     assert_eq!(
         refusal("[views.v]\nsql = 'SELECT 1'\neach = 'data.items'\n"),
         "views.v: `each` belongs to `key` and `on`, not to `sql`"
@@ -187,7 +206,7 @@ fn what_belongs_to_a_table_view_is_refused_in_a_query() {
 }
 
 #[test]
-fn what_is_wrong_in_a_clause_or_a_column_is_refused_with_its_line() {
+fn an_invalid_clause_or_column_is_refused_with_its_line() {
     let on = |text: &str| refusal(&format!("[views.v]\nkey = 'id'\n{text}"));
     assert_eq!(
         on("[views.v.on.E]\nupdate = { a = '1' }\n"),
@@ -236,7 +255,8 @@ fn an_unknown_field_is_refused_with_its_line() {
     );
     assert_eq!(
         refusal("{\n\"view\": {}}"),
-        "line 2, column 1: unknown field `view`, expected `views` or `upcasters`"
+        "line 2, column 1: unknown field `view`, expected one of `views`, `upcasters`, \
+         `version`"
     );
 }
 
@@ -253,7 +273,7 @@ fn a_value_of_the_wrong_kind_is_refused_with_its_line() {
 }
 
 #[test]
-fn what_cannot_be_retained_or_split_is_refused_with_its_place() {
+fn an_invalid_retain_or_split_is_refused_with_its_place() {
     let retain = |retain: &str| {
         refusal(&format!("[views.v]\nkey = 'id'\nretain = {{ {retain} }}\n[views.v.on.E]\n"))
     };
@@ -273,7 +293,7 @@ fn what_cannot_be_retained_or_split_is_refused_with_its_place() {
     );
     assert_eq!(
         refusal("[views]\n[upcasters.A]\nto = 'B'\nsplit = { x = { by = '', into = ['y'] } }\n"),
-        "upcasters.A.split.x.by: expected what stands between the parts"
+        "upcasters.A.split.x.by: expected the text between the parts"
     );
 }
 
@@ -404,7 +424,7 @@ fn any_upcaster() -> impl Strategy<Value = Upcaster> {
     )
 }
 
-/// Columns of indexes, those that are unique last.
+/// The columns of indexes. Unique ones come last.
 fn any_indexes() -> impl Strategy<Value = Vec<(bool, Vec<String>)>> {
     let columns = prop::collection::vec(any_name(), 1..3);
     let index = (any::<bool>(), columns);

@@ -1,4 +1,4 @@
-//! A definitions file as a tree, whether it is TOML or JSON: values that know where they stand.
+//! A definitions file as a tree, read from TOML or JSON. Each value knows its place in the text.
 
 mod json;
 mod toml;
@@ -7,7 +7,7 @@ use std::borrow::Cow;
 
 use super::DefinitionsError;
 
-/// A value and where it begins: bytes from the start of the text.
+/// A value, and its offset in the text in bytes.
 #[derive(Debug)]
 pub(crate) struct Node<'t> {
     at: usize,
@@ -20,7 +20,7 @@ enum Value<'t> {
     Bool(bool),
     Integer(i64),
     Text(Cow<'t, str>),
-    /// What no definition has, such as a float or a date: its kind and how it is written.
+    /// A value that no definition has, such as a float or a date: its type and its text.
     Other(&'static str, Cow<'t, str>),
     List(Vec<Node<'t>>),
     Table(Table<'t>),
@@ -32,16 +32,16 @@ struct Table<'t> {
     entries: Vec<(Name<'t>, Node<'t>)>,
 }
 
-/// What TOML lets a table be extended by depends on how it came to be.
+/// The way in which a table was written. TOML allows additions to it accordingly.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Form {
-    /// Written whole, in braces.
+    /// In braces, as a whole.
     Inline,
-    /// By a header.
+    /// With a header.
     Header,
     /// As a part of a longer header.
     Implicit,
-    /// By a key with dots.
+    /// With a key that has dots.
     Dotted,
 }
 
@@ -51,21 +51,21 @@ struct Name<'t> {
     text: Cow<'t, str>,
 }
 
-/// What is wrong, before it is known in which line that is.
+/// An error whose line is not known yet.
 #[derive(Debug)]
 pub(crate) enum Wrong {
-    /// Something in the text.
+    /// An error at a place in the text.
     Shape {
-        /// Bytes before it.
+        /// The offset in bytes.
         at: usize,
-        /// What was expected and what was found.
+        /// The expected and the found text.
         problem: String,
     },
-    /// A part that can be read.
+    /// An error in a part that was read.
     Meaning {
         /// The part, such as `views.orders`.
         place: String,
-        /// What is wrong with it.
+        /// The problem.
         problem: String,
     },
 }
@@ -79,7 +79,7 @@ impl Wrong {
         Self::Meaning { place, problem: problem.into() }
     }
 
-    /// The error with its line in the text.
+    /// Returns the error with its line in the text.
     pub(crate) fn within(self, text: &str) -> DefinitionsError {
         match self {
             Self::Meaning { place, problem } => DefinitionsError::Meaning { place, problem },
@@ -96,8 +96,8 @@ impl Wrong {
     }
 }
 
-/// Reads what JavaScript made of an object, and gives what is wrong with it without its place, which
-/// nobody sees.
+/// Reads an object that JavaScript turned into JSON. The error has no place, because no user sees
+/// that text.
 #[cfg(feature = "javascript")]
 pub(crate) fn from_json<T>(
     text: &str,
@@ -108,18 +108,18 @@ pub(crate) fn from_json<T>(
     })
 }
 
-/// Reads a text: as JSON if the first character that is not blank is `{`, else as TOML.
+/// Reads a text as JSON if the first character that is not blank is `{`, otherwise as TOML.
 pub(crate) fn read(text: &str) -> Result<Node<'_>, Wrong> {
     if text.trim_start().starts_with('{') { json::read(text) } else { toml::read(text) }
 }
 
 impl<'t> Node<'t> {
-    /// An error at this place.
+    /// Returns an error at this place.
     pub(crate) fn wrong(&self, problem: impl Into<String>) -> Wrong {
         Wrong::at(self.at, problem)
     }
 
-    /// The error that this is something else than was expected.
+    /// Returns the error for another type than was expected.
     pub(crate) fn unlike(&self, expected: &str) -> Wrong {
         let found = match &self.value {
             Value::Null => "null".to_owned(),
@@ -137,7 +137,7 @@ impl<'t> Node<'t> {
         if let Value::Text(text) = &self.value { Some(text) } else { None }
     }
 
-    /// An integer or a boolean, as it is written.
+    /// Returns an integer or a boolean as it is written.
     pub(crate) fn as_plain(&self) -> Option<String> {
         match &self.value {
             Value::Integer(number) => Some(number.to_string()),
@@ -162,7 +162,7 @@ impl<'t> Node<'t> {
         if let Value::Bool(truth) = self.value { Ok(truth) } else { Err(self.unlike("a boolean")) }
     }
 
-    /// A whole number that fits.
+    /// Returns an integer, if it fits.
     pub(crate) fn count<N: TryFrom<i64>>(&self, expected: &str) -> Result<N, Wrong> {
         let Value::Integer(number) = self.value else { return Err(self.unlike(expected)) };
         let wrong = || format!("invalid value: integer `{number}`, expected {expected}");
@@ -177,7 +177,7 @@ impl<'t> Node<'t> {
         self.list()?.iter().map(Self::text).collect()
     }
 
-    /// One text, or a list of them.
+    /// Returns a list of texts. A single text counts as a list of one.
     pub(crate) fn one_or_list(&self) -> Result<Vec<String>, Wrong> {
         match &self.value {
             Value::Text(text) => Ok(vec![text.clone().into_owned()]),
@@ -186,7 +186,7 @@ impl<'t> Node<'t> {
         }
     }
 
-    /// Names of the writer's own and what they stand for, in the order written.
+    /// Returns names that the user chose, with their values and in the order of the file.
     pub(crate) fn entries(&self) -> Result<impl Iterator<Item = (&str, &Node<'t>)>, Wrong> {
         let Value::Table(table) = &self.value else { return Err(self.unlike("a table of names")) };
         if let Some((name, _)) = table.entries.iter().find(|(name, _)| name.text.is_empty()) {
@@ -195,17 +195,23 @@ impl<'t> Node<'t> {
         Ok(table.entries.iter().map(|(name, node)| (&*name.text, node)))
     }
 
-    /// Names and texts.
     pub(crate) fn pairs(&self) -> Result<Vec<(String, String)>, Wrong> {
         self.entries()?.map(|(name, node)| Ok((name.to_owned(), node.text()?))).collect()
     }
 
-    /// The fields of a table that has no others than these.
+    /// Returns a field of a table that may have any others. Null counts as missing.
+    pub(crate) fn member(&self, field: &str) -> Option<&Self> {
+        let Value::Table(table) = &self.value else { return None };
+        let (_, node) = table.entries.iter().find(|(name, _)| name.text == field)?;
+        (!matches!(node.value, Value::Null)).then_some(node)
+    }
+
+    /// Returns the fields of a table. It is an error if there are others than the known ones.
     pub(crate) fn fields(&self, known: &[&str]) -> Result<Fields<'_, 't>, Wrong> {
         let Value::Table(table) = &self.value else { return Err(self.unlike("a table")) };
         let unknown = |(name, _): &&(Name<'_>, _)| !known.contains(&&*name.text);
         let Some((name, _)) = table.entries.iter().find(unknown) else {
-            return Ok(Fields { node: self, entries: &table.entries });
+            return Ok(Fields { node: self });
         };
         let quoted: Vec<_> = known.iter().map(|known| format!("`{known}`")).collect();
         let expected = match &quoted[..] {
@@ -221,14 +227,12 @@ impl<'t> Node<'t> {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Fields<'n, 't> {
     node: &'n Node<'t>,
-    entries: &'n [(Name<'t>, Node<'t>)],
 }
 
 impl<'n, 't> Fields<'n, 't> {
-    /// A field that may be missing; null is as good as missing.
+    /// Returns a field, if there is one. Null counts as missing.
     pub(crate) fn get(self, field: &str) -> Option<&'n Node<'t>> {
-        let (_, node) = self.entries.iter().find(|(name, _)| name.text == field)?;
-        (!matches!(node.value, Value::Null)).then_some(node)
+        self.node.member(field)
     }
 
     pub(crate) fn need(self, field: &str) -> Result<&'n Node<'t>, Wrong> {
@@ -239,7 +243,7 @@ impl<'n, 't> Fields<'n, 't> {
         self.get(field).map(Node::text).transpose()
     }
 
-    /// Names and texts; none if the field is missing.
+    /// Returns names with their texts, or none if the field is missing.
     pub(crate) fn pairs(self, field: &str) -> Result<Vec<(String, String)>, Wrong> {
         self.get(field).map_or_else(|| Ok(Vec::new()), Node::pairs)
     }

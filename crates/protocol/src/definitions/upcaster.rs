@@ -1,4 +1,4 @@
-//! The part of a definitions file that says how old versions of events are lifted.
+//! The part of a definitions file with the upcasters.
 
 use everview_core::{Split, Upcaster};
 use toml_writer::{ToTomlKey as _, ToTomlValue as _};
@@ -28,7 +28,7 @@ fn splits(place: &str, node: &Node<'_>) -> Result<Vec<(String, Split)>, Wrong> {
         let (by, into) = (fields.need("by")?.text()?, fields.need("into")?.texts()?);
         let wrong = |part, problem| Err(Wrong::meaning(format!("{place}.{field}.{part}"), problem));
         match (&*by, &*into) {
-            ("", _) => wrong("by", "expected what stands between the parts"),
+            ("", _) => wrong("by", "expected the text between the parts"),
             (_, []) => wrong("into", "expected the names of the parts"),
             _ => Ok((field.to_owned(), Split { by, into })),
         }

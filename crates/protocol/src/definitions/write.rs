@@ -1,4 +1,4 @@
-//! Writing definitions as the TOML a person would have written.
+//! Writes definitions as TOML, in the way a person would.
 
 use everview_core::{
     Append, Clause, ColumnDefinition, Definitions, IndexDefinition, Retain, TableDefinition,
@@ -8,7 +8,7 @@ use toml_writer::{ToTomlKey as _, ToTomlValue as _};
 
 use super::{span, upcaster};
 
-/// An inline table longer than this is written as one line for each of its entries.
+/// The longest inline table. A longer one gets a line for each of its entries.
 const LONGEST_LINE: usize = 100;
 
 /// Writes definitions as a definitions file. Reading it gives the same definitions.
@@ -36,7 +36,7 @@ pub fn to_toml(definitions: &Definitions) -> String {
     lines.join("\n")
 }
 
-/// The lines of a view's indexes, which stand after its key or its query.
+/// Returns the lines for a view's indexes, which come after its key or query.
 fn write_indexes<'d>(indexes: impl Iterator<Item = &'d IndexDefinition>) -> Vec<String> {
     let (unique, plain): (Vec<_>, Vec<_>) = indexes.partition(|index| index.is_unique);
     let index = |index: &&IndexDefinition| one_or_list(&index.columns);
@@ -89,7 +89,7 @@ fn column((name, definition): &(String, ColumnDefinition)) -> String {
     format!("{} = {fields}", name.to_toml_key())
 }
 
-/// Integers and booleans need no quotes.
+/// Returns a constant. Integers and booleans need no quotes.
 fn constant(text: &str) -> String {
     let is_plain = text.parse::<i64>().is_ok_and(|number| number.to_string() == text);
     if is_plain || matches!(text, "true" | "false") {
@@ -128,7 +128,7 @@ fn write_clause(clause: &Clause, lines: &mut Vec<String>) {
     }
 }
 
-/// Columns or fields with texts.
+/// Writes columns or fields with their texts.
 pub(super) fn write_texts(field: &str, texts: &[(String, String)], lines: &mut Vec<String>) {
     write_columns(field, texts.iter().map(|(name, text)| (name, text.to_toml_value())), lines);
 }

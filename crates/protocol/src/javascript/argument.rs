@@ -1,9 +1,11 @@
-//! What JavaScript gives as an argument: an object, which arrives as its JSON.
+//! Reads objects that JavaScript passes as arguments. They arrive as JSON.
+
+use everview_core::TimeFormat;
 
 use super::{Format, Index, Mapping, Query, ReadOptions};
 use crate::definitions::tree::{self, Node, Wrong};
 
-/// An argument of another shape than its type says.
+/// The error for an argument that does not have its declared type.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{problem}")]
 pub struct ArgumentError {
@@ -30,7 +32,7 @@ impl Query {
     ///
     /// # Errors
     ///
-    /// [`ArgumentError`] if it has another shape.
+    /// Returns [`ArgumentError`] if it has another shape.
     pub fn from_json(json: &str) -> Result<Self, ArgumentError> {
         read(json, |node| {
             let fields = node.fields(&["view", "where", "orderBy", "limit", "after"])?;
@@ -57,7 +59,7 @@ impl Index {
     ///
     /// # Errors
     ///
-    /// [`ArgumentError`] if it has another shape.
+    /// Returns [`ArgumentError`] if it has another shape.
     pub fn from_json(json: &str) -> Result<Self, ArgumentError> {
         read(json, |node| {
             let fields = node.fields(&["view", "columns", "unique"])?;
@@ -71,7 +73,7 @@ impl Index {
 }
 
 impl ReadOptions {
-    /// Reads what is known of an input.
+    /// Reads the options of an input, except those of [`InputForm`].
     ///
     /// ```
     /// use everview_protocol::javascript::{Format, ReadOptions};
@@ -83,15 +85,53 @@ impl ReadOptions {
     ///
     /// # Errors
     ///
-    /// [`ArgumentError`] if it has another shape.
+    /// Returns [`ArgumentError`] if it has another shape.
     pub fn from_json(json: &str) -> Result<Self, ArgumentError> {
         read(json, |node| {
-            let fields = node.fields(&["name", "format", "mapping"])?;
+            let fields = node.fields(&KNOWN_OF_INPUT)?;
             Ok(Self {
                 name: fields.text("name")?,
                 format: fields.get("format").map(format).transpose()?,
                 mapping: fields.get("mapping").map(mapping).transpose()?,
             })
+        })
+    }
+}
+
+/// The options of an input. The last one is in [`InputForm`], the others are in [`ReadOptions`].
+const KNOWN_OF_INPUT: [&str; 4] = ["name", "format", "mapping", "timeFormat"];
+
+/// The options for values that can be read in several ways. In JavaScript they are part of
+/// [`ReadOptions`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct InputForm {
+    /// The format of the times (`timeFormat`).
+    pub time_format: Option<TimeFormat>,
+}
+
+impl InputForm {
+    /// Reads these from the options of an input.
+    ///
+    /// ```
+    /// use everview_protocol::javascript::InputForm;
+    ///
+    /// let form = InputForm::from_json(r#"{"name": "/log", "timeFormat": "day-first"}"#)?;
+    /// assert_eq!(form.time_format.unwrap().to_string(), "day-first");
+    /// # Ok::<(), everview_protocol::javascript::ArgumentError>(())
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ArgumentError`] if the options have another shape.
+    pub fn from_json(json: &str) -> Result<Self, ArgumentError> {
+        read(json, |node| {
+            let fields = node.fields(&KNOWN_OF_INPUT)?;
+            let time_format = |node: &Node<'_>| {
+                let text = node.text()?;
+                text.parse::<TimeFormat>().map_err(|error| node.wrong(error.to_string()))
+            };
+            Ok(Self { time_format: fields.get("timeFormat").map(time_format).transpose()? })
         })
     }
 }
@@ -125,7 +165,7 @@ fn mapping(node: &Node<'_>) -> Result<Mapping, Wrong> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Mapping, Query, ReadOptions};
+    use super::{InputForm, Mapping, Query, ReadOptions};
 
     #[test]
     fn an_argument_of_another_shape_is_refused() {
@@ -142,10 +182,12 @@ mod tests {
             options.to_string(),
             "unknown format `xml`, expected one of `ndjson`, `json-array`, `csv`"
         );
+        let form = InputForm::from_json(r#"{"timeFormat": "british"}"#).unwrap_err().to_string();
+        assert!(form.ends_with("found `british`"), "{form}");
     }
 
     #[test]
-    fn what_rust_writes_is_read_back() {
+    fn options_that_rust_writes_are_read_back() {
         let mapping = Mapping { r#type: Some("kind".to_owned()), ..Mapping::default() };
         let options = ReadOptions { mapping: Some(mapping), ..ReadOptions::default() };
         let json = serde_json::to_string(&options).unwrap();

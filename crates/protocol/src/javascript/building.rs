@@ -1,16 +1,16 @@
-//! Views that are built beside those that answer.
+//! Views that are built while others answer.
 
 use everview_core as core;
 use serde::{Deserialize, Serialize};
 use tsify::Tsify;
 
-/// How far views that are being built have come.
+/// The progress of views that are being built.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Progress {
-    /// Events that are folded.
+    /// The number of events that are folded.
     pub done: u64,
-    /// Events to fold. With all of them done, the new views are those that answer.
+    /// The number of events to fold. When all are done, the new views replace the old ones.
     pub total: u64,
 }
 
@@ -22,24 +22,24 @@ pub struct Quarantined {
     pub position: u64,
     /// The view.
     pub view: String,
-    /// Why.
+    /// The reason.
     pub error: String,
-    /// The position of the refused event of the same key that it waits behind; without one, the
-    /// view refused the event itself.
+    /// The position of the refused event of the same key that it waits behind. It is missing if the
+    /// view refused this event itself.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub behind: Option<u64>,
 }
 
-/// What other definitions would make of the events that are set aside.
+/// The events whose quarantine other definitions would change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Rehearsal {
-    /// Events set aside now that the views would take in, as far as they are kept.
+    /// The events that are set aside now and that the views would accept, as far as they are kept.
     pub mended: Vec<Quarantined>,
-    /// Events that the views would set aside, as far as they would be kept.
+    /// The events that the views would set aside, as far as they would be kept.
     pub refused: Vec<Quarantined>,
-    /// How many those are altogether.
+    /// The number of all events that the views would set aside.
     pub refused_count: u64,
 }
 

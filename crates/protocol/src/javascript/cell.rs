@@ -1,4 +1,4 @@
-//! A value of a row as JavaScript has values.
+//! The value of a cell as a JavaScript value.
 
 use std::fmt;
 
@@ -7,12 +7,12 @@ use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use tsify::Tsify;
 
-/// The largest integer up to which JavaScript's numbers are exact.
+/// The largest integer up to which JavaScript numbers are exact.
 const MAX_SAFE_INTEGER: i64 = (1 << 53) - 1;
 
-/// A value of a row. Nothing is rounded on the way: an integer is a `number` as long as that is
-/// exact and a `bigint` beyond, and a decimal is a `number` where the number prints the same digits,
-/// as it does with up to 15 of them, and else a `string`.
+/// A value of a row. It is never rounded. An integer is a `number` if that is exact, otherwise a
+/// `bigint`. A decimal is a `number` if that prints the same digits, as with up to 15 of them,
+/// otherwise a `string`.
 #[derive(Debug, Clone, PartialEq, Eq, Tsify)]
 #[tsify(missing_as_null, type = "null | boolean | number | bigint | string")]
 pub struct Cell(pub Value);
@@ -24,7 +24,7 @@ impl From<&Value> for Cell {
 }
 
 impl Cell {
-    /// Whether JavaScript's numbers hold an integer exactly.
+    /// Returns true if a JavaScript number holds the integer exactly.
     pub const fn is_safe(integer: i64) -> bool {
         integer.unsigned_abs() <= MAX_SAFE_INTEGER.unsigned_abs()
     }
@@ -36,7 +36,7 @@ impl Serialize for Cell {
             Value::Null => serializer.serialize_unit(),
             Value::Bool(truth) => serializer.serialize_bool(*truth),
             Value::Int(number) if Self::is_safe(*number) => serializer.serialize_i64(*number),
-            // What is written as 128 bits becomes a bigint.
+            // A value of 128 bits becomes a bigint.
             Value::Int(number) => serializer.serialize_i128(i128::from(*number)),
             Value::Decimal(number) => match exact_float(*number) {
                 Some(float) => serializer.serialize_f64(float),
@@ -47,15 +47,15 @@ impl Serialize for Cell {
     }
 }
 
-/// The float that prints as the same digits: the nearest one, unless the next number of as many
-/// digits has the same.
+/// Returns the float that prints the same digits. There is none if the next decimal with as many
+/// digits has the same nearest float.
 #[expect(clippy::cast_precision_loss, reason = "both are below 2^53, or a power of ten")]
 fn exact_float(number: Decimal) -> Option<f64> {
     let mantissa = i64::try_from(number.mantissa()).ok()?;
-    if mantissa.unsigned_abs() >= MAX_SAFE_INTEGER.unsigned_abs() {
+    if mantissa.unsigned_abs() >= MAX_SAFE_INTEGER.unsigned_abs() || number.exponent() > 0 {
         return None;
     }
-    // Both are exact, so the quotient is the nearest float there is.
+    // Both are exact, so the quotient is the float nearest to the number.
     let float = |mantissa: i64| mantissa as f64 / 10_i64.pow(number.scale()) as f64;
     let nearest = float(mantissa);
     (float(mantissa - 1) < nearest && nearest < float(mantissa + 1)).then_some(nearest)
@@ -116,7 +116,7 @@ mod tests {
     use super::{Cell, exact_float};
 
     #[test]
-    fn a_number_crosses_exactly_or_as_its_digits() {
+    fn a_number_that_is_not_exact_becomes_a_text_with_its_digits() {
         let decimal = |text: &str| Value::Decimal(text.parse().unwrap());
         for (value, json) in [
             (Value::Int(-5), "-5"),

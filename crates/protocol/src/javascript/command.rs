@@ -1,4 +1,4 @@
-//! Commands as JavaScript sends them, and what becomes of them.
+//! Commands from JavaScript, and their outcomes.
 
 use everview_core as core;
 use everview_core::{DispatchError, Position};
@@ -8,57 +8,58 @@ use tsify::Tsify;
 use super::ArgumentError;
 use super::argument::read;
 
-/// A request that something be done to one stream.
+/// A request to change one stream.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Command {
-    /// What is asked, such as `PayOrder`.
+    /// The type, such as `PayOrder`.
     pub r#type: String,
-    /// The stream that it is about.
+    /// The stream.
     pub stream: String,
-    /// What is to be known about it: JSON text.
+    /// The data, as JSON text.
     pub data: String,
-    /// Its idempotency key, of 1 to 255 bytes: a name for this request, the same when it is sent
-    /// again. The events of the command are named after it, here and on the server.
+    /// The idempotency key, of 1 to 255 bytes. It identifies the request, so a command that is sent
+    /// again must have the same one. The ids of the command's events are derived from it, here and
+    /// on the server.
     pub key: String,
-    /// The version the stream must have, if nobody may have been faster.
+    /// The version that the stream must have, so that the command fails if another one came first.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub expected_version: Option<u64>,
 }
 
-/// What became of a command, or would become of it.
+/// The outcome of a command, or the expected one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(tag = "status", rename_all = "kebab-case")]
 pub enum Outcome {
-    /// It is done.
+    /// The command was accepted.
     Accepted {
-        /// The positions of its events; none if there was nothing to do.
+        /// The positions of its events; empty if there was nothing to do.
         positions: Vec<u64>,
         /// The version of the stream after them.
         version: u64,
     },
-    /// The rules do not allow it.
+    /// The rules do not allow the command.
     Rejected {
-        /// Why.
+        /// The reason.
         reason: String,
     },
-    /// There is no decision.
+    /// The command could not be decided.
     Undecided {
-        /// Why.
+        /// The error.
         error: String,
     },
 }
 
-/// A command that is shown ahead of the server, or was.
+/// A command that is or was shown ahead of the server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Pending {
-    /// The command, to be sent with the same key as often as need be.
+    /// The command. It may be sent any number of times with the same key.
     pub command: Command,
-    /// When it was dispatched, in RFC 3339, which is when its events happen.
+    /// The time of its dispatch, and of its events, in RFC 3339.
     pub time: String,
-    /// What becomes of it as the log is now.
+    /// The expected outcome with the log as it is now.
     pub outcome: Outcome,
 }
 
@@ -75,7 +76,7 @@ impl Command {
     ///
     /// # Errors
     ///
-    /// [`ArgumentError`] if it has another shape.
+    /// Returns [`ArgumentError`] if it has another shape.
     pub fn from_json(json: &str) -> Result<core::Command, ArgumentError> {
         read(json, |node| {
             let fields = node.fields(&["type", "stream", "data", "key", "expectedVersion"])?;

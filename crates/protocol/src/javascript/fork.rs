@@ -1,4 +1,4 @@
-//! Other futures, as JavaScript asks for them.
+//! Forks, as JavaScript describes them.
 
 use everview_core as core;
 use everview_core::Position;
@@ -9,47 +9,48 @@ use super::ArgumentError;
 use super::argument::read;
 use crate::definitions::tree::{Node, Wrong};
 
-/// What is otherwise at one place of a log, by the positions that its events have.
+/// A change at one place of a log. Its positions are those before the change.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Edit {
     /// The position of the last event before the place.
     pub after: u64,
-    /// How many of the events behind it are left out; none, if that is not said.
+    /// The number of events that are left out after that position. The default is 0.
     #[tsify(optional)]
     pub dropped: u64,
-    /// What comes there. It may have the source and id of an event that is left out.
+    /// The events that are inserted there. One may have the source and id of an event that is left
+    /// out.
     #[tsify(optional)]
     pub events: Vec<NewEvent>,
 }
 
-/// An event without a place, or a recorded one that gets another place.
+/// An event without a position, or a recorded one that gets another position.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct NewEvent {
-    /// Its name, unique within the source.
+    /// Its id, unique within the source.
     pub id: String,
-    /// Who says so.
+    /// Its source.
     pub source: String,
-    /// What happened.
+    /// Its type.
     pub r#type: String,
-    /// The stream it belongs to.
+    /// Its stream.
     pub subject: String,
-    /// When it happened, in RFC 3339.
+    /// Its time, in RFC 3339.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub time: Option<String>,
-    /// What is to be known about it: JSON text.
+    /// Its data, as JSON text.
     pub data: String,
 }
 
-/// What became of events that were to be inserted.
+/// The outcome of inserting events.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Inserted {
-    /// How many of them are in the log now.
+    /// The number of events that were inserted.
     pub accepted: u64,
-    /// How many were in the log already, or twice among them, and were dropped.
+    /// The number of events that were dropped, because they were in the log already or came twice.
     pub duplicates: u64,
 }
 
@@ -67,7 +68,7 @@ impl Edit {
     ///
     /// # Errors
     ///
-    /// [`ArgumentError`] if it has another shape.
+    /// Returns [`ArgumentError`] if it has another shape.
     pub fn from_json(json: &str) -> Result<core::Edit, ArgumentError> {
         read(json, edit)
     }
@@ -84,7 +85,7 @@ fn edit(node: &Node<'_>) -> Result<core::Edit, Wrong> {
 }
 
 fn event(node: &Node<'_>) -> Result<core::NewEvent, Wrong> {
-    // The place that a recorded event has is of no account.
+    // A recorded event comes with its old position, which is ignored.
     let known = ["id", "source", "type", "subject", "time", "data", "position", "epoch", "version"];
     let fields = node.fields(&known)?;
     let need = |field| fields.need(field)?.text();
@@ -116,7 +117,7 @@ mod tests {
     use super::Edit;
 
     #[test]
-    fn an_edit_takes_a_recorded_event_as_it_is_told() {
+    fn an_edit_accepts_a_recorded_event_unchanged() {
         let json = r#"{"after": 2, "dropped": 1, "events": [{"position": 3, "epoch": 1,
             "version": 2, "id": "3", "source": "/s", "type": "T", "subject": "a",
             "time": "2026-01-02T03:04:05Z", "data": "{}"}]}"#;

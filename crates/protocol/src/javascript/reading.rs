@@ -1,4 +1,4 @@
-//! Queries as JavaScript writes them, and their answers.
+//! Queries from JavaScript, and their answers.
 
 use everview_core as core;
 use everview_core::{Access, Timestamp};
@@ -11,21 +11,22 @@ use super::{Cell, Delta};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Query {
-    /// The view.
+    /// The name of the view.
     pub view: String,
     /// The condition that rows must meet: an SQL expression over the view's columns.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub r#where: Option<String>,
-    /// The columns to sort by, such as `total DESC, region`. Without them, the view's own order.
+    /// The columns to sort by, such as `total DESC, region`. Without them, the rows are in the
+    /// view's own order.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub order_by: Option<String>,
-    /// How many rows at most.
+    /// The most rows to return.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub limit: Option<u32>,
-    /// The `next` of the page before.
+    /// The `next` of the previous page.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub after: Option<String>,
@@ -43,48 +44,49 @@ impl From<Query> for core::Read {
     }
 }
 
-/// The rows that a query found, and what they are true at.
+/// The rows that a query found.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 #[tsify(missing_as_null)]
 pub struct Answer {
-    /// What it is true at.
+    /// The position that the answer reflects, and its age.
     pub as_of: AsOf,
     /// The names of the columns.
     pub columns: Vec<String>,
-    /// The rows in the order wanted, each with a cell for each column.
+    /// The rows in the requested order, each with a cell for each column.
     pub rows: Vec<Vec<Cell>>,
-    /// What the next page is read after, if there are more rows.
+    /// The cursor for the next page, if there are more rows.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub next: Option<String>,
-    /// For a page after another: whether the view has changed since that one.
+    /// For a page after another: true if the view has changed since that one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub has_changed: Option<bool>,
-    /// Rows that were left out because the condition, or an aggregate, has no value for them.
+    /// The rows that were left out because the condition or an aggregate could not be computed for
+    /// them.
     pub errors: Vec<RowError>,
     /// How the rows were found.
     pub explain: Explain,
 }
 
-/// What an answer is true at, and how old that is.
+/// The position that an answer reflects, and its age.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct AsOf {
     /// The position of the last event in it.
     pub position: u64,
-    /// The leadership term of that event.
+    /// The epoch of that event.
     pub epoch: u64,
     /// The view's digest, 32 hexadecimal digits.
     pub digest: String,
-    /// The position of the last event that is known.
+    /// The position of the last known event.
     pub head: u64,
-    /// When the event at `position` happened, if it says so, in RFC 3339.
+    /// The time of the event at `position` in RFC 3339, if it has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub time: Option<String>,
-    /// Milliseconds from then to `now`, if both are known.
+    /// The milliseconds from `time` to `now`, if both are known.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub age_ms: Option<u64>,
@@ -94,9 +96,9 @@ pub struct AsOf {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct RowError {
-    /// What names the row in its view.
+    /// The key of the row.
     pub key: Vec<Cell>,
-    /// Why.
+    /// The error.
     pub error: String,
 }
 
@@ -104,36 +106,36 @@ pub struct RowError {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Explain {
-    /// The way to the rows: `key` where the condition names the whole key, `view` where the view
-    /// keeps the order, `scan` where every row was looked at.
+    /// The way to the rows: `key` if the condition contains the whole key, `index`, `view` if the
+    /// view keeps the order, or `scan` if every row was looked at.
     #[tsify(type = "\"key\" | \"index\" | \"view\" | \"scan\"")]
     pub access: String,
-    /// The index, by its columns; `key` is that of the key.
+    /// The index, by its columns. The index of the key is called `key`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub index: Option<String>,
-    /// Its columns that were matched with single values.
+    /// The columns of the index that were matched with single values.
     pub equal: Vec<String>,
     /// The column after those that was matched with a range or a prefix.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub range: Option<String>,
-    /// Whether part of the condition was checked on each row.
+    /// True if a part of the condition was checked on each row.
     pub is_filtered: bool,
-    /// Whether the rows came in the order wanted and needed no sorting.
+    /// True if the rows came in the requested order and needed no sorting.
     pub is_sorted: bool,
-    /// How many rows were looked at.
+    /// The number of rows that were looked at.
     pub examined: u64,
-    /// All this in words.
+    /// A summary as text.
     pub text: String,
 }
 
-/// The net changes to the answer of a query that is followed.
+/// The net changes to the answer of a query since the last poll.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 #[tsify(missing_as_null)]
 pub struct Batch {
-    /// What the answer is true at with them.
+    /// The position that the answer reflects with these changes.
     pub as_of: AsOf,
     /// The changes in the order of the keys.
     pub deltas: Vec<Delta>,
@@ -143,11 +145,11 @@ pub struct Batch {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Index {
-    /// The view.
+    /// The name of the view.
     pub view: String,
-    /// The columns that the rows are in the order of.
+    /// The columns by which the rows are sorted.
     pub columns: Vec<String>,
-    /// Whether `violations` should tell which rows are equal in them.
+    /// True if `violations` should report the rows that are equal in these columns.
     #[serde(default)]
     #[tsify(optional)]
     pub unique: bool,
@@ -160,13 +162,13 @@ pub struct Index {
 pub struct Violation {
     /// The index, by its columns.
     pub index: String,
-    /// What the rows have in them.
+    /// The values in these columns.
     pub values: Vec<Cell>,
     /// The keys of the rows.
     pub keys: Vec<Vec<Cell>>,
 }
 
-/// A moment from the milliseconds of `Date.now()`.
+/// Returns the time for the milliseconds of `Date.now()`.
 #[expect(clippy::cast_possible_truncation, reason = "a float becomes the nearest integer in range")]
 pub fn moment(millis: f64) -> Timestamp {
     Timestamp::from_millis(millis as i64)

@@ -1,4 +1,4 @@
-//! Views at other positions than the playhead's.
+//! Views at other positions than the playhead.
 
 use everview_core as core;
 use serde::{Deserialize, Serialize};
@@ -6,14 +6,14 @@ use tsify::Tsify;
 
 use super::{Cell, Delta};
 
-/// What differs between a view at one position and at another.
+/// The differences between a view at one position and at another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 #[tsify(missing_as_null)]
 pub struct Diff {
-    /// The position that the rows before are true at.
+    /// The position of the rows before.
     pub from: u64,
-    /// The position that the rows after are true at.
+    /// The position of the rows after.
     pub to: u64,
     /// The names of the columns.
     pub columns: Vec<String>,
@@ -21,43 +21,43 @@ pub struct Diff {
     pub deltas: Vec<Delta>,
 }
 
-/// What events up to the playhead made of a row.
+/// The changes of a row by events, up to the playhead.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 #[tsify(missing_as_null)]
 pub struct RowHistory {
     /// The names of the columns.
     pub columns: Vec<String>,
-    /// The changes to the row, in the order in which they happened.
+    /// The changes, in order.
     pub written: Vec<Written>,
-    /// Whether there are earlier ones than were asked for.
+    /// True if there are earlier changes than were asked for.
     pub has_earlier: bool,
 }
 
-/// What an event made of a row.
+/// The change of a row by one event.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Written {
-    /// The event.
+    /// The position of the event.
     pub position: u64,
     /// The row before it and after.
     pub delta: Delta,
 }
 
-/// Why a cell is what it is at the playhead.
+/// The reasons for a cell's value at the playhead.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 #[tsify(missing_as_null)]
 pub struct Why {
-    /// What is in the cell.
+    /// The cell's value.
     pub value: Cell,
-    /// The events that made it, in order. In a derived view: those that made the cells that it
-    /// rests on, as far as contributions are listed.
+    /// The events that wrote the cell, in order. In a derived view: those that wrote the source
+    /// cells, as far as contributions are listed.
     pub causes: Vec<Cause>,
-    /// In a derived view: what it rests on, with what gives the most first or, for a `MIN`, the
-    /// least.
+    /// In a derived view: the rows that the cell is computed from. The largest contributions come
+    /// first or, for a `MIN`, the smallest.
     pub contributions: Vec<Contribution>,
-    /// How many contributions there are beside those listed.
+    /// The number of contributions that are not listed.
     pub rest: u64,
 }
 
@@ -65,52 +65,52 @@ pub struct Why {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Cause {
-    /// The event.
+    /// The position of the event.
     pub position: u64,
-    /// The leadership term that it was accepted in.
+    /// The epoch in which it was accepted.
     pub epoch: u64,
     /// Its id.
     pub id: String,
-    /// What happened.
+    /// Its type.
     pub r#type: String,
     /// The table view that the cell is in.
     pub view: String,
-    /// The row there.
+    /// The key of the row.
     pub key: Vec<Cell>,
-    /// The column there; none where it matters only that the row came.
+    /// The column; none if it only matters that the row was created.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub column: Option<String>,
-    /// What was in the cell.
+    /// The value before the event.
     pub before: Cell,
-    /// What the event put there.
+    /// The value after the event.
     pub after: Cell,
-    /// The clause that did, such as `on.OrderPlaced.set.total`; none in a view in JavaScript.
+    /// The clause that wrote the cell, such as `on.OrderPlaced.set.total`; none in a view in
+    /// JavaScript.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[tsify(optional)]
     pub clause: Option<String>,
 }
 
-/// What a cell of a derived view rests on.
+/// A source of a cell in a derived view.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Contribution {
-    /// What it gives to an aggregate: 1 to a count, to others a value. Null where nothing is
-    /// aggregated.
+    /// The share in an aggregate: 1 in a count, a value in others. Null if nothing is aggregated.
     pub amount: Cell,
-    /// The row, or the rows where views are joined.
+    /// The row, or the rows if views are joined.
     pub rows: Vec<SourceRow>,
 }
 
-/// A row that a cell of a derived view rests on.
+/// A row from which a cell of a derived view is computed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct SourceRow {
     /// The view that it is in.
     pub view: String,
-    /// What names it there.
+    /// The key of the row.
     pub key: Vec<Cell>,
-    /// The columns that matter; none if it matters only that the row is there.
+    /// The columns that are used; none if it only matters that the row exists.
     pub columns: Vec<String>,
 }
 

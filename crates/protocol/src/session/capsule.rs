@@ -1,59 +1,59 @@
-//! Sessions that are handed on.
+//! Sessions that are handed on as capsules.
 
 use serde::{Deserialize, Serialize};
 
-/// What somebody looks at, to be put into a capsule.
+/// The place in a session that a capsule contains: the playhead, marks, bookmarks and breakpoints.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SharedPlace {
-    /// The playhead; none follows the head.
+    /// The position of the playhead; none if it follows the head.
     pub position: Option<u64>,
     /// The positions that are compared.
     pub marks: [Option<u64>; 2],
-    /// Positions to come back to, with their names.
+    /// Bookmarks: positions and their names.
     pub bookmarks: Vec<(u64, String)>,
-    /// Conditions over views, each after its view's name.
+    /// Breakpoints: the name of a view, and a condition on its rows.
     pub breakpoints: Vec<(String, String)>,
 }
 
-/// A capsule of what is open.
+/// A capsule of the open session.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SharedCapsule {
-    /// What its file is called.
+    /// The name of its file.
     pub name: String,
-    /// The capsule.
+    /// The capsule as bytes.
     pub bytes: Vec<u8>,
-    /// Whether the events are in it.
+    /// True if the events are in it.
     pub has_events: bool,
 }
 
-/// What came of a capsule that was opened.
+/// The result of opening a capsule.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenedCapsule {
-    /// What its stream is called.
+    /// The name of its stream.
     pub name: String,
-    /// What somebody looked at.
+    /// The place that the user had open.
     pub place: SharedPlace,
-    /// Whether the views are what they were.
+    /// The comparison of the views with those of the capsule.
     pub verdict: Verdict,
 }
 
-/// Whether views are what they were when a capsule was made.
+/// The comparison of views with those that a capsule was made from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Verdict {
-    /// At every position that was compared.
+    /// They are equal at all compared positions.
     Reproduced {
         /// Their digest at the head.
         digest: String,
-        /// At how many positions they were compared.
+        /// The number of compared positions.
         positions: u64,
     },
-    /// They are not.
+    /// They differ.
     Diverged {
-        /// The last compared position at which they were.
+        /// The last compared position at which they are equal.
         after: u64,
-        /// The first one at which they are not.
+        /// The first compared position at which they differ.
         at: u64,
-        /// How they differ there, in a sentence.
+        /// The difference there, in a sentence.
         reason: String,
     },
 }

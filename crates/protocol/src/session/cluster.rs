@@ -1,4 +1,4 @@
-//! The simulated cluster, as it is seen.
+//! The simulated cluster, as the dashboard shows it.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,53 +9,54 @@ use super::{RegionsState, SlaState};
 pub struct ClusterState {
     /// Simulated milliseconds since its start.
     pub now_ms: u64,
-    /// The leader's name, when there is one that lives.
+    /// The name of the leader, if one is running.
     pub leader: Option<String>,
     /// The highest epoch.
     pub epoch: u64,
-    /// How long the leader has led.
+    /// The time for which the leader has led.
     pub held_ms: Option<u64>,
-    /// The nodes, in the order of their zones. A known node is never left out. None where regions have
-    /// a log each.
+    /// The nodes, in the order of their zones. Every known node is listed. Empty if each region has
+    /// its own log.
     pub nodes: Vec<NodeState>,
-    /// The regions, where each has a log of its own and takes writes: then nobody leads.
+    /// The regions, if each has its own log and takes writes. There is no leader then.
     pub regions: Option<RegionsState>,
-    /// The balancer and the servers behind it, if there are servers.
+    /// The balancer with its servers, if there are any.
     pub balancer: Option<BalancerState>,
     /// The failovers, the latest first.
     pub failovers: Vec<FailoverState>,
-    /// The views of the client beside a fold of the log, once there is something to compare.
+    /// A comparison of the client's views with a fold of the log, once that is possible.
     pub check: Option<DigestCheck>,
     /// A promise that the cluster broke, which stopped the simulation.
     pub violation: Option<String>,
     /// The node that the client follows, or the region whose log it reads.
     pub followed: Option<String>,
-    /// How long the client has heard of no leader, when that is longer than heartbeats take; or that
-    /// the region it reads is silent.
+    /// The time since the client last heard of a leader, if that is longer than heartbeats take, or
+    /// since the region that it reads fell silent.
     pub stale_ms: Option<u64>,
-    /// How available it was.
+    /// The availability so far.
     pub sla: SlaState,
-    /// What each node and client believes of the nodes.
+    /// The beliefs of each node and client about the nodes.
     pub beliefs: Vec<ObserverState>,
-    /// What went wrong on purpose, and what will; of a past moment, nothing.
+    /// The faults so far, and those to come. Empty for a past moment.
     pub chaos: ChaosState,
-    /// Who led when, the oldest first: no more than the time bar can show. Each lasts until the next.
+    /// The leaders so far, the oldest first and as many as the time bar can show. Each term lasts
+    /// until the next.
     pub terms: Vec<TermState>,
 }
 
-/// Who takes writes.
+/// The part of the cluster that takes writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Leadership<'a> {
     /// The leader.
     Leader(&'a str),
-    /// Nobody: there is no leader at the moment.
+    /// There is no leader at the moment.
     Nobody,
-    /// Every region that runs, since each has a log of its own.
+    /// Every running region, because each has its own log.
     Regions(&'a RegionsState),
 }
 
 impl ClusterState {
-    /// Who takes writes.
+    /// Returns the part of the cluster that takes writes.
     pub const fn leadership(&self) -> Leadership<'_> {
         match (&self.regions, &self.leader) {
             (Some(regions), _) => Leadership::Regions(regions),
@@ -64,106 +65,107 @@ impl ClusterState {
         }
     }
 
-    /// The servers behind the balancer, if there are some.
+    /// Returns the servers behind the balancer, if there are any.
     pub fn servers(&self) -> impl Iterator<Item = &ServerState> {
         self.balancer.iter().flat_map(|balancer| &balancer.servers)
     }
 }
 
-/// A time in which somebody led, or nobody.
+/// A period with one leader, or without any.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TermState {
-    /// The leader's name; none while nobody led.
+    /// The name of the leader; none if there was none.
     pub leader: Option<String>,
-    /// Its epoch; while nobody led, the highest one until then.
+    /// Its epoch or, without a leader, the highest one until then.
     pub epoch: u64,
-    /// Since when, in simulated milliseconds.
+    /// The start, in simulated milliseconds.
     pub since_ms: u64,
-    /// The last event that the client had when it began.
+    /// The position of the client's last event at the start.
     pub position: u64,
 }
 
-/// The simulated cluster at a moment that has passed.
+/// The simulated cluster at a past moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PastCluster {
-    /// How it was.
+    /// Its state at that moment.
     pub state: ClusterState,
-    /// The event that the client had then as its last.
+    /// The position of the client's last event at that moment.
     pub position: u64,
-    /// Since when the client had it, in simulated milliseconds.
+    /// The time at which the client got that event, in simulated milliseconds.
     pub from_ms: u64,
-    /// Until when it had no further one, in simulated milliseconds.
+    /// The time at which it got the next one, in simulated milliseconds.
     pub until_ms: u64,
 }
 
-/// What somebody believes of the nodes, which need not be so.
+/// The beliefs of a node or client about the nodes. They may be wrong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObserverState {
-    /// A node or a client.
+    /// The name of the node or client.
     pub name: String,
-    /// Why it believes nothing or nothing new, if that is so.
+    /// Its condition. Unless it is running, it learns nothing new.
     pub condition: ObserverCondition,
-    /// What it believes of each node, in their order; empty if it does not run.
+    /// Its belief about each node, in their order; empty if it is down.
     pub beliefs: Vec<BeliefState>,
 }
 
-/// Whether somebody observes anything.
+/// The condition of a node, a client, a server or a region.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ObserverCondition {
-    /// It does.
+    /// It is running.
     Running,
-    /// It stands still: what it believes gets older.
+    /// It is frozen: its beliefs get older.
     Frozen,
     /// It does not run.
     Down,
 }
 
-/// What somebody believes of a node.
+/// A belief about a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BeliefState {
-    /// What the node does, as far as the observer knows.
+    /// The role of the node, as far as the observer knows.
     pub role: BelievedRole,
-    /// The epoch in which it does so; of a leader only.
+    /// The epoch of a leader; none for other roles.
     pub epoch: Option<u64>,
-    /// Milliseconds since it was last heard, by the observer's clock; none of itself, and if it never
-    /// was.
+    /// The milliseconds since the node was last heard, by the observer's clock. None if it never
+    /// was, or if it is the observer itself.
     pub age_ms: Option<u64>,
-    /// How unlikely it is that it is only late, in thousandths of φ, if the observer goes by that.
+    /// The suspicion φ in thousandths, if the observer uses it: the higher, the less likely the
+    /// node is only late.
     pub phi_milli: Option<u32>,
-    /// Whether this is the observer itself.
+    /// True if the node is the observer itself.
     pub is_self: bool,
 }
 
-/// What a node is believed to do.
+/// The role that a node is believed to have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BelievedRole {
     /// It leads.
     Leader,
-    /// It has the lease and does not lead yet. Only a node itself knows.
+    /// It has the lease but does not lead yet. Only the node itself knows this.
     Candidate,
     /// It stands by.
     Standby,
-    /// It is silent for too long.
+    /// It has been silent for too long.
     Suspect,
     /// Nothing is known of it.
     Unknown,
 }
 
-/// What went wrong on purpose, and what will.
+/// The faults that were caused on purpose, and those to come.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChaosState {
-    /// What the scenario is about, if one is played.
+    /// The description of the scenario, if one is played.
     pub about: Option<String>,
-    /// Steps of it that are still to come, the next ones first: no more than somebody would read.
+    /// The next steps of the scenario, as many as a person would read.
     pub next: Vec<StepState>,
-    /// How many there are in all.
+    /// The number of all steps to come.
     pub queued: u64,
-    /// What was done, the latest first: no more than the page can show.
+    /// The steps so far, the latest first and as many as the page can show.
     pub done: Vec<FaultState>,
 }
 
 impl ChaosState {
-    /// What went wrong or was mended, the latest first.
+    /// Returns the faults and repairs, the latest first.
     pub fn faults(&self) -> impl Iterator<Item = &FaultState> {
         self.done.iter().filter(|one| !one.is_write)
     }
@@ -172,26 +174,26 @@ impl ChaosState {
 /// A step of a scenario.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepState {
-    /// When, in simulated milliseconds.
+    /// Its time, in simulated milliseconds.
     pub at_ms: u64,
-    /// What happens, as scenarios have it.
+    /// Its text, as in a scenario.
     pub text: String,
 }
 
-/// Something that went wrong on purpose, was mended or written.
+/// A fault, a repair or a write.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaultState {
     /// The step.
     pub step: StepState,
-    /// The last event that the client had.
+    /// The position of the client's last event at that time.
     pub position: u64,
-    /// When it ends by itself, in simulated milliseconds, if it does.
+    /// The time at which it ends by itself, in simulated milliseconds; none if it does not.
     pub until_ms: Option<u64>,
-    /// The last event that the client had when it ended.
+    /// The position of the client's last event when it ended.
     pub until_position: Option<u64>,
-    /// Whether it mends something.
+    /// True if it is a repair.
     pub mends: bool,
-    /// Whether it is something that somebody wrote, and nothing went wrong.
+    /// True if it is a write.
     pub is_write: bool,
 }
 
@@ -200,17 +202,19 @@ pub struct FaultState {
 pub struct NodeState {
     /// Its name.
     pub name: String,
+    /// The number of its region.
+    pub region: u8,
     /// Its zone.
     pub zone: String,
-    /// What it does.
+    /// Its role.
     pub role: NodeRole,
-    /// The epoch it is in.
+    /// Its epoch.
     pub epoch: u64,
-    /// Milliseconds since its last heartbeat was heard.
+    /// The milliseconds since its last heartbeat was heard.
     pub heartbeat_age_ms: Option<u64>,
     /// The last position of its log.
     pub position: u64,
-    /// How many milliseconds its clock is ahead.
+    /// The milliseconds by which its clock is ahead.
     pub clock_off_ms: i64,
 }
 
@@ -219,7 +223,7 @@ pub struct NodeState {
 pub struct BalancerState {
     /// The name of the strategy by which it chooses a server.
     pub strategy: String,
-    /// How many commands it sent nowhere.
+    /// The number of commands that it sent to no server.
     pub shed: u64,
     /// The servers, in order.
     pub servers: Vec<ServerState>,
@@ -232,21 +236,21 @@ pub struct ServerState {
     pub name: String,
     /// Its zone.
     pub zone: String,
-    /// Whether its machine runs.
+    /// The condition of its machine.
     pub condition: ObserverCondition,
-    /// Whether the balancer sends it anything, and why not.
+    /// Its standing with the balancer.
     pub standing: Standing,
-    /// Its share, measured by the others'.
+    /// Its weight, compared with the other servers.
     pub weight: u8,
-    /// How many commands it has.
+    /// The number of commands that it is working on.
     pub in_flight: u32,
-    /// How many it can carry at once.
+    /// The number of commands that it can work on at once.
     pub capacity: u32,
-    /// How many it was sent.
+    /// The number of commands that it was sent.
     pub picked: u64,
-    /// How many of a hundred commands those were, rounded down.
+    /// Its share of all commands in percent, rounded down.
     pub share_percent: u64,
-    /// How many of them it did not answer, or could not do.
+    /// The number of commands that it did not answer or could not carry out.
     pub failed: u64,
     /// The node that it follows.
     pub follows: Option<String>,
@@ -254,54 +258,54 @@ pub struct ServerState {
     pub position: u64,
 }
 
-/// Whether a balancer sends a server anything, and why not.
+/// Tells if a balancer sends commands to a server, and if not, why.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Standing {
     /// It gets its share.
     Serving,
-    /// Its share grows.
+    /// Its share is growing.
     WarmingUp {
-        /// How much of it it has.
+        /// The part of its share that it gets.
         percent: u8,
     },
-    /// Its answers were bad: it gets nothing for a while.
+    /// Its answers were bad, so it gets no commands for a while.
     Ejected {
-        /// Milliseconds until it gets something again.
+        /// The milliseconds until it gets commands again.
         left_ms: u64,
     },
-    /// Health checks fail.
+    /// Its health checks fail.
     Unwell,
-    /// It ends what it has, and gets nothing more.
+    /// It finishes its commands and gets no new ones.
     Draining,
-    /// It has nothing, and gets nothing.
+    /// It has no commands and gets none.
     Drained,
 }
 
-/// What a node does.
+/// The role of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NodeRole {
     /// It accepts commands.
     Leader,
-    /// It has the lease and makes sure of its log before it leads.
+    /// It has the lease, and checks its log before it leads.
     Candidate,
     /// It keeps a copy of the leader's log.
     Standby,
-    /// It is silent: the others take it to be down.
+    /// It is silent, so the others assume that it is down.
     Suspect,
-    /// It believes that it leads, and the others have gone on without it.
+    /// It believes that it leads, but the others have a later epoch.
     Fenced,
-    /// It stands still, as in a long pause of its machine.
+    /// It is frozen, as in a long pause of its machine.
     Frozen,
-    /// It does not run.
+    /// It is down.
     Down,
 }
 
-/// A change of leader.
+/// A failover.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailoverState {
-    /// When the old leader was lost, in simulated milliseconds.
+    /// The time at which the old leader was lost, in simulated milliseconds.
     pub at_ms: u64,
-    /// The last event that the client had then.
+    /// The position of the client's last event at that time.
     pub position: u64,
     /// The old leader.
     pub from: String,
@@ -309,25 +313,25 @@ pub struct FailoverState {
     pub to: Option<String>,
     /// The new epoch, once there is one.
     pub epoch: Option<u64>,
-    /// The whole of it, once it is over.
+    /// The duration, once it is over.
     pub total_ms: Option<u64>,
-    /// Its parts, in order.
+    /// Its phases, in order.
     pub phases: Vec<Phase>,
 }
 
-/// A part of a failover.
+/// A phase of a failover.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Phase {
-    /// Which one.
+    /// Its name.
     pub name: String,
-    /// How long it took.
+    /// Its duration.
     pub ms: u64,
 }
 
-/// The views that the client follows beside a fold of the leader's log.
+/// A comparison of the client's views with a fold of the leader's log.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DigestCheck {
-    /// The position that both are at.
+    /// The position of both.
     pub position: u64,
     /// The digest of the client's views.
     pub views: String,
@@ -336,7 +340,7 @@ pub struct DigestCheck {
 }
 
 impl DigestCheck {
-    /// Whether the client shows what the log says.
+    /// Returns true if both digests are equal.
     pub fn is_equal(&self) -> bool {
         self.views == self.log
     }

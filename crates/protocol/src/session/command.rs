@@ -1,13 +1,13 @@
-//! What became of commands.
+//! Outcomes of commands.
 
 use serde::{Deserialize, Serialize};
 
-/// What became of a command.
+/// The outcome of a command.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CommandOutcome {
     /// The node that answered.
     pub node: Option<String>,
-    /// What it answered.
+    /// The answer.
     pub result: CommandResult,
 }
 
@@ -21,7 +21,7 @@ pub enum CommandResult {
         /// The position of the last one.
         last: u64,
     },
-    /// The key was used before: this is what became of it then.
+    /// The key was used before. This is the answer from then.
     Repeated {
         /// The position of the first event.
         first: u64,
@@ -30,12 +30,12 @@ pub enum CommandResult {
     },
     /// A rule of the domain refused it.
     Rejected {
-        /// Which one.
+        /// The reason.
         reason: String,
     },
-    /// Nobody could decide it: there is no leader at this moment.
+    /// The command could not be decided, because there is no leader at the moment.
     Unavailable {
-        /// Why.
+        /// The reason.
         reason: String,
     },
 }

@@ -1,22 +1,22 @@
-//! What differs between two positions.
+//! Differences of a view between two positions.
 
 use serde::{Deserialize, Serialize};
 
 use super::Column;
 
-/// Which rows of a view that differ are wanted.
+/// A request for some rows of a view that differ.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiffQuery {
     /// The view's name.
     pub view: String,
-    /// The position that the rows before are true at. Without it, they are those of what the fork that
-    /// is looked at was forked from, where that is at the same moment.
+    /// The position of the rows before. Without it, these are the rows of the fork's parent at the
+    /// same moment.
     pub from: Option<u64>,
-    /// The position that the rows after are true at.
+    /// The position of the rows after.
     pub to: u64,
-    /// The first row's place, from 0.
+    /// The index of the first row, from 0.
     pub first: u64,
-    /// How many.
+    /// The number of rows.
     pub count: u32,
 }
 
@@ -25,49 +25,49 @@ pub struct DiffQuery {
 pub struct DiffPage {
     /// The view's columns.
     pub columns: Vec<Column>,
-    /// The place of the first row, from 0.
+    /// The index of the first row, from 0.
     pub first: u64,
     /// The rows, in the order of their keys.
     pub rows: Vec<DiffRow>,
-    /// The position that the rows before are true at.
+    /// The position of the rows before.
     pub from: u64,
-    /// The position that the rows after are true at.
+    /// The position of the rows after.
     pub to: u64,
-    /// How many rows came.
+    /// The number of added rows.
     pub added: u64,
-    /// How many rows stayed, but not the same.
+    /// The number of changed rows.
     pub changed: u64,
-    /// How many rows went.
+    /// The number of removed rows.
     pub removed: u64,
 }
 
 /// A row that differs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiffRow {
-    /// What names it, as in [`ViewPage::keys`](super::ViewPage::keys).
+    /// Its key, as in [`ViewPage::keys`](super::ViewPage::keys).
     pub key: String,
-    /// What became of it.
+    /// The way in which it changed.
     pub change: RowChange,
     /// Its cells.
     pub cells: Vec<DiffCell>,
 }
 
-/// What became of a row.
+/// The way in which a row changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RowChange {
-    /// It came.
+    /// It was added.
     Added,
-    /// It stayed, but not the same.
+    /// It was changed.
     Changed,
-    /// It went.
+    /// It was removed.
     Removed,
 }
 
 /// A cell of a row that differs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiffCell {
-    /// Its text after or, in a row that went, before.
+    /// Its text after or, in a removed row, before.
     pub text: String,
-    /// Its text before, if the row stayed and the cell did not.
+    /// Its text before, if only the cell changed.
     pub before: Option<String>,
 }

@@ -2,57 +2,57 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Which events the list shows.
+/// A filter for the list of events.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Filter {
-    /// Only these types; none means every type.
+    /// Only events of these types; empty for all types.
     pub types: Vec<String>,
-    /// Only this stream.
+    /// Only events of this stream.
     pub stream: Option<String>,
-    /// Only events that contain this text, in whatever case, in their id, type, stream or data. What in
-    /// it looks like `pos:100..200` is no such text: only events from the one to the other position.
+    /// Only events with this text in their id, type, stream or data, in upper or lower case. A part
+    /// such as `pos:100..200` is not searched for but limits the positions.
     pub text: String,
 }
 
 impl Filter {
-    /// Whether it lets every event through.
+    /// Returns true if every event passes it.
     pub fn is_empty(&self) -> bool {
         self.types.is_empty() && self.stream.is_none() && self.text.is_empty()
     }
 }
 
-/// How far the search for the list has come.
+/// The progress of the search for the list.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SearchState {
-    /// Rows in the list so far.
+    /// The number of rows found so far.
     pub found: u64,
     /// The last position that was looked at.
     pub scanned: u64,
-    /// The last position there is.
+    /// The last position of the log.
     pub head: u64,
-    /// Whether somebody stopped it.
+    /// True if the user stopped it.
     pub is_stopped: bool,
-    /// Whether there is a filter at all: without one every event is in the list.
+    /// True if there is a filter. Without one, every event is in the list.
     pub is_filtered: bool,
 }
 
 /// Some rows of the list.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventPage {
-    /// The place of the first one in the list, from 0.
+    /// The index of the first row in the list, from 0.
     pub first: u64,
     /// The rows.
     pub rows: Vec<EventRow>,
 }
 
-/// Events as lines of CloudEvents.
+/// Events as lines of CloudEvents JSON.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Exported {
     /// A line for each event.
     pub text: String,
-    /// How many they are.
+    /// The number of events.
     pub events: u64,
-    /// The event to go on from; none when these are all.
+    /// The position of the event to go on from; none if these are all.
     pub next: Option<u64>,
 }
 
@@ -63,33 +63,35 @@ pub struct EventRow {
     pub position: u64,
     /// Its time, in milliseconds since 1970.
     pub time_ms: Option<i64>,
-    /// Milliseconds since the event one position before.
+    /// The milliseconds since the previous event.
     pub gap_ms: Option<i64>,
     /// Its type.
     pub event_type: String,
     /// Its stream.
     pub stream: String,
-    /// The bytes of its data.
+    /// The size of its data in bytes.
     pub size: u64,
+    /// The first fields of its data.
+    pub brief: String,
 }
 
 /// One event with its data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventDetail {
-    /// The row of the list that it has.
+    /// Its row in the list.
     pub row: EventRow,
     /// Its id.
     pub id: String,
-    /// What produced it.
+    /// Its source.
     pub source: String,
-    /// Its place in its stream, from 1.
+    /// Its number in the stream, from 1.
     pub version: u64,
-    /// The epoch it was accepted in.
+    /// The epoch in which it was accepted.
     pub epoch: u64,
     /// Its time, in RFC 3339.
     pub time: Option<String>,
     /// Its data, as JSON text.
     pub data: String,
-    /// All of it, as one line of CloudEvents JSON.
+    /// The whole event, as one line of CloudEvents JSON.
     pub json: String,
 }

@@ -1,25 +1,25 @@
-//! Other futures of what is open.
+//! Forks of the open session.
 
 use serde::{Deserialize, Serialize};
 
-/// What shall be otherwise in another future.
+/// The change that a fork begins with.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WhatIf {
     /// An event did not happen.
     Without {
-        /// Where it is.
+        /// Its position.
         position: u64,
     },
-    /// An event said something else.
+    /// An event had other data.
     Changed {
-        /// Where it is.
+        /// Its position.
         position: u64,
         /// Its data, as JSON text.
         data: String,
     },
-    /// One more event happened.
+    /// Another event happened.
     Added {
-        /// The position after which it comes.
+        /// The position after which it is inserted.
         after: u64,
         /// Its type.
         event_type: String,
@@ -28,29 +28,29 @@ pub enum WhatIf {
         /// Its data, as JSON text.
         data: String,
     },
-    /// A command of the order domain was sent; what it decides on happened.
+    /// A command of the order domain was sent, and caused its events.
     Commanded {
         /// The position after which it is decided.
         after: u64,
         /// Its type.
         command_type: String,
-        /// The stream that it is about.
+        /// The stream.
         stream: String,
         /// Its data, as JSON text.
         data: String,
     },
 }
 
-/// Another future.
+/// A fork.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ForkState {
-    /// Its number, which no other one gets.
+    /// Its number, which is never used again.
     pub number: u64,
-    /// What is otherwise, in words.
+    /// The change, in words.
     pub name: String,
-    /// The fork that it is one of; none for one of the log itself.
+    /// The fork that it was made from; none if it was made from the log itself.
     pub parent: Option<u64>,
-    /// The last position that it has in common with that.
+    /// The last position that it has in common with its parent.
     pub parting: u64,
     /// Its last position.
     pub head: u64,

@@ -2,28 +2,28 @@
 
 use serde::{Deserialize, Serialize};
 
-/// How far the file that is being opened has come.
+/// The progress of opening a file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpeningState {
     /// The file's name.
     pub name: String,
-    /// Bytes read.
+    /// The number of bytes read.
     pub bytes: u64,
-    /// Bytes there are, when that is known.
+    /// The size of the file in bytes, if it is known.
     pub total: Option<u64>,
-    /// Events recorded so far.
+    /// The number of events so far.
     pub events: u64,
-    /// Events recorded in a second, so far.
+    /// The number of events per second so far.
     pub events_per_second: u64,
-    /// Records refused so far.
+    /// The number of refused records so far.
     pub refused: u64,
-    /// Whether there is something to open already.
+    /// True if there are already events to show.
     pub can_show: bool,
-    /// Whether what has come is open already, while the rest is read.
+    /// True if the events so far are shown while the rest is read.
     pub is_shown: bool,
 }
 
-/// How the records of a file are written.
+/// The format of a file's records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum InputFormat {
     /// One JSON object a line.
@@ -34,10 +34,13 @@ pub enum InputFormat {
     Csv,
 }
 
-/// Which field of a record is what of an event. A field that is not there is left out.
+/// The fields of a record that hold the parts of an event; none for parts without a field.
+///
+/// Unlike [`everview_core::Mapping`], it can be sent as a message, and it contains the format of the
+/// times, which the user chooses in the same form.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FieldMapping {
-    /// The id; numbers are given when there is none.
+    /// The id. Without it, the events are numbered.
     pub id: Option<String>,
     /// The source.
     pub source: Option<String>,
@@ -47,25 +50,30 @@ pub struct FieldMapping {
     pub subject: Option<String>,
     /// The time.
     pub time: Option<String>,
-    /// The source's own count.
+    /// The source's sequence number.
     pub sequence: Option<String>,
-    /// The data; the whole record when there is none.
+    /// The data. Without it, this is the whole record.
     pub data: Option<String>,
+    /// The format of the times, such as `day-first`, if they can be read in more than one way.
+    pub time_format: Option<String>,
 }
 
-/// What somebody has to say before a file that is not CloudEvents is read.
+/// A question to the user, before a file is read that is not CloudEvents, or whose times can be
+/// read in more than one way.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MappingQuestion {
     /// The file's name.
     pub name: String,
-    /// How its records seem to be written.
+    /// The format that was detected.
     pub format: InputFormat,
     /// The fields that its first records have.
     pub fields: Vec<String>,
-    /// A guess to begin with.
+    /// A suggested answer.
     pub guess: FieldMapping,
     /// The first records.
     pub samples: Vec<SampleRecord>,
+    /// The first time that can be read in more than one way, where that is the question.
+    pub unclear_time: Option<String>,
 }
 
 /// One of the first records of a file: a text for each field of [`MappingQuestion::fields`].
@@ -75,13 +83,22 @@ pub struct SampleRecord {
     pub values: Vec<String>,
 }
 
+/// Notices about the open events. The refused records are listed separately.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Noticed {
+    /// The notices, each a sentence.
+    pub notices: Vec<String>,
+    /// A notice if the events are not in the order of their times.
+    pub out_of_order: Option<String>,
+}
+
 /// A record that could not be read as an event.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RefusedRecord {
     /// Its line, from 1.
     pub line: u64,
-    /// Where it begins, in bytes.
+    /// Its offset in bytes.
     pub offset: u64,
-    /// Why it was refused.
+    /// The reason.
     pub reason: String,
 }

@@ -1,28 +1,28 @@
-//! Regions with a log each, as they are seen.
+//! Regions with a log each, as the dashboard shows them.
 
 use serde::{Deserialize, Serialize};
 
 use super::ObserverCondition;
 
-/// What the page wants of the simulated regions.
+/// A request to the simulated regions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RegionsRequest {
-    /// They go on, and are told of, as long as somebody looks.
+    /// Runs the regions and reports on them while they are watched.
     Watch {
-        /// Whether somebody does.
+        /// True if they are watched.
         is_watched: bool,
     },
-    /// They begin anew: the scenario, if one is played in which they are.
+    /// Restarts the regions, with the scenario if they are part of one that is played.
     Restart,
-    /// Lets happen what a step of a script says, without its time: `partition A for 5 s`, or
+    /// Carries out a step of a script, which comes without its time: `partition A for 5 s`, or
     /// `edit B cart note red`.
     Step {
         /// The step.
         text: String,
     },
-    /// The region that is read writes again what was overruled.
+    /// Writes an overruled change again, in the region that is read.
     Restore {
-        /// The region that wrote it.
+        /// The region of the change.
         region: u8,
         /// The number of the change there.
         number: u64,
@@ -34,16 +34,16 @@ pub enum RegionsRequest {
 pub struct RegionsState {
     /// The regions, in order.
     pub regions: Vec<RegionState>,
-    /// Whether all that run know the same changes.
+    /// True if all running regions know the same changes.
     pub is_agreed: bool,
-    /// How many conflicts there are or were, as the region knows them that is read.
+    /// The number of conflicts so far that the region knows which is read.
     pub conflicts: u64,
-    /// How many of them wait for a person.
+    /// The number of conflicts that wait for a person.
     pub open: u64,
 }
 
 impl RegionsState {
-    /// How many of them take writes.
+    /// Returns the number of regions that take writes.
     pub fn accepting(&self) -> usize {
         let runs = |one: &&RegionState| one.condition == ObserverCondition::Running;
         self.regions.iter().filter(runs).count()
@@ -57,17 +57,17 @@ pub struct RegionState {
     pub name: String,
     /// Its number.
     pub region: u8,
-    /// Whether it runs.
+    /// Its condition.
     pub condition: ObserverCondition,
-    /// How many milliseconds its clock is ahead.
+    /// The milliseconds by which its clock is ahead.
     pub clock_off_ms: i64,
-    /// How many changes it knows of.
+    /// The number of changes that it knows.
     pub changes: u64,
-    /// How many of each region, in their order.
+    /// The number of changes that it knows of each region, in their order.
     pub knows: Vec<u64>,
-    /// How many wait for something that they had seen.
+    /// The number of changes that are held back, because one that they build on is missing.
     pub held_back: u64,
-    /// What its views show, in short.
+    /// The digest of its views, shortened.
     pub digest: String,
     /// Its links to the others, in their order.
     pub links: Vec<LinkState>,
@@ -78,34 +78,34 @@ pub struct RegionState {
 pub struct LinkState {
     /// The name of the other region's site.
     pub to: String,
-    /// Whether nothing arrives.
+    /// True if no messages arrive.
     pub is_cut: bool,
-    /// The shortest time a message takes, in milliseconds.
+    /// The shortest delay of a message, in milliseconds.
     pub delay_ms: u64,
-    /// Of a hundred messages, how many are lost, rounded up.
+    /// The share of lost messages in percent, rounded up.
     pub lost_percent: u64,
-    /// How many of the changes that are here the other lacks.
+    /// The number of changes in this region that the other one lacks.
     pub lacking: u64,
 }
 
-/// What regions with a log each show, and what is or was in conflict.
+/// The rows and conflicts of regions with a log each.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConflictsState {
-    /// Whether they are the source, and not beside what is open.
+    /// True if the regions are the open session, false if they run beside it.
     pub is_source: bool,
     /// The regions.
     pub regions: RegionsState,
-    /// The region whose rows and conflicts these are.
+    /// The region to which the rows and conflicts belong.
     pub observer: Option<String>,
     /// Its rows.
     pub rows: Vec<RegionRow>,
-    /// Its conflicts, the latest first: no more than somebody would read.
+    /// Its conflicts, the latest first and as many as a person would read.
     pub conflicts: Vec<ConflictState>,
     /// A promise that the regions broke, which stopped them.
     pub violation: Option<String>,
 }
 
-/// What a row shows.
+/// A row of a region.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegionRow {
     /// Its key.
@@ -114,38 +114,38 @@ pub struct RegionRow {
     pub fields: Vec<(String, String)>,
 }
 
-/// Changes that did not know of each other and touched the same.
+/// Changes to the same row or field that were made without knowledge of each other.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConflictState {
     /// The row.
     pub row: String,
-    /// The field; none if it is about the whole row.
+    /// The field; none for the whole row.
     pub field: Option<String>,
-    /// What was written, in the agreed order.
+    /// The changes, in the agreed order.
     pub versions: Vec<VersionState>,
-    /// By what rule it was decided.
+    /// The rule that decided.
     pub rule: String,
-    /// Why so.
+    /// The reason for the decision.
     pub reason: String,
-    /// Whether a person still has to decide.
+    /// True if a person still has to decide.
     pub is_open: bool,
-    /// The change that was made knowing of all of them, if one was.
+    /// A later change that was made with knowledge of all of them, if there is one.
     pub settled: Option<String>,
 }
 
 /// One of the changes in conflict.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionState {
-    /// What it wrote.
+    /// The value that it wrote.
     pub value: String,
-    /// The region that did.
+    /// The region that made it.
     pub region: u8,
     /// The number of the change there.
     pub number: u64,
-    /// When, by the regions' hybrid clocks.
+    /// Its time, by the regions' hybrid clocks.
     pub time: String,
-    /// How much of each region it knew.
+    /// The changes of each region that it knew.
     pub knew: String,
-    /// Whether it does not show.
+    /// True if it was overruled.
     pub is_overruled: bool,
 }

@@ -1,42 +1,43 @@
-//! A row of a view: why its cells are what they are, and what became of it.
+//! A row of a view: the reasons for its values, and its history.
 
 use serde::{Deserialize, Serialize};
 
 use super::RowChange;
 
-/// A cell that somebody wonders about.
+/// A request for the reasons for a cell's value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WhyQuery {
     /// The view's name.
     pub view: String,
     /// The row's key, as in [`ViewPage::keys`](super::ViewPage::keys).
     pub key: String,
-    /// The column's name; without one, the first that the key does not show.
+    /// The name of the column. Without it, the first one that is not part of the key.
     pub column: Option<String>,
 }
 
-/// Why a cell is what it is.
+/// The reasons for a cell's value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WhyPage {
     /// The names of the row's columns.
     pub columns: Vec<String>,
     /// The cell's column.
     pub column: String,
-    /// What is in it.
+    /// The cell's value.
     pub value: String,
-    /// The position that all of this is true at.
+    /// The position that all of this reflects.
     pub position: u64,
-    /// The events that made it, the latest first.
+    /// The events that wrote the cell, the latest first.
     pub causes: Vec<CauseRow>,
-    /// How many earlier ones there are.
+    /// The number of earlier events that are not listed.
     pub earlier: u64,
-    /// In a derived view, what it rests on: what gives the most first.
+    /// In a derived view, the rows that the cell is computed from. The largest contributions come
+    /// first.
     pub contributions: Vec<ContributionRow>,
-    /// How many contributions there are beside.
+    /// The number of contributions that are not listed.
     pub rest: u64,
 }
 
-/// An event that made a cell.
+/// An event that wrote a cell.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CauseRow {
     /// The event's position.
@@ -45,65 +46,67 @@ pub struct CauseRow {
     pub time_ms: Option<i64>,
     /// Its type.
     pub event_type: String,
-    /// The epoch it was accepted in; 0 where there are none.
+    /// Its stream.
+    pub stream: String,
+    /// The epoch in which it was accepted; 0 if there are no epochs.
     pub epoch: u64,
-    /// What its data says of where it comes from: the name of a field and what it holds.
+    /// The fields of its data that tell where it comes from, with their values.
     pub origin: Vec<(String, String)>,
     /// The row that it wrote.
     pub row: SourceRow,
-    /// What was in the cell.
+    /// The value before the event.
     pub before: String,
-    /// What the event put there.
+    /// The value after the event.
     pub after: String,
-    /// The clause that did.
+    /// The clause that wrote the cell.
     pub clause: Option<String>,
 }
 
-/// What a cell of a derived view rests on.
+/// A source of a cell in a derived view.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContributionRow {
-    /// What it gives to an aggregate.
+    /// The share in an aggregate.
     pub amount: Option<String>,
-    /// The row, or the rows where views are joined.
+    /// The row, or the rows if views are joined.
     pub rows: Vec<SourceRow>,
 }
 
-/// A row that something came from.
+/// A row from which a cell is computed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SourceRow {
     /// Its view.
     pub view: String,
     /// Its key, as in [`ViewPage::keys`](super::ViewPage::keys).
     pub key: String,
-    /// The column that matters most; none if it matters only that the row is there.
+    /// The most important column; none if it only matters that the row exists.
     pub column: Option<String>,
 }
 
-/// Which changes to a row are wanted.
+/// A request for the changes of a row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryQuery {
     /// The view's name.
     pub view: String,
     /// The row's key, as in [`ViewPage::keys`](super::ViewPage::keys).
     pub key: String,
-    /// Only events before this one; without it, those up to the playhead.
+    /// The position before which the events lie. Without it, those up to the playhead.
     pub before: Option<u64>,
-    /// How many.
+    /// The number of changes.
     pub count: u32,
 }
 
-/// Some changes to a row.
+/// Some changes of a row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryPage {
-    /// The playhead.
+    /// The position of the playhead.
     pub position: u64,
     /// The changes, the latest first.
     pub versions: Vec<Version>,
-    /// Where to look on for earlier ones; nothing when there are none.
+    /// The position from which to search for earlier changes; none if there are none.
     pub next: Option<u64>,
 }
 
-/// What an event made of a row.
+/// The change of a row by one event.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Version {
     /// The event's position.
@@ -112,19 +115,19 @@ pub struct Version {
     pub time_ms: Option<i64>,
     /// Its type.
     pub event_type: String,
-    /// What became of the row.
+    /// The way in which the row changed.
     pub change: RowChange,
-    /// The cells that changed; of a row that came or went, those with something in them.
+    /// The cells that changed or, in an added or removed row, those that are not empty.
     pub cells: Vec<VersionCell>,
 }
 
-/// A cell of a row at a position.
+/// A cell that an event changed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionCell {
     /// Its column.
     pub column: String,
-    /// Its text after the event or, in a row that went, before.
+    /// Its text after the event or, in a removed row, before.
     pub text: String,
-    /// Its text before, if the row stayed.
+    /// Its text before, unless the row was added or removed.
     pub before: Option<String>,
 }

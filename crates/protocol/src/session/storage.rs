@@ -1,83 +1,83 @@
-//! What the browser keeps.
+//! Sessions and memory in the browser.
 
 use serde::{Deserialize, Serialize};
 
-/// Whether what is open will be there again.
+/// Tells if the open session will be there again.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Keeping {
-    /// It is nothing that is kept: the simulated cluster begins anew from its seed, and what is at
-    /// an address is fetched anew.
+    /// It is never stored: the simulated cluster begins anew from its seed, and a file at an
+    /// address is fetched again.
     #[default]
     Never,
     /// It is being written.
     Writing,
-    /// Its events and definitions are kept as they are.
+    /// Its events and definitions are stored.
     Kept,
-    /// Somebody deleted it.
+    /// The user deleted it.
     Deleted,
     /// It could not be written.
     Failed {
-        /// Why, in a sentence.
+        /// The reason, in a sentence.
         reason: String,
     },
 }
 
-/// A session that is kept.
+/// A stored session.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeptSession {
     /// Its name.
     pub name: String,
-    /// How many events it has.
+    /// The number of its events.
     pub events: u64,
-    /// How many bytes it takes.
+    /// Its size in bytes.
     pub bytes: u64,
-    /// When it was opened or changed last, in milliseconds since 1970.
+    /// The time when it was last opened or changed, in milliseconds since 1970.
     pub used_ms: i64,
 }
 
-/// The sessions that are kept, and how many may be.
+/// The stored sessions, and their limits.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeptSessions {
-    /// The one used last first.
+    /// The sessions, the last used one first.
     pub sessions: Vec<KeptSession>,
-    /// The most that are kept.
+    /// The most sessions that are stored.
     pub most: u32,
-    /// The most bytes that they take together.
+    /// The most bytes that they may take together.
     pub most_bytes: u64,
 }
 
-/// What the engine takes of the computer's memory, in bytes.
+/// The memory of the engine, in bytes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemoryState {
     /// The events.
     pub log: u64,
-    /// What repeated events are recognised by.
+    /// The keys by which repeated events are recognised.
     pub duplicates: u64,
     /// The rows of all views.
     pub rows: u64,
-    /// What events did to the rows, for going back.
+    /// The changes of rows, by which events are undone.
     pub history: u64,
     /// The texts and large numbers of the rows.
     pub dictionary: u64,
     /// Rows as they were at checkpoints.
     pub checkpoints: u64,
-    /// How many checkpoints there are.
+    /// The number of checkpoints.
     pub checkpoint_count: u64,
-    /// What it shall not take more of, if it can.
+    /// The limit that the engine tries not to exceed.
     pub budget: u64,
-    /// Whether anything was given up or spilled for that.
+    /// True if anything was dropped or spilled for that.
     pub is_thinned: bool,
-    /// What lies in a file of the browser's instead; nothing where there is no such file.
+    /// The size of the spilled data in a file of the browser; none if there is no such file.
     pub spilled: Option<u64>,
-    /// Whether that file took no more.
+    /// True if that file took no more.
     pub is_disk_full: bool,
-    /// What the whole worker has taken from the browser; it never gives any back. Nothing where that
-    /// cannot be told.
+    /// The memory that the whole worker has taken from the browser, which it never gives back; none
+    /// if that is unknown.
     pub taken: Option<u64>,
 }
 
 impl MemoryState {
-    /// All that counts against the budget.
+    /// Returns the memory that counts against the budget.
     pub const fn total(&self) -> u64 {
         self.log + self.duplicates + self.rows + self.history + self.dictionary + self.checkpoints
     }

@@ -1,66 +1,66 @@
-//! Looking for positions, and playing from one to the next.
+//! Searches for positions, and playback from one to the next.
 
 use serde::{Deserialize, Serialize};
 
-/// A stretch of a search through positions.
+/// A part of a search through positions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FindQuery {
     /// The view's name.
     pub view: String,
-    /// What is looked for.
+    /// The goal of the search.
     pub goal: Goal,
-    /// Where the search goes on from.
+    /// The position where it starts.
     pub from: u64,
-    /// Where it ends: before `from`, it goes back.
+    /// The position where it ends. If that is before `from`, it goes backwards.
     pub to: u64,
 }
 
-/// What is looked for.
+/// The goal of a search.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Goal {
-    /// A position at which the view has a row for which this condition holds.
+    /// A position at which the view has a row that meets this condition.
     Holds {
         /// An SQL expression over the view's columns.
         condition: String,
     },
-    /// An event that changes the view or, with a key, that row of it. The one at the position that
-    /// the search goes on from does not count.
+    /// An event that changes the view or, with a key, that row of it. The event where the search
+    /// starts does not count.
     Changes {
         /// The row's key, as in [`ViewPage::keys`](super::ViewPage::keys).
         key: Option<String>,
     },
 }
 
-/// What a stretch of a search came to.
+/// The result of a part of a search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Found {
-    /// The position, if it was on the way.
+    /// The position, if it was found.
     pub position: Option<u64>,
-    /// Where to go on from; nothing when it is found or all is looked at.
+    /// The position to go on from; none if the search is over.
     pub next: Option<u64>,
 }
 
-/// A stretch in which a breakpoint is looked for.
+/// A request for the events with which a breakpoint's condition begins to hold.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OnsetQuery {
     /// The view's name.
     pub view: String,
     /// An SQL expression over the view's columns.
     pub condition: String,
-    /// The position before the first event that is looked at.
+    /// The position before the first event to look at.
     pub after: u64,
 }
 
-/// Where in a stretch a condition came to hold, or events were set aside.
+/// The positions at which a condition began to hold, or events were set aside.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Onsets {
     /// The positions, in order.
     pub positions: Vec<u64>,
-    /// The last one that was looked at.
+    /// The last position that was looked at.
     pub reached: u64,
 }
 
-/// When an event happened.
+/// The time of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Moment {
     /// The event's position.
@@ -69,13 +69,13 @@ pub struct Moment {
     pub time_ms: i64,
 }
 
-/// How the time that passes becomes events that are played.
+/// The speed of playback.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Pace {
-    /// So many events a second, whenever they happened.
+    /// This many events a second, whatever their times.
     Count(u32),
-    /// As they happened, at so many percent of the speed, with idle time shortened.
+    /// At this percentage of the events' own speed, with idle time shortened.
     Time(u32),
-    /// As they happened, at so many percent of the speed.
+    /// At this percentage of the events' own speed.
     RealTime(u32),
 }

@@ -7,35 +7,35 @@ use serde::{Deserialize, Serialize};
 pub struct ViewSummary {
     /// Its name.
     pub name: String,
-    /// How many rows it has.
+    /// The number of its rows.
     pub rows: u64,
     /// Its digest.
     pub digest: String,
-    /// How many events it has put into quarantine, and rows it leaves out.
+    /// The number of events that it set aside, plus that of the rows that it leaves out.
     pub troubles: u64,
 }
 
-/// Which rows of a view are wanted.
+/// A request for some rows of a view.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ViewQuery {
     /// The view's name.
     pub view: String,
-    /// How to sort them; else they come in the view's own order.
+    /// The order. Without it, the rows are in the view's own order.
     pub sort: Option<Sort>,
-    /// Only rows with a cell that contains this text, in whatever case.
+    /// Only rows with a cell that contains this text, in upper or lower case.
     pub filter: String,
-    /// The first row's place, from 0.
+    /// The index of the first row, from 0.
     pub first: u64,
-    /// How many.
+    /// The number of rows.
     pub count: u32,
 }
 
 /// An order of rows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sort {
-    /// By this column.
+    /// The column.
     pub column: String,
-    /// The greatest first.
+    /// True if the greatest values come first.
     pub is_descending: bool,
 }
 
@@ -44,25 +44,25 @@ pub struct Sort {
 pub struct ViewPage {
     /// Its columns.
     pub columns: Vec<Column>,
-    /// The place of the first row, from 0.
+    /// The index of the first row, from 0.
     pub first: u64,
     /// The texts of the cells, row by row.
     pub rows: Vec<Vec<String>>,
-    /// What names each of these rows, as text, also where no column shows it.
+    /// The keys of these rows as text, even if no column shows them.
     pub keys: Vec<String>,
-    /// How many rows the filter lets through.
+    /// The number of rows that the filter matches.
     pub matching: u64,
-    /// How many rows the view has.
+    /// The number of all rows.
     pub total: u64,
     /// Its digest.
     pub digest: String,
-    /// The position it is true at.
+    /// The position that all of this reflects.
     pub position: u64,
     /// Its definition, as text.
     pub definition: String,
-    /// The first events that it put into quarantine.
+    /// The first events that it set aside.
     pub quarantined: Vec<QuarantinedEvent>,
-    /// The first rows that it leaves out, since they could not be computed.
+    /// The first rows that it leaves out because they could not be computed.
     pub missing: Vec<MissingRow>,
 }
 
@@ -71,29 +71,30 @@ pub struct ViewPage {
 pub struct Column {
     /// Its name.
     pub name: String,
-    /// Whether it is part of the key.
+    /// True if it is part of the key.
     pub is_key: bool,
-    /// What its cells hold.
+    /// The type of its cells.
     pub kind: CellKind,
 }
 
-/// What the cells of a column hold.
+/// The type of a column's cells.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CellKind {
-    /// Words.
+    /// Texts.
     Text,
     /// Numbers.
     Number,
 }
 
-/// An event that a view could not take in.
+/// An event that a view set aside.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuarantinedEvent {
     /// The event's position.
     pub position: u64,
-    /// What went wrong.
+    /// The error.
     pub error: String,
-    /// The refused event of the same key that it waits behind, if the view did not refuse it itself.
+    /// The refused event of the same key that it waits behind; none if the view refused this event
+    /// itself.
     pub behind: Option<u64>,
 }
 
@@ -102,6 +103,6 @@ pub struct QuarantinedEvent {
 pub struct MissingRow {
     /// Its key.
     pub key: String,
-    /// What went wrong.
+    /// The error.
     pub error: String,
 }

@@ -1,4 +1,4 @@
-//! The tree of a JSON text.
+//! Reads a JSON text into a tree.
 
 use std::borrow::Cow;
 
@@ -12,7 +12,7 @@ pub(super) fn read(text: &str) -> Result<Node<'_>, Wrong> {
     node(json, text)
 }
 
-/// The tree of a part of a text. Values are nested no deeper than the scanner allows.
+/// Returns the tree of a part of a text. The scanner limits how deep it is.
 fn node<'t>(json: Json<'t>, whole: &'t str) -> Result<Node<'t>, Wrong> {
     let written = json.text();
     let value = match written.as_bytes().first() {
@@ -35,7 +35,8 @@ fn node<'t>(json: Json<'t>, whole: &'t str) -> Result<Node<'t>, Wrong> {
     Ok(Node { at: offset(json, whole), value })
 }
 
-/// A name that comes twice is refused: JSON allows it, and one of the two would be lost.
+/// Returns the tree of an object. It is an error if a name occurs twice: JSON allows it, but one of
+/// the values would be lost.
 fn table<'t>(json: Json<'t>, whole: &'t str) -> Result<Table<'t>, Wrong> {
     let mut entries: Vec<(Name<'t>, Node<'t>)> = Vec::new();
     let mut members = json.members();
@@ -50,7 +51,7 @@ fn table<'t>(json: Json<'t>, whole: &'t str) -> Result<Table<'t>, Wrong> {
     Ok(Table { form: Form::Inline, entries })
 }
 
-/// Where a part of a text begins.
+/// Returns the offset of a part of a text.
 fn offset(part: Json<'_>, whole: &str) -> usize {
     part.text().as_ptr().addr() - whole.as_ptr().addr()
 }

@@ -1,4 +1,4 @@
-//! The tree of a TOML text.
+//! Reads a TOML text into a tree.
 
 use std::borrow::Cow;
 use std::mem;
@@ -11,7 +11,7 @@ use toml_parser::{Expected, ParseError, Source};
 
 use super::{Form, Name, Node, Table, Value, Wrong};
 
-/// The deepest nesting that is read.
+/// The deepest nesting that is allowed.
 const MAX_DEPTH: u32 = 80;
 
 pub(super) fn read(text: &str) -> Result<Node<'_>, Wrong> {
@@ -22,11 +22,11 @@ pub(super) fn read(text: &str) -> Result<Node<'_>, Wrong> {
     Ok(Node { at: 0, value: Value::Table(root) })
 }
 
-/// What a text consists of, but for what stands between the rest and says nothing more, once it is
-/// known to be right.
+/// Checks the grammar of a text. Returns the events of the parser without separators, space and
+/// comments.
 ///
-/// It and [`tokens`] are functions of their own: in WebAssembly, loops of a function that is large are
-/// taken for hot ones, and all of it compiled once more.
+/// This and [`tokens`] are not inlined: WebAssembly engines take the loops of a large function for
+/// hot ones, and compile all of it again.
 #[inline(never)]
 fn events(source: Source<'_>) -> Result<Vec<Event>, Wrong> {
     let tokens = tokens(source);
@@ -64,7 +64,7 @@ fn refuse(error: Option<ParseError>) -> Result<(), Wrong> {
     Err(Wrong::at(error.unexpected().map_or(0, |span| span.start()), problem))
 }
 
-/// Reads along the events of a text whose grammar is right.
+/// Builds the tree from the events of a text with valid grammar.
 struct Reader<'t, 'e> {
     source: Source<'t>,
     events: Iter<'e, Event>,
@@ -77,7 +77,6 @@ impl<'t> Reader<'t, '_> {
             match event.kind() {
                 EventKind::StdTableOpen | EventKind::ArrayTableOpen => {
                     let mut path = self.path()?;
-                    // The bracket that closes it.
                     self.events.next();
                     let Some(last) = path.pop() else { continue };
                     let parent = descend(root, path, Form::Implicit)?;
@@ -91,7 +90,7 @@ impl<'t> Reader<'t, '_> {
         Ok(())
     }
 
-    /// A key, with dots or without, and its value.
+    /// Reads a key, with or without dots, and its value.
     fn entry(&mut self, first: &Event, table: &mut Table<'t>) -> Result<(), Wrong> {
         let mut last = self.name(first)?;
         let mut path = Vec::new();
@@ -109,7 +108,7 @@ impl<'t> Reader<'t, '_> {
         Ok(())
     }
 
-    /// The names that follow.
+    /// Reads the names that come next.
     fn path(&mut self) -> Result<Vec<Name<'t>>, Wrong> {
         let mut path = Vec::new();
         while let [event, ..] = self.events.as_slice()
@@ -181,7 +180,7 @@ impl<'t> Table<'t> {
         self.entries.iter().position(|(known, _)| known.text == name.text)
     }
 
-    /// The value of a name; a new table of that form if there is none.
+    /// Returns the value of a name. Adds a table of this form if there is none.
     fn child(&mut self, name: Name<'t>, form: Form) -> &mut Node<'t> {
         let place = self.place(&name).unwrap_or_else(|| {
             let value = Value::Table(Table { form, entries: Vec::new() });
@@ -193,9 +192,10 @@ impl<'t> Table<'t> {
     }
 }
 
-/// The table that a path leads to, made as it is gone: by a header if `form` is implicit, else by a
-/// key with dots. A header goes on in any table that is not written whole, and in the last one of a
-/// list of headers; a key with dots only where no header has been.
+/// Returns the table at a path, and adds the missing ones. The path is from a header if `form` is
+/// implicit, otherwise from a key with dots. A header can add to any table that is not written as a
+/// whole, and to the last one in a list of headers. A key with dots can only add to tables that
+/// have no header.
 fn descend<'n, 't>(
     mut table: &'n mut Table<'t>,
     path: Vec<Name<'t>>,
@@ -219,7 +219,7 @@ fn descend<'n, 't>(
     Ok(table)
 }
 
-/// The table that a header opens.
+/// Returns the table that a header opens.
 fn open<'n, 't>(
     parent: &'n mut Table<'t>,
     name: Name<'t>,
@@ -250,7 +250,7 @@ fn open<'n, 't>(
 }
 
 impl<'t> Node<'t> {
-    /// The table that this is or, for a header, the last one if this is a list by headers.
+    /// Returns this table or, for a header, the last one in a list of headers.
     fn newest(&mut self, form: Form) -> Option<&mut Table<'t>> {
         match &mut self.value {
             Value::Table(table) => Some(table),
@@ -277,7 +277,7 @@ mod tests {
 
     use super::super::{Node, Value, read};
 
-    /// The same as another reader has it, as far as definitions go.
+    /// Returns the tree as the `toml` crate would have it, as far as definitions need it.
     fn same(node: &Node<'_>) -> Other {
         match &node.value {
             Value::Null => Other::String(String::new()),
@@ -335,7 +335,7 @@ mod tests {
             match (read, toml::from_str::<toml::Table>(&text)) {
                 (Ok(read), Ok(other)) => prop_assert_eq!(read, Other::Table(other)),
                 (Err(_), Err(_)) => {}
-                // Another reader lets a key with dots go on in such a list, which TOML does not.
+                // The `toml` crate lets a key with dots add to such a list, which TOML does not.
                 (Err(_), Ok(_)) => prop_assert!(text.contains("[["), "{text}"),
                 (read, other) => prop_assert!(false, "{text}\n{read:?}\n{other:?}"),
             }

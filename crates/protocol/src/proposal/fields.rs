@@ -1,0 +1,173 @@
+//! The fields of the events' data, found in a sample.
+
+use std::collections::BTreeSet;
+
+use everview_core::json::Json;
+use everview_core::{Log, Position, Value};
+
+use crate::session::{FieldFacts, TypeFields};
+
+#[cfg(test)]
+mod tests;
+
+/// The most types, since nobody chooses from a longer list.
+const TYPES: usize = 60;
+
+/// The events that are looked at, and the most of each type.
+const SAMPLE: (u64, usize) = (20_000, 200);
+
+/// The most fields of a type, and the most levels of objects.
+const FIELDS: usize = 60;
+const DEPTH: usize = 4;
+
+/// The examples of a field.
+const EXAMPLES: usize = 3;
+
+/// The steps from the smallest to the largest number.
+const STEPS: usize = 20;
+
+/// The values of a field in the sample.
+#[derive(Default)]
+struct Seen {
+    path: String,
+    values: Vec<Value>,
+}
+
+/// The sampled events of a type.
+struct Sampled {
+    event_type: String,
+    count: u64,
+    events: usize,
+    fields: Vec<Seen>,
+    example: String,
+}
+
+/// Returns the fields of each type of event, the most frequent type first.
+pub fn fields(log: &Log) -> Vec<TypeFields> {
+    let mut types: Vec<Sampled> = log
+        .types()
+        .map(|(name, count)| Sampled {
+            event_type: name.to_owned(),
+            count,
+            events: 0,
+            fields: Vec::new(),
+            example: String::new(),
+        })
+        .filter(|known| 0 < known.count)
+        .collect();
+    types.sort_by(|one, other| {
+        other.count.cmp(&one.count).then_with(|| one.event_type.cmp(&other.event_type))
+    });
+    types.truncate(TYPES);
+    let (first, last) = (log.base().next().get(), log.head().get());
+    let step = (last.saturating_sub(first) / SAMPLE.0).max(1);
+    let places = (0..).map(|number| first + number * step).take_while(|place| *place <= last);
+    for place in places {
+        let Some(event) = log.get(Position::new(place)) else { continue };
+        let mut wanted = types.iter_mut().filter(|known| known.events < SAMPLE.1);
+        if let Some(known) = wanted.find(|known| known.event_type == event.event_type) {
+            known.add(&event.data);
+        }
+    }
+    types.into_iter().map(Sampled::facts).collect()
+}
+
+impl Sampled {
+    fn add(&mut self, data: &str) {
+        let Ok(json) = Json::parse(data) else { return };
+        self.events += 1;
+        if self.example.is_empty() {
+            data.clone_into(&mut self.example);
+        }
+        self.look(json, "data", DEPTH);
+    }
+
+    fn look(&mut self, json: Json<'_>, path: &str, depth: usize) {
+        for (name, value) in json.members() {
+            let path = format!("{path}.{}", quoted(&name));
+            if value.text().starts_with('{') && 1 < depth {
+                self.look(value, &path, depth - 1);
+            } else if !value.text().starts_with(['{', '['])
+                && let Some(value) = Value::from_json(value).filter(|value| !value.is_null())
+            {
+                let known = self.fields.iter().position(|field| field.path == path);
+                if let Some(field) = known.and_then(|place| self.fields.get_mut(place)) {
+                    field.values.push(value);
+                } else if self.fields.len() < FIELDS {
+                    self.fields.push(Seen { path, values: vec![value] });
+                }
+            }
+        }
+    }
+
+    fn facts(self) -> TypeFields {
+        let events = self.events as u64;
+        TypeFields {
+            event_type: self.event_type,
+            count: self.count,
+            fields: self.fields.into_iter().map(|field| field.facts(events)).collect(),
+            example: self.example,
+        }
+    }
+}
+
+impl Seen {
+    fn facts(self, sampled: u64) -> FieldFacts {
+        let is_number =
+            self.values.iter().all(|value| matches!(value, Value::Int(_) | Value::Decimal(_)));
+        let different: BTreeSet<String> = self.values.iter().map(text).collect();
+        let mut examples: Vec<String> = Vec::new();
+        for value in self.values.iter().map(text) {
+            if examples.len() < EXAMPLES && !examples.contains(&value) {
+                examples.push(value);
+            }
+        }
+        FieldFacts {
+            path: self.path,
+            is_number,
+            examples,
+            different: different.len() as u64,
+            spread: if is_number { spread(&self.values) } else { Vec::new() },
+            present: self.values.len() as u64,
+            sampled,
+        }
+    }
+}
+
+/// Returns how many numbers lie in each step from the smallest to the largest, of the most in one
+/// step, in percent.
+fn spread(values: &[Value]) -> Vec<u8> {
+    let numbers: Vec<f64> =
+        values.iter().filter_map(|value| value.to_string().parse().ok()).collect();
+    let least = numbers.iter().copied().fold(f64::INFINITY, f64::min);
+    let width = numbers.iter().copied().fold(f64::NEG_INFINITY, f64::max) - least;
+    let mut counts = [0_usize; STEPS];
+    for number in numbers {
+        #[expect(
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            clippy::cast_precision_loss,
+            reason = "a share of a few steps"
+        )]
+        let step = ((number - least) / width * STEPS as f64) as usize;
+        counts[step.min(STEPS - 1)] += 1;
+    }
+    let most = counts.iter().copied().max().unwrap_or_default().max(1);
+    counts.iter().map(|count| u8::try_from(count * 100 / most).unwrap_or(100)).collect()
+}
+
+/// Returns a value as it is displayed.
+fn text(value: &Value) -> String {
+    match value {
+        Value::Text(text) => text.to_string(),
+        other => other.to_string(),
+    }
+}
+
+/// Returns the name of a field as a path has it.
+fn quoted(name: &str) -> String {
+    let is_plain = name.chars().all(|sign| sign.is_alphanumeric() || sign == '_')
+        && !name.starts_with(|sign: char| sign.is_ascii_digit())
+        && !name.is_empty();
+    if is_plain { name.to_owned() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
+}

@@ -1,0 +1,93 @@
+//! The connection to the server that is followed.
+
+use serde::{Deserialize, Serialize};
+
+use super::DigestCheck;
+
+/// The state of the connection to a server.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConnectionState {
+    /// The server's address.
+    pub url: String,
+    /// The condition of the connection.
+    pub condition: Condition,
+    /// The time at which the server was last heard, in milliseconds since 1970; 0 while it is
+    /// heard.
+    pub heard_ms: i64,
+    /// The number of seconds for which it has been silent.
+    pub silent_s: u64,
+    /// True once all events have arrived that the server had when the page connected.
+    pub is_complete: bool,
+    /// The end of the last interruption, for some seconds after it.
+    pub caught_up: Option<CaughtUp>,
+    /// The current problem, if there is one.
+    pub problem: Option<String>,
+    /// The last report of the server.
+    pub node: Option<NodeReport>,
+    /// The commands that it accepts.
+    pub commands: Vec<KnownCommand>,
+    /// A comparison of the page's views with those of the server; none while their definitions
+    /// differ.
+    pub check: Option<DigestCheck>,
+}
+
+/// A command that a server accepts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KnownCommand {
+    /// Its type, such as `PlaceOrder`.
+    pub command_type: String,
+    /// The fields of its data.
+    pub fields: Vec<KnownField>,
+}
+
+/// A field of a command's data.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KnownField {
+    /// Its name.
+    pub name: String,
+    /// True for a whole number, false for a text.
+    pub is_number: bool,
+}
+
+/// The condition of the connection to a server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Condition {
+    /// The server is heard.
+    Live,
+    /// There is a connection, but the server is silent.
+    Silent,
+    /// There is no connection.
+    Reconnecting,
+    /// The page has stopped reading, because of an error.
+    Stopped,
+}
+
+/// The end of an interruption.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CaughtUp {
+    /// The number of new events.
+    pub events: u64,
+    /// The duration of the interruption, in milliseconds.
+    pub after_ms: u64,
+    /// The last position that stayed, if later events were removed.
+    pub rewound: Option<u64>,
+}
+
+/// The report of a node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeReport {
+    /// Its name.
+    pub name: String,
+    /// Its role, such as `leader`.
+    pub role: String,
+    /// Its epoch.
+    pub epoch: u64,
+    /// The lineage of its log.
+    pub lineage: String,
+    /// The last position of its log.
+    pub head: u64,
+    /// The position that its views reflect.
+    pub position: u64,
+    /// The digest of its views.
+    pub digest: String,
+}

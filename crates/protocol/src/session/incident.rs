@@ -1,0 +1,29 @@
+//! A failover, moment by moment.
+
+use serde::{Deserialize, Serialize};
+
+/// A failover, with the time around it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IncidentState {
+    /// The moments that were recorded, in order, from a while before to a while after it.
+    pub moments: Vec<IncidentMoment>,
+    /// The number of writes that were answered and then lost.
+    pub lost: u64,
+}
+
+/// A moment of it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IncidentMoment {
+    /// The time, in simulated milliseconds.
+    pub at_ms: u64,
+    /// The position of the client's last event.
+    pub position: u64,
+    /// The leader, if there is one.
+    pub leader: Option<String>,
+    /// The last committed position.
+    pub committed: u64,
+    /// The number of writes that wait for an answer.
+    pub waiting: u64,
+    /// The age of what the client shows, in milliseconds.
+    pub stale_ms: u64,
+}

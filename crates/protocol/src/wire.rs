@@ -1,0 +1,148 @@
+//! The events that a server sends to its followers, as text.
+//!
+//! A server answers `GET /events?after=CURSOR` with server-sent events: first a [`Frame::Continue`]
+//! or a [`Frame::Rewind`], then the events in order, with a [`Frame::Heartbeat`] from time to time.
+//! The id of each event is its [`Cursor`](everview_cluster::Cursor), so a browser's `EventSource`
+//! resumes by itself.
+
+mod decode;
+mod link;
+mod mirror;
+mod resume;
+
+use core::fmt::Write as _;
+
+use everview_cluster::{History, Lineage, Role};
+use everview_core::json::quote;
+use everview_core::{Digest, Epoch, Position};
+
+pub use decode::{Decoder, FrameError};
+pub use link::{Link, LinkInput, LinkOutput};
+pub use mirror::{Mirror, MirrorError, Mirrored, Request, Wanted};
+pub use resume::{Resume, ResumeError};
+
+/// A server-sent event.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Frame {
+    /// The events after the client's cursor follow.
+    Continue {
+        /// The leader's epoch.
+        epoch: Epoch,
+        /// The history of the log.
+        history: History,
+        /// The id of the event at the cursor.
+        event_id: Option<String>,
+    },
+    /// The client has events that are not in the log. The events after `position` follow.
+    Rewind {
+        /// The leader's epoch.
+        epoch: Epoch,
+        /// The history of the log.
+        history: History,
+        /// The last position that client and log share.
+        position: Position,
+    },
+    /// An event.
+    Event {
+        /// The lineage of the term in which it was accepted.
+        lineage: Lineage,
+        /// Its position.
+        position: Position,
+        /// The event as the server received it: a `CloudEvent` in JSON.
+        json: String,
+    },
+    /// The state of the node, which also shows that it is alive.
+    Heartbeat(Pulse),
+}
+
+/// The state of a node, as it sends it in heartbeats.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Pulse {
+    /// The node's name.
+    pub node: String,
+    /// Its role.
+    pub role: Role,
+    /// Its epoch.
+    pub epoch: Epoch,
+    /// The latest lineage of its log.
+    pub lineage: Lineage,
+    /// The last event of its log.
+    pub head: Position,
+    /// The position of its views.
+    pub position: Position,
+    /// The digest of its views at that position.
+    pub digest: Digest,
+}
+
+impl Frame {
+    /// Appends the frame to `out` in the format of server-sent events.
+    pub fn write(&self, out: &mut String) {
+        // Writing to a String cannot fail, here and below.
+        match self {
+            Self::Continue { epoch, history, event_id } => {
+                let _ = write!(out, "event: continue\ndata: {{\"epoch\":{},", epoch.get());
+                write_history(history, out);
+                if let Some(id) = event_id {
+                    out.push_str(",\"event_id\":");
+                    quote(id, out);
+                }
+                out.push('}');
+            }
+            Self::Rewind { epoch, history, position } => {
+                let (epoch, position) = (epoch.get(), position.get());
+                let _ = write!(out, "event: rewind\ndata: {{\"epoch\":{epoch},");
+                write_history(history, out);
+                let _ = write!(out, ",\"position\":{position}}}");
+            }
+            Self::Event { lineage, position, json } => {
+                write_event(*lineage, *position, json, out);
+                return;
+            }
+            Self::Heartbeat(pulse) => {
+                out.push_str("event: heartbeat\ndata: ");
+                pulse.write(out);
+            }
+        }
+        out.push_str("\n\n");
+    }
+}
+
+/// Appends an event to `out` in the format of server-sent events, with its cursor as its id. Line
+/// breaks in its JSON become spaces, which mean the same there.
+pub fn write_event(lineage: Lineage, position: Position, json: &str, out: &mut String) {
+    // Writing to a String cannot fail.
+    let _ = write!(out, "id: {lineage}.{}\ndata: ", position.get());
+    out.extend(json.chars().map(|char| if matches!(char, '\n' | '\r') { ' ' } else { char }));
+    out.push_str("\n\n");
+}
+
+impl Pulse {
+    /// Appends the state to `out` as JSON.
+    pub fn write(&self, out: &mut String) {
+        out.push_str("{\"node\":");
+        quote(&self.node, out);
+        let Self { role, epoch, lineage, head, position, digest, .. } = self;
+        let _ = write!(
+            out,
+            ",\"role\":\"{role}\",\"epoch\":{},\"lineage\":\"{lineage}\",\"head\":{},\
+             \"views\":{{\"position\":{},\"digest\":\"{digest}\"}}}}",
+            epoch.get(),
+            head.get(),
+            position.get()
+        );
+    }
+}
+
+fn write_history(history: &History, out: &mut String) {
+    out.push_str("\"history\":[");
+    for (number, term) in history.terms().iter().enumerate() {
+        let comma = if number == 0 { "" } else { "," };
+        let (lineage, epoch, first) = (term.lineage, term.epoch.get(), term.first.get());
+        let _ =
+            write!(out, "{comma}{{\"lineage\":\"{lineage}\",\"epoch\":{epoch},\"first\":{first}}}");
+    }
+    out.push(']');
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,200 @@
+//! Reads frames from the bytes that a server sends.
+
+use everview_cluster::{History, Lineage, Role, Term};
+use everview_core::json::Json;
+use everview_core::{Digest, Epoch, Position};
+
+use super::{Frame, Pulse};
+
+/// The longest line that is accepted. A record of a log has at most 16 MiB.
+const LONGEST_LINE: usize = 17 << 20;
+
+/// The error for bytes that are not a frame. The connection cannot be used any more.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum FrameError {
+    /// A line is too long.
+    #[error("expected lines of at most {LONGEST_LINE} bytes, found a longer one")]
+    LongLine,
+    /// A line is not UTF-8.
+    #[error("expected UTF-8, found something else")]
+    Utf8,
+    /// A frame has missing or wrong content.
+    #[error("expected {expected} in a `{event}` frame, found `{found}`")]
+    Content {
+        /// The name of the frame.
+        event: String,
+        /// The part that is missing or wrong.
+        expected: &'static str,
+        /// The beginning of the frame.
+        found: String,
+    },
+}
+
+/// Reads server-sent events from chunks of any size.
+///
+/// ```
+/// use everview_protocol::wire::{Decoder, Frame};
+///
+/// let mut frames = Vec::new();
+/// let mut decoder = Decoder::default();
+/// let bytes = b"id: 00000000000000000000000000000001.7\ndata: {\"id\":\"a\"}\n\n";
+/// for chunk in bytes.chunks(10) {
+///     decoder.feed(chunk, &mut |frame| frames.push(frame))?;
+/// }
+/// assert!(matches!(&frames[..], [Frame::Event { json, .. }] if json == "{\"id\":\"a\"}"));
+/// # Ok::<(), everview_protocol::wire::FrameError>(())
+/// ```
+#[derive(Debug, Default)]
+pub struct Decoder {
+    /// The beginning of a line that is not complete yet.
+    line: Vec<u8>,
+    event: String,
+    id: String,
+    data: String,
+}
+
+impl Decoder {
+    /// Reads a chunk and passes each complete frame to `take`. Comments and unknown events are
+    /// ignored, since later servers may send more.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`FrameError`] if a server does not send such bytes.
+    pub fn feed(&mut self, chunk: &[u8], take: &mut impl FnMut(Frame)) -> Result<(), FrameError> {
+        let mut rest = chunk;
+        while let Some(end) = rest.iter().position(|byte| *byte == b'\n') {
+            let (line, behind) = (&rest[..end], &rest[end + 1..]);
+            rest = behind;
+            if self.line.is_empty() {
+                self.take_line(line, take)?;
+            } else {
+                let mut whole = core::mem::take(&mut self.line);
+                whole.extend_from_slice(line);
+                self.take_line(&whole, take)?;
+                whole.clear();
+                self.line = whole;
+            }
+        }
+        if self.line.len() + rest.len() > LONGEST_LINE {
+            return Err(FrameError::LongLine);
+        }
+        self.line.extend_from_slice(rest);
+        Ok(())
+    }
+
+    fn take_line(&mut self, line: &[u8], take: &mut impl FnMut(Frame)) -> Result<(), FrameError> {
+        let line = core::str::from_utf8(line).map_err(|_| FrameError::Utf8)?;
+        let line = line.strip_suffix('\r').unwrap_or(line);
+        if line.is_empty() {
+            let frame = self.frame()?;
+            self.event.clear();
+            self.data.clear();
+            if let Some(frame) = frame {
+                take(frame);
+            }
+            return Ok(());
+        }
+        let (field, value) = line.split_once(':').unwrap_or((line, ""));
+        let value = value.strip_prefix(' ').unwrap_or(value);
+        match field {
+            "event" => self.event = value.into(),
+            "id" => self.id = value.into(),
+            "data" => {
+                if !self.data.is_empty() {
+                    self.data.push('\n');
+                }
+                self.data.push_str(value);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Returns the frame that ends here, unless its name is unknown.
+    fn frame(&mut self) -> Result<Option<Frame>, FrameError> {
+        if self.data.is_empty() {
+            return Ok(None);
+        }
+        if self.event.is_empty() {
+            let (lineage, position) = cursor(&self.id).ok_or_else(|| self.wrong("a cursor"))?;
+            let json = core::mem::take(&mut self.data);
+            return Ok(Some(Frame::Event { lineage, position, json }));
+        }
+        if !["continue", "rewind", "heartbeat"].contains(&self.event.as_str()) {
+            return Ok(None);
+        }
+        let data = Json::parse(&self.data).map_err(|_| self.wrong("JSON"))?;
+        let needed = |found: Option<u64>, expected| found.ok_or_else(|| self.wrong(expected));
+        let epoch = || needed(number(data, "epoch"), "an epoch").map(Epoch::new);
+        let history = || history(data).ok_or_else(|| self.wrong("a history"));
+        Ok(Some(match self.event.as_str() {
+            "continue" => Frame::Continue {
+                epoch: epoch()?,
+                history: history()?,
+                event_id: data.get("event_id").and_then(Json::as_str).map(Into::into),
+            },
+            "rewind" => Frame::Rewind {
+                epoch: epoch()?,
+                history: history()?,
+                position: Position::new(needed(number(data, "position"), "a position")?),
+            },
+            _ => Frame::Heartbeat(pulse(data).ok_or_else(|| self.wrong("the state of a node"))?),
+        }))
+    }
+
+    fn wrong(&self, expected: &'static str) -> FrameError {
+        let event = if self.event.is_empty() { "message" } else { &self.event };
+        let found = if self.event.is_empty() { &self.id } else { &self.data };
+        FrameError::Content {
+            event: event.into(),
+            expected,
+            found: found.chars().take(80).collect(),
+        }
+    }
+}
+
+fn cursor(text: &str) -> Option<(Lineage, Position)> {
+    let (lineage, position) = text.split_once('.')?;
+    Some((Lineage::new(bits(lineage)?), Position::new(position.parse().ok()?)))
+}
+
+/// Returns the number that 32 hexadecimal digits represent.
+pub(super) fn bits(text: &str) -> Option<u128> {
+    let is_hex = text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    is_hex.then(|| u128::from_str_radix(text, 16).ok()).flatten()
+}
+
+fn number(json: Json<'_>, field: &str) -> Option<u64> {
+    json.get(field)?.as_i64()?.try_into().ok()
+}
+
+fn lineage(json: Json<'_>) -> Option<Lineage> {
+    bits(&json.get("lineage")?.as_str()?).map(Lineage::new)
+}
+
+fn history(json: Json<'_>) -> Option<History> {
+    let term = |term: Json<'_>| {
+        Some(Term {
+            lineage: lineage(term)?,
+            epoch: Epoch::new(number(term, "epoch")?),
+            first: Position::new(number(term, "first")?),
+        })
+    };
+    json.get("history")?.elements().map(term).collect()
+}
+
+fn pulse(json: Json<'_>) -> Option<Pulse> {
+    let role = json.get("role")?.as_str()?;
+    let views = json.get("views")?;
+    Some(Pulse {
+        node: json.get("node")?.as_str()?.into(),
+        role: [Role::Leader, Role::Candidate, Role::Standby]
+            .into_iter()
+            .find(|known| known.to_string() == role)?,
+        epoch: Epoch::new(number(json, "epoch")?),
+        lineage: lineage(json)?,
+        head: Position::new(number(json, "head")?),
+        position: Position::new(number(views, "position")?),
+        digest: Digest::from_u128(bits(&views.get("digest")?.as_str()?)?),
+    })
+}
