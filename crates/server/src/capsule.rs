@@ -1,4 +1,4 @@
-//! `everview capsule`: what is in a capsule, and whether it is reproduced here.
+//! `everview capsule`: replays a capsule and checks that its views are the same.
 
 use std::fs;
 use std::io::{self, Read as _, Write as _};
@@ -7,31 +7,31 @@ use std::path::PathBuf;
 use everview_core::{Capsule, CapsuleError, DefineError, Divergence, Engine, Limits, StoredError};
 use everview_protocol::definitions::{self, DefinitionsError};
 
-/// The most that a capsule holds.
+/// The largest capsule that is read, in bytes.
 const MOST_BYTES: u64 = 64 << 20;
 
-/// Which capsule.
+/// The options of `everview capsule`.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Exit codes:
-  0  the views are what they were when the capsule was made
+  0  the views are the same as when the capsule was made
   1  the file could not be read, or the output not written
-  2  its events are not in it
+  2  the capsule does not contain its events
   3  it is damaged, or its definitions are wrong
-  5  the views diverge")]
-pub(crate) struct Options {
-    /// A capsule, as the dashboard saves it
+  5  the views differ")]
+pub(crate) struct CapsuleOptions {
+    /// A capsule that the dashboard saved
     #[arg(value_name = "FILE")]
     file: PathBuf,
 }
 
-/// A capsule that is not reproduced.
+/// Why a capsule could not be checked, or what differed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CheckError {
     #[error("{file}: {error}")]
     Read { file: String, error: io::Error },
     #[error("the output: {0}")]
     Write(#[from] io::Error),
-    #[error("its events are not in it, but in {name}")]
+    #[error("the capsule does not contain its events, which are in {name}")]
     Elsewhere { name: String },
     #[error(transparent)]
     Capsule(#[from] CapsuleError),
@@ -46,6 +46,7 @@ pub(crate) enum CheckError {
 }
 
 impl CheckError {
+    /// Returns the exit code, as listed in the help.
     pub(crate) fn exit_code(&self) -> u8 {
         match self {
             Self::Read { .. } | Self::Write(_) => 1,
@@ -56,7 +57,8 @@ impl CheckError {
     }
 }
 
-pub(crate) fn run(options: &Options) -> Result<(), CheckError> {
+/// Checks the capsule and writes the result to standard output.
+pub(crate) fn run(options: &CapsuleOptions) -> Result<(), CheckError> {
     let capsule = Capsule::from_bytes(&read(options)?, MOST_BYTES)?;
     let mut out = io::stdout().lock();
     writeln!(
@@ -77,11 +79,11 @@ pub(crate) fn run(options: &Options) -> Result<(), CheckError> {
     Ok(())
 }
 
-fn read(options: &Options) -> Result<Vec<u8>, CheckError> {
+fn read(options: &CapsuleOptions) -> Result<Vec<u8>, CheckError> {
     let named = |error| CheckError::Read { file: options.file.display().to_string(), error };
     let mut bytes = Vec::new();
     let file = fs::File::open(&options.file).map_err(named)?;
-    // One byte more tells that there are too many.
+    // Reading one byte more shows that a file is too large.
     file.take(MOST_BYTES + 1).read_to_end(&mut bytes).map_err(named)?;
     Ok(bytes)
 }

@@ -1,12 +1,13 @@
-//! Event files as bytes, whatever they are packed in.
+//! Reads event files and standard input in pieces, and unpacks gzip.
 
 use std::fs::File;
 use std::io::{self, BufReader, Cursor, Read};
 use std::path::Path;
 
+use everview_core::text_of;
 use flate2::bufread::MultiGzDecoder;
 
-/// How many bytes are read at a time, however large the file is or unpacks to.
+/// The size of a piece in bytes. It limits the memory for a file of any size.
 const PIECE: usize = 1 << 16;
 
 const GZIP: [u8; 2] = [0x1f, 0x8b];
@@ -14,12 +15,12 @@ const GZIP: [u8; 2] = [0x1f, 0x8b];
 /// An input that could not be read to its end.
 #[derive(Debug, thiserror::Error)]
 #[error("{name}: {error}")]
-pub(crate) struct ReadError {
+pub(crate) struct InputError {
     name: String,
     error: io::Error,
 }
 
-/// An event file that is read piece by piece.
+/// An event file that is being read.
 pub(crate) struct Input {
     name: String,
     bytes: Box<dyn Read>,
@@ -27,22 +28,22 @@ pub(crate) struct Input {
 }
 
 impl Input {
-    /// Opens a file, or standard input if its name is `-`. What begins as gzip is unpacked.
-    pub(crate) fn open(path: &Path) -> Result<Self, ReadError> {
+    /// Opens a file, or standard input if the path is `-`. Gzip is recognised by its first bytes.
+    pub(crate) fn open(path: &Path) -> Result<Self, InputError> {
         if path == Path::new("-") {
             return Self::unpack("standard input".to_owned(), Box::new(io::stdin()));
         }
         let name = path.display().to_string();
         match File::open(path) {
             Ok(file) => Self::unpack(name, Box::new(file)),
-            Err(error) => Err(ReadError { name, error }),
+            Err(error) => Err(InputError { name, error }),
         }
     }
 
-    fn unpack(name: String, mut packed: Box<dyn Read>) -> Result<Self, ReadError> {
+    fn unpack(name: String, mut packed: Box<dyn Read>) -> Result<Self, InputError> {
         let mut start = Vec::new();
         if let Err(error) = packed.by_ref().take(GZIP.len() as u64).read_to_end(&mut start) {
-            return Err(ReadError { name, error });
+            return Err(InputError { name, error });
         }
         let is_gzip = start == GZIP;
         let whole = BufReader::with_capacity(PIECE, Cursor::new(start).chain(packed));
@@ -51,23 +52,24 @@ impl Input {
         Ok(Self { name, bytes, piece: Vec::with_capacity(PIECE) })
     }
 
-    /// Its name, for people.
+    /// Returns the name of the file, for messages.
     pub(crate) fn name(&self) -> &str {
         &self.name
     }
 
-    /// The next bytes; none at the end.
-    pub(crate) fn next_piece(&mut self) -> Result<&[u8], ReadError> {
+    /// Returns the next bytes, or none at the end.
+    pub(crate) fn next_piece(&mut self) -> Result<&[u8], InputError> {
         self.piece.clear();
         match self.bytes.by_ref().take(PIECE as u64).read_to_end(&mut self.piece) {
             Ok(_) => Ok(&self.piece),
-            Err(error) => Err(ReadError { name: self.name.clone(), error }),
+            Err(error) => Err(InputError { name: self.name.clone(), error }),
         }
     }
 }
 
 /// Reads a small file as text.
-pub(crate) fn read_text(path: &Path) -> Result<String, ReadError> {
-    std::fs::read_to_string(path)
-        .map_err(|error| ReadError { name: path.display().to_string(), error })
+pub(crate) fn read_text(path: &Path) -> Result<String, InputError> {
+    let is_none = || io::Error::other("it is not text in UTF-8, UTF-16 or Windows-1252");
+    let text = std::fs::read(path).and_then(|bytes| text_of(&bytes).ok_or_else(is_none));
+    text.map_err(|error| InputError { name: path.display().to_string(), error })
 }

@@ -1,21 +1,21 @@
-//! Which field of a record is what, for files that are not `CloudEvents`.
+//! Maps the fields of records that are not `CloudEvents` to those of an event.
 
 use everview_core::json::Json;
 use everview_core::{Format, Mapping, sample};
 
-/// How many of the first records are looked at to see what a file holds.
-const SAMPLED: usize = 20;
+/// How many records at the start of a file are used to recognise its fields.
+const SAMPLED_RECORDS: usize = 20;
 
-/// `--map FIELD=PATH`.
+/// An option `--map FIELD=PATH`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Assignment {
-    part: Part,
+pub(crate) struct FieldAssignment {
+    part: EventField,
     path: String,
 }
 
-/// A part of an event.
+/// A field of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Part {
+enum EventField {
     Id,
     Source,
     Type,
@@ -25,7 +25,7 @@ enum Part {
     Data,
 }
 
-impl Part {
+impl EventField {
     const ALL: [(&'static str, Self); 7] = [
         ("id", Self::Id),
         ("source", Self::Source),
@@ -61,15 +61,15 @@ impl Part {
     }
 }
 
-impl std::str::FromStr for Assignment {
+impl std::str::FromStr for FieldAssignment {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
         let (part, path) =
             text.split_once('=').ok_or("expected FIELD=PATH, such as type=event_name")?;
-        let found = Part::ALL.iter().find(|(name, _)| *name == part);
+        let found = EventField::ALL.iter().find(|(name, _)| *name == part);
         let (_, part) = found.ok_or_else(|| {
-            let names: Vec<&str> = Part::ALL.iter().map(|(name, _)| *name).collect();
+            let names: Vec<&str> = EventField::ALL.iter().map(|(name, _)| *name).collect();
             format!("expected one of {} before `=`, found `{part}`", names.join(", "))
         })?;
         if path.is_empty() {
@@ -79,50 +79,49 @@ impl std::str::FromStr for Assignment {
     }
 }
 
-/// The mapping that the assignments make; a later one takes the place of an earlier one.
-pub(crate) fn assigned(assignments: &[Assignment]) -> Mapping {
+/// Returns the mapping for these options. If a field is assigned twice, the last option counts.
+pub(crate) fn assigned(assignments: &[FieldAssignment]) -> Mapping {
     let mut mapping = Mapping::default();
-    for Assignment { part, path } in assignments {
+    for FieldAssignment { part, path } in assignments {
         *part.of_mut(&mut mapping) = Some(path.clone());
     }
     mapping
 }
 
-/// A file whose records are not `CloudEvents` and for which no mapping was given.
+/// The records are not `CloudEvents`, and no mapping was given.
 #[derive(Debug, thiserror::Error)]
-#[error("the records are not CloudEvents: say with --map which field is what{hint}")]
+#[error("the records are not CloudEvents: use --map to say what their fields are{hint}")]
 pub(crate) struct MappingNeeded {
     hint: String,
 }
 
-/// The mapping for a file that begins with these bytes, if it holds `CloudEvents` or nothing that
-/// could be told.
+/// Returns the mapping for a file that begins with these bytes, if it has `CloudEvents` or no
+/// records to judge by.
 pub(crate) fn detected(format: Format, start: &[u8]) -> Result<Mapping, MappingNeeded> {
-    // The last of these bytes may end a record, or cut one in two, which is then passed over.
-    let records = sample(format, &[start, b"\n"].concat(), SAMPLED);
+    let records = sample(format, start, SAMPLED_RECORDS);
     let is_object =
         |record: &&String| Json::parse(record).is_ok_and(|json| json.text().starts_with('{'));
     let Some(first) = records.iter().find(is_object) else {
         return Ok(Mapping::cloud_events());
     };
-    let guesses: Vec<Mapping> =
-        records.iter().filter_map(|record| Mapping::guess(record)).collect();
-    if guesses.contains(&Mapping::cloud_events()) {
-        return Ok(Mapping::cloud_events());
+    match Mapping::suggest(&records) {
+        Some(mapping) if mapping == Mapping::cloud_events() => Ok(mapping),
+        guess => {
+            let hint = guess.as_ref().map_or_else(|| fields_hint(first), guess_hint);
+            Err(MappingNeeded { hint })
+        }
     }
-    let hint = guesses.first().map_or_else(|| fields_hint(first), guess_hint);
-    Err(MappingNeeded { hint })
 }
 
 fn guess_hint(guess: &Mapping) -> String {
-    let options: Vec<String> = Part::ALL
+    let options: Vec<String> = EventField::ALL
         .iter()
         .filter_map(|(name, part)| {
             let path = part.of(guess)?;
             Some(format!("--map {}", shell_word(&format!("{name}={path}"))))
         })
         .collect();
-    format!(". By their names these may be right:\n  {}", options.join(" "))
+    format!(". Judging by their names:\n  {}", options.join(" "))
 }
 
 fn fields_hint(record: &str) -> String {
@@ -133,7 +132,7 @@ fn fields_hint(record: &str) -> String {
     format!(". The fields are: {}", crate::output::printable(&fields.unwrap_or_default()))
 }
 
-/// A word that a shell reads as it stands here.
+/// Quotes a word for a shell if needed.
 fn shell_word(word: &str) -> String {
     let is_plain = |character: char| character.is_alphanumeric() || "=:._/-".contains(character);
     if word.chars().all(is_plain) {

@@ -1,14 +1,14 @@
-//! Writing views: as JSON, as CSV, or as tables for people.
+//! Writes views as JSON, CSV or tables.
 
-mod csv;
-mod json;
+pub(crate) mod csv;
+pub(crate) mod json;
 mod table;
 
 use std::io;
 
 use everview_core::{Digest, Position, Row, View};
 
-/// The form in which views are written.
+/// The format in which views are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Format {
     /// One object with the position and, for each view, its digest and rows.
@@ -19,10 +19,10 @@ pub(crate) enum Format {
     Table,
 }
 
-/// Rows of a view, to be written once.
+/// The rows of a view, to be written once.
 pub(crate) struct Listing<'a> {
     pub(crate) name: &'a str,
-    /// Of all the rows of the view.
+    /// The digest of all rows of the view, also of those that are not listed.
     pub(crate) digest: Digest,
     pub(crate) columns: Vec<String>,
     pub(crate) len: usize,
@@ -41,7 +41,7 @@ impl<'a> From<View<'a>> for Listing<'a> {
     }
 }
 
-/// Writes the views as they are at `position`.
+/// Writes the views, which are at `position`.
 pub(crate) fn write(
     format: Format,
     position: Position,
@@ -56,7 +56,7 @@ pub(crate) fn write(
     out.flush()
 }
 
-/// Texts from events are shown, never obeyed: a terminal acts on control characters.
+/// Escapes control characters, because a terminal would act on those in the text of an event.
 pub(crate) fn printable(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     for character in text.chars() {

@@ -1,35 +1,37 @@
-//! `everview replay`: event files in, views out.
+//! `everview replay`: reads event files and writes their views.
 
 use std::collections::BTreeSet;
 use std::io::{self, BufWriter};
 use std::path::{Path, PathBuf};
 
-use everview_core::{DefineError, Definitions, Engine, Format, Limits, Mapping, MappingError};
-use everview_core::{Position, ReadError as QueryError, Reader};
+use everview_core::{
+    AppendError, DefineError, DefineProblem, Definitions, Engine, Format, Limits, Mapping,
+    MappingError, Position, ReadError as QueryError, Reader, RefuseReason, SqlProblem, TimeFormat,
+};
 use everview_protocol::definitions::{self, DefinitionsError};
 
-use crate::input::{self, Input, ReadError};
-use crate::mapping::{self, Assignment, MappingNeeded};
+use crate::input::{self, Input, InputError};
+use crate::mapping::{self, FieldAssignment, MappingNeeded};
 use crate::output::{self, Listing};
 use crate::progress::Progress;
 use crate::report::Report;
 use crate::selection::Selection;
 
 const MAP_HELP: &str = "\
-For files that are not CloudEvents: which field of a record is the event's id, source, type, subject, \
-time, sequence or data, such as type=event_name; may be repeated";
+For files that are not CloudEvents: the field of a record that is the event's id, source, type, \
+subject, time, sequence or data, such as type=event_name; may be repeated";
 
-/// What to replay, and what to write.
+/// The options of `everview replay`.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Exit codes:
   0  everything was read
   1  a file could not be read, or the output not written
-  2  the arguments make no sense for this input
+  2  the arguments are invalid for this input
   3  the definitions are wrong
   4  some records were refused or quarantined; the views of the others were written")]
-pub(crate) struct Options {
-    /// Event files, in the order of their events: NDJSON, a JSON array or CSV, also packed with
-    /// gzip; `-` is standard input
+pub(crate) struct ReplayOptions {
+    /// Event files, in the order of their events: NDJSON, a JSON array or CSV, also with gzip; `-`
+    /// is standard input. docs/opening.md lists other formats
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 
@@ -41,39 +43,55 @@ pub(crate) struct Options {
     #[arg(long = "view", value_name = "NAME")]
     names: Vec<String>,
 
-    /// Write the views as they were after the event at this position, instead of the last
+    /// Write the views as they were after the event at this position
     #[arg(long, value_name = "POSITION")]
     at: Option<u64>,
 
-    /// The form of the output
+    /// The format of the output
     #[arg(long, value_enum, default_value = "json")]
     format: output::Format,
 
     #[arg(long = "map", value_name = "FIELD=PATH", help = MAP_HELP)]
-    assignments: Vec<Assignment>,
+    assignments: Vec<FieldAssignment>,
+
+    /// The format of times that are ambiguous in a file: day-first, month-first, seconds and others
+    #[arg(long, value_name = "FORMAT")]
+    time_format: Option<TimeFormat>,
+
+    /// Sort the events by time, for files that are newest first or unsorted
+    #[arg(long)]
+    by_time: bool,
+
+    /// The longest record in bytes. A file may have any number of records
+    #[arg(long, value_name = "BYTES", default_value_t = Limits::default().record_bytes)]
+    max_record: usize,
 
     #[command(flatten)]
     selection: Selection,
 }
 
-/// How a replay that wrote its views went.
+/// The result of a replay that wrote its views.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Finding {
-    /// Every record is in the views.
+pub(crate) enum ReplayOutcome {
+    /// The views contain every record.
     Clean,
     /// Some records were refused, or some events quarantined.
     SomeRefused,
 }
 
-/// A replay that wrote no views.
+/// Why a replay wrote no views.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReplayError {
     #[error(transparent)]
-    Read(#[from] ReadError),
+    Read(#[from] InputError),
     #[error("the output: {0}")]
     Write(io::Error),
-    #[error("standard input can be read once only")]
+    #[error("standard input can be read only once")]
     StandardInputTwice,
+    #[error("{file}: {reason}")]
+    Foreign { file: String, reason: RefuseReason },
+    #[error("--by-time: {0}")]
+    Order(AppendError),
     #[error("{file}: {error}")]
     MappingNeeded { file: String, error: MappingNeeded },
     #[error("--map: {0}")]
@@ -93,10 +111,10 @@ pub(crate) enum ReplayError {
 }
 
 impl ReplayError {
-    /// The exit code, as the help lists it.
+    /// Returns the exit code, as listed in the help.
     pub(crate) const fn exit_code(&self) -> u8 {
         match self {
-            Self::Read(_) | Self::Write(_) => 1,
+            Self::Read(_) | Self::Write(_) | Self::Foreign { .. } | Self::Order(_) => 1,
             Self::StandardInputTwice
             | Self::MappingNeeded { .. }
             | Self::Mapping(_)
@@ -110,21 +128,23 @@ impl ReplayError {
 }
 
 /// Replays the files and writes the views to standard output.
-pub(crate) fn run(options: &Options) -> Result<Finding, ReplayError> {
+pub(crate) fn run(options: &ReplayOptions) -> Result<ReplayOutcome, ReplayError> {
     if options.files.iter().filter(|file| **file == Path::new("-")).count() > 1 {
         return Err(ReplayError::StandardInputTwice);
     }
     let definitions = read_definitions(&options.views)?;
     let names = chosen_views(options, &definitions)?;
-    let mut engine = Engine::new(Limits::default());
-    engine.define(&definitions).map_err(|error| {
-        let file = options.views.display().to_string();
-        ReplayError::Define { file, error: Box::new(error) }
-    })?;
-
+    let mut engine = Engine::new(Limits { record_bytes: options.max_record, ..Limits::default() });
+    let mut pending = PendingDefinitions { definitions: &definitions, error: None };
+    pending.define(&mut engine);
     let mut report = Report::new(Progress::start());
     for file in &options.files {
-        read_events(file, &options.assignments, &mut engine, &mut report)?;
+        read_events(file, options, (&mut engine, &mut pending), &mut report)?;
+    }
+    pending.end(options)?;
+    if options.by_time {
+        engine.order_by_time().map_err(ReplayError::Order)?;
+        engine.seek(engine.head());
     }
     if let Some(at) = options.at {
         let (head, found) = (engine.head(), Position::new(at));
@@ -146,8 +166,11 @@ fn read_definitions(path: &Path) -> Result<Definitions, ReplayError> {
     })
 }
 
-/// The names of the views to write, each once.
-fn chosen_views(options: &Options, definitions: &Definitions) -> Result<Vec<String>, ReplayError> {
+/// Returns the names of the views to write, each once.
+fn chosen_views(
+    options: &ReplayOptions,
+    definitions: &Definitions,
+) -> Result<Vec<String>, ReplayError> {
     let known: Vec<&String> = definitions.views.iter().map(|(name, _)| name).collect();
     let mut names: Vec<String> = known.iter().copied().cloned().collect();
     if !options.names.is_empty() {
@@ -170,20 +193,72 @@ fn chosen_views(options: &Options, definitions: &Definitions) -> Result<Vec<Stri
     Ok(names)
 }
 
+/// Definitions that the engine may not accept yet. They may use attributes that only some events
+/// have, so the first events decide whether they are valid.
+struct PendingDefinitions<'a> {
+    definitions: &'a Definitions,
+    error: Option<DefineError>,
+}
+
+impl PendingDefinitions<'_> {
+    fn define(&mut self, engine: &mut Engine) {
+        self.error = engine.define(self.definitions).err();
+    }
+
+    /// Tries again after more events were read, if the engine refused the definitions so far.
+    fn go_on(&mut self, engine: &mut Engine, options: &ReplayOptions) -> Result<(), ReplayError> {
+        if self.error.is_none() {
+            return Ok(());
+        }
+        self.define(engine);
+        self.end(options)
+    }
+
+    /// Returns the last error of the definitions, if there is one.
+    fn end(&mut self, options: &ReplayOptions) -> Result<(), ReplayError> {
+        let file = options.views.display().to_string();
+        let error = self.error.take().map(Box::new);
+        error.map_or(Ok(()), |error| Err(ReplayError::Define { file, error }))
+    }
+
+    /// Returns true if the definitions are invalid whatever events come.
+    fn is_hopeless(&self) -> bool {
+        self.error.as_ref().is_some_and(|error| match &error.problem {
+            DefineProblem::Sql(error) => !matches!(error.problem, SqlProblem::UnknownColumn { .. }),
+            _ => true,
+        })
+    }
+}
+
 fn read_events(
     path: &Path,
-    assignments: &[Assignment],
-    engine: &mut Engine,
+    options: &ReplayOptions,
+    (engine, pending): (&mut Engine, &mut PendingDefinitions<'_>),
     report: &mut Report,
 ) -> Result<(), ReplayError> {
+    if pending.is_hopeless() {
+        return pending.end(options);
+    }
     let mut input = Input::open(path)?;
     let name = input.name().to_owned();
     let mut piece = input.next_piece()?;
+    if let Some(reason) = Format::foreign(piece) {
+        return Err(ReplayError::Foreign { file: name, reason });
+    }
     let format = Format::detect(piece);
-    let mapping = mapping(&name, assignments, format, piece)?;
-    let mut reader = Reader::new(format, &mapping, name.clone(), Limits::default())?;
-    while !piece.is_empty() && !reader.is_full() {
-        engine.read(&mut reader, piece);
+    let mapping = mapping(&name, &options.assignments, format, piece)?;
+    let mut reader = Reader::new(format, &mapping, name.clone(), engine.limits())?;
+    if let Some(format) = options.time_format {
+        reader = reader.with_time_format(format);
+    }
+    while !piece.is_empty() {
+        if options.by_time {
+            // The events are folded later, when they are sorted.
+            engine.receive(&mut reader, piece);
+        } else {
+            engine.read(&mut reader, piece);
+        }
+        pending.go_on(engine, options)?;
         report.note(&name, engine);
         piece = input.next_piece()?;
     }
@@ -194,7 +269,7 @@ fn read_events(
 
 fn mapping(
     file: &str,
-    assignments: &[Assignment],
+    assignments: &[FieldAssignment],
     format: Format,
     start: &[u8],
 ) -> Result<Mapping, ReplayError> {
@@ -206,7 +281,7 @@ fn mapping(
 }
 
 fn write_views(
-    options: &Options,
+    options: &ReplayOptions,
     engine: &mut Engine,
     names: &[String],
 ) -> Result<(), ReplayError> {
@@ -219,7 +294,7 @@ fn write_views(
     };
     let mut out = BufWriter::new(io::stdout().lock());
     match output::write(options.format, position, views, &mut out) {
-        // Whoever was reading has seen enough.
+        // The reader, such as `head`, needs no more output.
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         result => result.map_err(ReplayError::Write),
     }

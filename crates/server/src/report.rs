@@ -1,41 +1,46 @@
-//! What is said of a replay on standard error.
+//! Reports on standard error what a replay refused, and how many events it read.
 
-use everview_core::{Engine, Value};
+use everview_core::{Engine, RefuseReason, Value};
 
+use crate::command_line::eprint_line;
 use crate::output::printable;
 use crate::progress::Progress;
-use crate::replay::Finding;
-use crate::say;
+use crate::replay::ReplayOutcome;
 
-/// How many refused records are told one by one; so with gaps, and with what is quarantined.
-const TOLD: usize = 20;
+/// How many problems of each kind are listed one by one.
+const MAX_LISTED: usize = 20;
 
-/// Tells what was refused as it comes up, and sums up at the end.
+/// The report of a replay.
 pub(crate) struct Report {
     progress: Progress,
-    /// How many of the refused records that the engine keeps were looked at.
+    /// How many refused records of the engine's list were reported.
     refusals: usize,
-    /// So of the gaps.
+    /// How many gaps were reported.
     gaps: usize,
 }
 
 impl Report {
+    /// Creates an empty report.
     pub(crate) fn new(progress: Progress) -> Self {
         Self { progress, refusals: 0, gaps: 0 }
     }
 
-    /// Tells what is new since the last call, all of it from `file`.
+    /// Reports new problems. They are all in `file`.
     pub(crate) fn note(&mut self, file: &str, engine: &Engine) {
         let intake = engine.intake();
-        for refused in intake.refusals.iter().take(TOLD).skip(self.refusals) {
+        for refused in intake.refusals.iter().take(MAX_LISTED).skip(self.refusals) {
             let (line, offset, reason) = (refused.line, refused.offset, &refused.reason);
-            self.tell(&format!("{file}, line {line}, byte {offset}: {reason}"));
+            let hint = match reason {
+                RefuseReason::TooLong { .. } => ": --max-record allows more",
+                _ => "",
+            };
+            self.print(&format!("{file}, line {line}, byte {offset}: {reason}{hint}"));
         }
         self.refusals = intake.refusals.len();
-        for gap in intake.gaps.iter().take(TOLD).skip(self.gaps) {
+        for gap in intake.gaps.iter().take(MAX_LISTED).skip(self.gaps) {
             let (source, position) = (&gap.source, gap.position);
             let (expected, found) = (gap.expected, gap.found);
-            self.tell(&format!(
+            self.print(&format!(
                 "{file}, a gap before {position}: \
                  expected sequence {expected} from `{source}`, found {found}"
             ));
@@ -45,15 +50,24 @@ impl Report {
         self.progress.show(|so_far| format!("{file}: {}", so_far.described(events, "events")));
     }
 
-    /// Tells what is quarantined, and how it went altogether.
-    pub(crate) fn finish(&mut self, engine: &Engine) -> Finding {
-        for refused in engine.quarantine().take(TOLD) {
+    /// Reports what the views did not take, then the totals.
+    pub(crate) fn finish(&mut self, engine: &Engine) -> ReplayOutcome {
+        for refused in engine.quarantine().take(MAX_LISTED) {
             let (position, view, error) = (refused.position, &refused.view, &refused.error);
-            self.tell(&format!("quarantined {position} in the view `{view}`: {error}"));
+            self.print(&format!("quarantined {position} in the view `{view}`: {error}"));
+        }
+        for notice in engine.notices().iter().take(MAX_LISTED) {
+            self.print(&notice.to_string());
+        }
+        if let Some(found) = engine.log().out_of_order() {
+            self.print(&format!("{found}: --by-time sorts the events"));
+        }
+        for unmatched in engine.unmatched().iter().take(MAX_LISTED) {
+            self.print(&unmatched.to_string());
         }
         let left_out: Vec<String> = engine.views().flat_map(left_out_rows).collect();
-        for line in left_out.iter().take(TOLD) {
-            self.tell(line);
+        for line in left_out.iter().take(MAX_LISTED) {
+            self.print(line);
         }
         let intake = engine.intake();
         let quarantined = engine.views().map(|view| engine.quarantined(view.name()) as u64).sum();
@@ -68,18 +82,18 @@ impl Report {
         for (count, one, several) in counts.into_iter().filter(|(count, _, _)| *count > 0) {
             summary.push(format!("{count} {}", if count == 1 { one } else { several }));
         }
-        self.tell(&summary.join(", "));
+        self.print(&summary.join(", "));
         let is_clean = intake.refused == 0 && quarantined == 0 && left_out.is_empty();
-        if is_clean { Finding::Clean } else { Finding::SomeRefused }
+        if is_clean { ReplayOutcome::Clean } else { ReplayOutcome::SomeRefused }
     }
 
-    fn tell(&mut self, line: &str) {
+    fn print(&mut self, line: &str) {
         self.progress.clear();
-        say(&printable(line));
+        eprint_line(&printable(line));
     }
 }
 
-/// The rows of a derived view that could not be computed.
+/// Describes the rows of a derived view that could not be computed.
 fn left_out_rows(view: everview_core::View<'_>) -> Vec<String> {
     let row = |(key, error): (&everview_core::Key, &everview_core::EvaluateError)| {
         let key: Vec<String> = key.iter().map(Value::to_string).collect();

@@ -1,15 +1,16 @@
-//! Which rows of a view to write, in which order.
+//! The query options of `everview replay`.
 
 use everview_core::{Engine, Read};
 
-use crate::output::Listing;
+use crate::command_line::eprint_line;
+use crate::output::{Listing, printable};
 use crate::replay::ReplayError;
 
 /// A query over the one view that is written.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Query over one view")]
 pub(crate) struct Selection {
-    /// Write only rows that meet this condition, an SQL expression over the view's columns
+    /// Write only rows for which this is true, an SQL expression over the view's columns
     #[arg(long = "where", value_name = "CONDITION")]
     filter: Option<String>,
 
@@ -17,11 +18,11 @@ pub(crate) struct Selection {
     #[arg(long, value_name = "COLUMNS")]
     order_by: Option<String>,
 
-    /// Write so many rows at most; if there are more, the cursor to go on after is told
+    /// Write at most this many rows; if there are more, the cursor for `--after` is printed
     #[arg(long, value_name = "ROWS")]
     limit: Option<usize>,
 
-    /// Go on after this cursor
+    /// Continue after this cursor
     #[arg(long, value_name = "CURSOR")]
     after: Option<String>,
 
@@ -29,13 +30,13 @@ pub(crate) struct Selection {
     #[arg(long, value_name = "AGGREGATES")]
     aggregate: Option<String>,
 
-    /// Tell how the rows were found
+    /// Print how the rows were found
     #[arg(long)]
     explain: bool,
 }
 
 impl Selection {
-    /// Whether rows are selected at all.
+    /// Returns true if any of the options is set.
     pub(crate) const fn is_used(&self) -> bool {
         self.filter.is_some()
             || self.order_by.is_some()
@@ -45,7 +46,7 @@ impl Selection {
             || self.explain
     }
 
-    /// Selects the rows of a view. What is to be known about them is told on standard error.
+    /// Returns the selected rows of a view. Notes about them go to standard error.
     pub(crate) fn listing<'a>(
         &self,
         engine: &mut Engine,
@@ -63,14 +64,14 @@ impl Selection {
             None => engine.query(&read, None)?,
         };
         if self.explain {
-            eprintln!("found by: {}", answer.explain);
+            eprint_line(&format!("found by: {}", answer.explain));
         }
         for (key, error) in &answer.errors {
             let key: Vec<String> = key.iter().map(ToString::to_string).collect();
-            eprintln!("left out: {}: {error}", crate::output::printable(&key.join(", ")));
+            eprint_line(&format!("left out: {}: {error}", printable(&key.join(", "))));
         }
         if let Some(next) = &answer.next {
-            eprintln!("there are more rows, with --after {next}");
+            eprint_line(&format!("there are more rows: continue with --after {next}"));
         }
         Ok(Listing {
             name: view,

@@ -1,4 +1,4 @@
-//! `everview study`: which design keeps the promise.
+//! `everview study`: compares cluster designs by their simulated availability.
 
 mod rate;
 mod table;
@@ -12,55 +12,55 @@ use everview_cluster::study::{
     self, Configuration, ConfigurationError, Load, Rates, Recovery, Study, StudyConfig,
 };
 
+use crate::command_line::eprint_line;
 use crate::progress::Progress;
-use crate::say;
-use rate::Assignment;
+use rate::RateAssignment;
 
-/// What to compare, and under which conditions.
+/// The options of `everview study`.
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Failures come at random, each kind of part by itself; failovers, with and without servers \
-behind a balancer, take as long as in the simulator. What is modelled and what is not is told in the \
-documentation of everview_cluster::study.
+    after_help = "Failures are random, and independent for each kind of part. Failovers take as long as in the \
+simulator, with and without servers behind a balancer. The documentation of everview_cluster::study \
+describes the model.
 
 Exit codes:
-  0  the study ran; whether a design keeps the promise is in the table
+  0  the study ran; the table says which designs reach the availability
   1  the output could not be written
-  2  the arguments make no sense
-  5  the simulator found a promise broken, so there is nothing to study"
+  2  the arguments are invalid
+  5  a simulated cluster broke a guarantee, so there is no result"
 )]
-pub(crate) struct Options {
-    /// How many years of each design
+pub(crate) struct StudyOptions {
+    /// How many years to simulate of each design
     #[arg(long, value_name = "YEARS", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     seeds: u32,
 
-    /// The seed of the first year, and of the failovers
+    /// The seed of the first year and of the failovers
     #[arg(long, value_name = "SEED", default_value_t = 0)]
     seed: u64,
 
-    /// The availability to be reached in a year, as a percentage
+    /// The availability to reach in a year, as a percentage
     #[arg(long, value_name = "PERCENT", default_value = "99.99")]
     objective: Availability,
 
     /// How often a kind of part fails and how long its repair takes, such as machine=90d/10min or
     /// region=never; may be repeated
     #[arg(long = "rate", value_name = "PART=BETWEEN/REPAIR")]
-    rates: Vec<Assignment>,
+    rates: Vec<RateAssignment>,
 
-    /// Acknowledged writes a second
+    /// Acknowledged writes per second
     #[arg(long, value_name = "COUNT", default_value_t = Load::default().writes_per_second)]
     writes: u32,
 
-    /// How many of a hundred requests only read
+    /// The percentage of requests that only read
     #[arg(long, value_name = "PERCENT", default_value_t = Load::default().reads_percent, value_parser = clap::value_parser!(u8).range(0..=100))]
     reads: u8,
 
-    /// How many failures of each kind to simulate, to draw from
+    /// How many failures of each kind to simulate; the years draw their failovers from them
     #[arg(long, value_name = "COUNT", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     failovers: u32,
 }
 
-/// A study that wrote no table.
+/// Why a study wrote no table.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StudyError {
     #[error("the output: {0}")]
@@ -72,7 +72,7 @@ pub(crate) enum StudyError {
 }
 
 impl StudyError {
-    /// The exit code, as the help lists it.
+    /// Returns the exit code, as listed in the help.
     pub(crate) const fn exit_code(&self) -> u8 {
         match self {
             Self::Write(_) => 1,
@@ -83,7 +83,7 @@ impl StudyError {
 }
 
 /// Runs the study and writes its table to standard output.
-pub(crate) fn run(options: &Options) -> Result<(), StudyError> {
+pub(crate) fn run(options: &StudyOptions) -> Result<(), StudyError> {
     let mut progress = Progress::start();
     let recovery = Recovery::measured(options.seed, options.failovers)?;
     let mut rates = Rates::default();
@@ -102,26 +102,26 @@ pub(crate) fn run(options: &Options) -> Result<(), StudyError> {
         years: options.seeds,
         recovery,
     };
-    tell_conditions(&config);
+    print_conditions(&config);
     let mut study = Study::new(config)?;
     for done in study.by_ref() {
         progress.show(|_| format!("{} of {} years", done.done, done.total));
     }
     progress.clear();
     let done = study.progress().done;
-    say(&progress.described(done, "years"));
+    eprint_line(&progress.described(done, "years"));
     table::write(&study.summaries(), objective, BufWriter::new(io::stdout().lock()))?;
     Ok(())
 }
 
-/// Under which conditions the figures hold.
-fn tell_conditions(config: &StudyConfig) {
+/// Prints the assumptions behind the numbers.
+fn print_conditions(config: &StudyConfig) {
     let seeds = seeds(config);
     let (first, last) = (seeds.start, seeds.end - 1);
     let count = config.recovery.phases().len();
-    say(&format!("seeds {first} to {last}, failovers drawn from {count} simulated ones"));
+    eprint_line(&format!("seeds {first} to {last}, failovers drawn from {count} simulated ones"));
     for line in study::conditions(config) {
-        say(&line);
+        eprint_line(&line);
     }
 }
 

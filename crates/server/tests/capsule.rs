@@ -1,4 +1,4 @@
-//! `everview capsule`, run as people run it.
+//! Runs `everview capsule` as its users do.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
@@ -11,7 +11,7 @@ use everview_protocol::definitions;
 
 const VIEWS: &str = "[views.kinds]\nkey = \"type\"\non.\"*\".add = { events = \"1\" }\n";
 
-/// A capsule of three events.
+/// Returns a capsule with three events.
 fn capsule() -> Capsule {
     let mut engine = Engine::default();
     engine.define(&definitions::parse(VIEWS).unwrap()).unwrap();
@@ -35,7 +35,7 @@ fn capsule() -> Capsule {
     }
 }
 
-/// What the command writes and ends with over these bytes.
+/// Runs the command on a file with these bytes. Returns its exit code, output and errors.
 fn check(name: &str, bytes: &[u8]) -> (Option<i32>, String, String) {
     let file: PathBuf = env::temp_dir().join(format!("everview-{}-{name}", std::process::id()));
     fs::write(&file, bytes).unwrap();
@@ -47,7 +47,7 @@ fn check(name: &str, bytes: &[u8]) -> (Option<i32>, String, String) {
 }
 
 #[test]
-fn a_capsule_is_reproduced() {
+fn a_capsule_gives_the_same_views() {
     let (code, out, _) = check("whole", &capsule().to_bytes());
     assert_eq!(code, Some(0));
     assert!(out.contains("orders.ndjson: 3 events"), "{out}");
@@ -55,20 +55,20 @@ fn a_capsule_is_reproduced() {
 }
 
 #[test]
-fn one_that_diverges_or_is_damaged_or_has_no_events_is_told_apart() {
+fn different_views_damage_and_missing_events_have_exit_codes_of_their_own() {
     let mut other = capsule();
     other.definitions = VIEWS.replace("\"1\"", "\"2\"");
-    let (code, _, told) = check("other", &other.to_bytes());
-    assert_eq!(code, Some(5), "{told}");
-    assert!(told.contains("✗ diverged: expected views with digest"), "{told}");
+    let (code, _, errors) = check("other", &other.to_bytes());
+    assert_eq!(code, Some(5), "{errors}");
+    assert!(errors.contains("✗ diverged: expected views with digest"), "{errors}");
 
     let mut bytes = capsule().to_bytes();
     bytes.pop();
-    let (code, _, told) = check("cut", &bytes);
-    assert_eq!(code, Some(3), "{told}");
-    assert!(told.contains("the capsule is damaged"), "{told}");
+    let (code, _, errors) = check("cut", &bytes);
+    assert_eq!(code, Some(3), "{errors}");
+    assert!(errors.contains("the capsule is damaged"), "{errors}");
 
-    let (code, _, told) = check("empty", &Capsule { events: None, ..capsule() }.to_bytes());
-    assert_eq!(code, Some(2), "{told}");
-    assert!(told.contains("not in it, but in orders.ndjson"), "{told}");
+    let (code, _, errors) = check("empty", &Capsule { events: None, ..capsule() }.to_bytes());
+    assert_eq!(code, Some(2), "{errors}");
+    assert!(errors.contains("does not contain its events, which are in orders.ndjson"), "{errors}");
 }

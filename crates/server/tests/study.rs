@@ -1,4 +1,4 @@
-//! `everview study`, run as people run it.
+//! Runs `everview study` as its users do.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
@@ -13,14 +13,14 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8(bytes.to_vec()).unwrap()
 }
 
-/// The figures of a row.
+/// Returns the figures of a row.
 fn row(table: &str, label: &str) -> Vec<String> {
     let line = table.lines().find(|line| line.contains(label)).unwrap();
     line.split('┆').skip(1).map(|cell| cell.trim_matches(['│', ' ']).to_owned()).collect()
 }
 
 #[test]
-fn a_study_compares_the_designs_and_is_the_same_again() {
+fn a_study_compares_the_designs_and_is_reproducible() {
     let arguments = ["--seeds", "20", "--seed", "7", "--failovers", "5"];
     let [one, other] = [study(&arguments), study(&arguments)];
 
@@ -30,13 +30,13 @@ fn a_study_compares_the_designs_and_is_the_same_again() {
     assert_eq!(row(&table, "machines paid for"), ["3", "2", "6", "12"]);
     assert_eq!(row(&table, "reaches 99.99 %").len(), 4);
     assert_eq!(row(&table, "writes lost")[0], "0 | 0");
-    let told = text(&one.stderr);
-    assert!(told.contains("seeds 7 to 26, failovers drawn from"), "{told}");
-    assert!(told.contains("\nzone 365d/6h: Dean 2009\n"), "{told}");
+    let errors = text(&one.stderr);
+    assert!(errors.contains("seeds 7 to 26, failovers drawn from"), "{errors}");
+    assert!(errors.contains("\nzone 365d/6h: Dean 2009\n"), "{errors}");
 }
 
 #[test]
-fn where_nothing_fails_every_design_keeps_the_promise() {
+fn without_failures_every_design_reaches_the_availability() {
     let parts = ["machine", "zone", "zone-network", "region", "region-network", "release"];
     let rates: Vec<String> = parts.iter().map(|part| format!("--rate={part}=never")).collect();
     let mut arguments = vec!["--seeds", "1", "--failovers", "1", "--objective", "100"];
@@ -48,15 +48,15 @@ fn where_nothing_fails_every_design_keeps_the_promise() {
 }
 
 #[test]
-fn arguments_that_make_no_sense_are_refused_with_what_was_expected() {
+fn invalid_arguments_are_refused_with_what_was_expected() {
     for (arguments, expected) in [
         (["--rate", "disk=1d/1h"], "expected one of machine, zone"),
         (["--objective", "101"], "expected a percentage from 0 to 100"),
         (["--seeds", "0"], "0 is not in 1..=1000000"),
     ] {
         let run = study(&arguments);
-        let told = text(&run.stderr);
+        let errors = text(&run.stderr);
         assert_eq!(run.status.code(), Some(2));
-        assert!(told.contains(expected), "{told}");
+        assert!(errors.contains(expected), "{errors}");
     }
 }

@@ -1,4 +1,4 @@
-//! A view as CSV, after RFC 4180.
+//! Writes a view as CSV (RFC 4180).
 
 use std::io;
 
@@ -7,9 +7,10 @@ use everview_core::Value;
 
 use super::Listing;
 
-pub(super) fn write(view: Listing<'_>, out: &mut impl io::Write) -> io::Result<()> {
+/// Writes the columns and rows of a view.
+pub(crate) fn write(view: Listing<'_>, out: &mut impl io::Write) -> io::Result<()> {
     write_rows(view, out).map_err(|error| match error.into_kind() {
-        // As it was, since a broken pipe is to be known as one.
+        // The caller checks for a broken pipe, so the error keeps its kind.
         ErrorKind::Io(error) => error,
         other => io::Error::other(format!("{other:?}")),
     })

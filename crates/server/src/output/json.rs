@@ -1,4 +1,4 @@
-//! Views as one JSON object, written row by row.
+//! Writes views as one JSON object, row by row.
 
 use std::io;
 
@@ -7,6 +7,7 @@ use everview_core::{Position, Value};
 
 use super::Listing;
 
+/// Writes the position, and each view with its digest and rows.
 pub(super) fn write(
     position: Position,
     views: Vec<Listing<'_>>,
@@ -24,27 +25,34 @@ pub(super) fn write(
 }
 
 fn write_rows(view: Listing<'_>, out: &mut impl io::Write) -> io::Result<()> {
-    // The names are the same in every row, so they are quoted once.
+    // All rows have the same names, so they are quoted only once.
     let names: Vec<String> = view.columns.iter().map(|name| quoted(name)).collect();
     let mut line = String::new();
     for (index, row) in view.rows.enumerate() {
         line.clear();
-        line.push_str(if index == 0 { "\n{" } else { ",\n{" });
-        for (column, (name, value)) in names.iter().zip(&*row).enumerate() {
-            if column > 0 {
-                line.push(',');
-            }
-            line.push_str(name);
-            line.push(':');
-            push_value(value, &mut line);
-        }
-        line.push('}');
+        line.push_str(if index == 0 { "\n" } else { ",\n" });
+        push_row(&names, &row, &mut line);
         out.write_all(line.as_bytes())?;
     }
     Ok(())
 }
 
-fn push_value(value: &Value, out: &mut String) {
+/// Adds a row as an object. The names are already quoted.
+pub(crate) fn push_row(names: &[String], row: &[Value], out: &mut String) {
+    out.push('{');
+    for (column, (name, value)) in names.iter().zip(row).enumerate() {
+        if column > 0 {
+            out.push(',');
+        }
+        out.push_str(name);
+        out.push(':');
+        push_value(value, out);
+    }
+    out.push('}');
+}
+
+/// Adds a value as JSON.
+pub(crate) fn push_value(value: &Value, out: &mut String) {
     match value {
         Value::Null => out.push_str("null"),
         Value::Bool(truth) => out.push_str(if *truth { "true" } else { "false" }),
@@ -54,7 +62,8 @@ fn push_value(value: &Value, out: &mut String) {
     }
 }
 
-fn quoted(text: &str) -> String {
+/// Returns a text as a JSON string.
+pub(crate) fn quoted(text: &str) -> String {
     let mut out = String::new();
     quote(text, &mut out);
     out

@@ -1,4 +1,4 @@
-//! Views as tables for people.
+//! Writes views as tables for a terminal.
 
 use std::io;
 
@@ -7,6 +7,7 @@ use everview_core::{Position, Value};
 
 use super::{Listing, printable};
 
+/// Writes a table for each view.
 pub(super) fn write(
     position: Position,
     views: Vec<Listing<'_>>,
@@ -22,7 +23,7 @@ pub(super) fn write(
         for row in view.rows {
             table.add_row(row.iter().map(cell));
         }
-        // Tables are as wide as their content: a terminal can scroll, a file has no width.
+        // The width of the terminal is ignored, since a file has none and a terminal can scroll.
         for line in table.lines() {
             writeln!(out, "{line}")?;
         }

@@ -1,18 +1,18 @@
-//! How often parts fail, as people write it.
+//! The option `--rate`.
 
 use std::str::FromStr;
 
 use everview_cluster::study::{Rate, RateError, Rates};
 
-/// `--rate PART=BETWEEN/REPAIR`.
+/// An option `--rate PART=BETWEEN/REPAIR`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Assignment {
+pub(crate) struct RateAssignment {
     part: String,
     rate: Rate,
 }
 
-impl Assignment {
-    /// Gives the part its rate.
+impl RateAssignment {
+    /// Sets the rate of the part.
     pub(super) fn apply(&self, rates: &mut Rates) {
         for (name, rate) in rates.named() {
             if name == self.part {
@@ -22,7 +22,7 @@ impl Assignment {
     }
 }
 
-impl FromStr for Assignment {
+impl FromStr for RateAssignment {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
@@ -42,20 +42,20 @@ impl FromStr for Assignment {
 mod tests {
     use everview_cluster::study::Rates;
 
-    use super::Assignment;
+    use super::RateAssignment;
 
     #[test]
-    fn a_rate_is_shown_as_it_was_written() {
+    fn a_rate_is_printed_as_it_was_written() {
         for text in ["machine=90d/10min", "zone=1d/36s", "region=never", "release=5h/250ms"] {
             let mut rates = Rates::default();
-            text.parse::<Assignment>().unwrap().apply(&mut rates);
-            let told = rates.named().map(|(name, rate)| format!("{name}={rate}"));
-            assert!(told.contains(&text.to_owned()), "{told:?}");
+            text.parse::<RateAssignment>().unwrap().apply(&mut rates);
+            let written = rates.named().map(|(name, rate)| format!("{name}={rate}"));
+            assert!(written.contains(&text.to_owned()), "{written:?}");
         }
     }
 
     #[test]
-    fn what_is_no_rate_is_refused_with_what_was_expected() {
+    fn an_invalid_rate_is_refused_with_what_was_expected() {
         for (text, expected) in [
             ("machine", "expected PART=BETWEEN/REPAIR"),
             ("disk=1d/1h", "expected one of machine, zone, zone-network, region"),
@@ -64,7 +64,7 @@ mod tests {
             ("machine=99999999999999999999y/1h", "expected a time such as"),
             ("machine=1.5d/1h", "found `1.5d`"),
         ] {
-            let error = text.parse::<Assignment>().unwrap_err();
+            let error = text.parse::<RateAssignment>().unwrap_err();
             assert!(error.contains(expected), "{error}");
         }
     }

@@ -1,4 +1,4 @@
-//! A study as a table: a column for each design.
+//! Writes a study as a table with a column for each design.
 
 use std::io::{self, Write};
 
@@ -6,6 +6,7 @@ use comfy_table::{Cell, CellAlignment, Table, presets};
 use everview_cluster::availability::Objective;
 use everview_cluster::study::{self, Summary};
 
+/// Writes the table.
 pub(super) fn write(
     summaries: &[Summary],
     objective: Objective,

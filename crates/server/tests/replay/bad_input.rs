@@ -1,10 +1,12 @@
+//! Damaged, hostile and invalid input.
+
 use std::path::Path;
 
 use serde_json::json;
 
 use crate::{Run, fixture, gzipped, replay, replay_of, shop, shop_and, written};
 
-/// The views are those of the shop as it was before the bad line, and `problem` was said.
+/// Checks that the output has the views of the valid lines, and that `problem` was reported.
 #[track_caller]
 fn carried_on(run: &Run, problem: &str) {
     assert_eq!(run.code, 4, "{}", run.err);
@@ -13,12 +15,12 @@ fn carried_on(run: &Run, problem: &str) {
 }
 
 #[test]
-fn half_a_line_at_the_end_is_refused() {
+fn an_incomplete_last_line_is_refused() {
     carried_on(&shop_and(br#"{"id":"7","source":"/shop","ty"#), "line 7, byte 1106: ");
 }
 
 #[test]
-fn what_is_not_json_is_refused_and_the_rest_goes_on() {
+fn lines_that_are_not_json_are_refused_and_the_others_are_read() {
     let bytes = std::fs::read(fixture("shop.ndjson")).unwrap();
     let file = written("not-json.ndjson", &[b"{]\n\n", &bytes[..], b"nonsense\n"].concat());
     let run = replay(&file, &fixture("shop.toml"), &[]);
@@ -28,12 +30,22 @@ fn what_is_not_json_is_refused_and_the_rest_goes_on() {
 }
 
 #[test]
-fn a_line_of_a_hundred_megabytes_is_refused_with_the_limit() {
+fn a_line_of_a_hundred_megabytes_is_refused_with_the_limit_and_the_option_that_raises_it() {
     let mut line =
         br#"{"id":"7","source":"/shop","type":"OrderPlaced","subject":"o","data":""#.to_vec();
     line.resize(100 << 20, b'x');
     line.extend_from_slice(b"\"}\n");
-    carried_on(&shop_and(&line), "longer than the 16777216 bytes that a record may have");
+    let problem = "longer than the 16777216 bytes that a record may have: --max-record allows more";
+    carried_on(&shop_and(&line), problem);
+
+    let file = written("long-record.ndjson", &line);
+    let run = replay(&file, &fixture("shop.toml"), &["--max-record", "104857602"]);
+    assert_eq!(
+        (run.code, run.rows("orders")[0]["subject"].as_str()),
+        (0, Some("o")),
+        "{}",
+        run.err
+    );
 }
 
 #[test]
@@ -51,7 +63,7 @@ fn invalid_utf8_is_refused() {
 }
 
 #[test]
-fn data_that_is_null_is_an_event_like_any_other() {
+fn an_event_may_have_null_as_data() {
     let line =
         br#"{"id":"7","source":"/shop","type":"OrderPlaced","subject":"order-3","data":null}"#;
     let run = shop_and(line);
@@ -61,8 +73,16 @@ fn data_that_is_null_is_an_event_like_any_other() {
 }
 
 #[test]
-fn a_number_beyond_64_bits_quarantines_its_event() {
-    let line = br#"{"id":"7","source":"/shop","type":"ItemAdded","subject":"order-1","data":{"quantity":1,"price_cents":18446744073709551616,"weight_kg":1}}"#;
+fn a_number_beyond_64_bits_is_exact() {
+    let line = br#"{"id":"7","source":"/shop","type":"ItemAdded","subject":"order-9","data":{"quantity":1,"price_cents":18446744073709551617,"weight_kg":1}}"#;
+    let run = shop_and(line);
+    assert_eq!(run.code, 0, "{}", run.err);
+    assert!(run.out.contains("18446744073709551617"), "{}", run.out);
+}
+
+#[test]
+fn a_number_of_too_many_digits_quarantines_its_event() {
+    let line = br#"{"id":"7","source":"/shop","type":"ItemAdded","subject":"order-1","data":{"quantity":1,"price_cents":1e400,"weight_kg":1}}"#;
     let run = shop_and(line);
     assert_eq!(run.code, 4, "{}", run.err);
     assert!(run.err.contains("quarantined #7 in the view `orders`"), "{}", run.err);
@@ -87,13 +107,19 @@ fn duplicates_are_dropped_and_counted() {
 }
 
 #[test]
-fn a_sequence_that_goes_back_is_refused_with_both_numbers() {
+fn an_event_with_an_earlier_sequence_number_is_kept() {
     let line = br#"{"id":"7","source":"/shop","type":"OrderPlaced","subject":"o","sequence":"3","data":{}}"#;
-    carried_on(&shop_and(line), "expected sequence 7 or later from `/shop`, found 3");
+    let run = shop_and(line);
+    assert_eq!(
+        (run.code, run.rows("orders")[0]["subject"].as_str()),
+        (0, Some("o")),
+        "{}",
+        run.err
+    );
 }
 
 #[test]
-fn a_gap_in_the_sequence_is_said_with_both_numbers() {
+fn a_gap_in_the_sequence_is_reported_with_both_numbers() {
     let line =
         br#"{"id":"7","source":"/shop","type":"Noted","subject":"o","sequence":"9","data":{}}"#;
     let run = shop_and(line);
@@ -131,7 +157,7 @@ fn a_gzip_that_ends_too_early_is_an_error() {
 }
 
 #[test]
-fn a_broken_quote_in_a_csv_refuses_its_line() {
+fn a_csv_line_with_a_broken_quote_is_refused() {
     let file = written(
         "broken.csv",
         b"id,source,type,subject\n1,/s,OrderPlaced,o-1\n2,/s,\"Order\"Placed,o-2\n3,/s,OrderPlaced,o-3\n",
@@ -154,7 +180,7 @@ fn a_view_with_a_column_that_does_not_exist_is_refused() {
 }
 
 #[test]
-fn a_view_that_divides_by_zero_on_one_event_goes_on_with_the_others() {
+fn an_event_that_divides_by_zero_is_quarantined_and_the_others_are_folded() {
     let views = written(
         "division.toml",
         b"[views.v]\nkey = \"data.sku\"\n[views.v.on.ItemAdded]\nadd = { a = \"1000 / (data.quantity - 2)\" }\n",
@@ -167,7 +193,7 @@ fn a_view_that_divides_by_zero_on_one_event_goes_on_with_the_others() {
 }
 
 #[test]
-fn definitions_that_make_no_sense_are_refused_with_their_file() {
+fn invalid_definitions_are_refused_with_their_file() {
     for (name, content, problem) in [
         ("syntax.toml", "[views.v", "line 1, column "),
         ("unknown.toml", "[views.v]\nsqll = 'x'\n", "line 2, column 1: unknown field `sqll`"),
@@ -187,16 +213,16 @@ fn definitions_that_make_no_sense_are_refused_with_their_file() {
 }
 
 #[test]
-fn many_refused_records_are_counted_and_the_first_are_told() {
+fn all_refused_records_are_counted_and_the_first_are_listed() {
     let run = shop_and("{}\n".repeat(1_500).as_bytes());
     assert_eq!(run.code, 4);
-    let told = run.err.lines().filter(|line| line.starts_with("standard input, line ")).count();
-    assert_eq!(told, 20, "{}", run.err);
+    let listed = run.err.lines().filter(|line| line.starts_with("standard input, line ")).count();
+    assert_eq!(listed, 20, "{}", run.err);
     assert!(run.err.contains("1500 records refused"), "{}", run.err);
 }
 
 #[test]
-fn reasons_do_not_carry_control_characters_to_the_terminal() {
+fn messages_escape_control_characters() {
     let run = shop_and(b"{\"specversion\":\"1.0\",\"id\":\"7\",\"source\":\"/shop\",\"type\":\"x\",\"time\":\"\\u001b[31m\"}\n");
     assert_eq!(run.code, 4, "{}", run.err);
     assert!(!run.err.contains('\u{1b}'), "{}", run.err);

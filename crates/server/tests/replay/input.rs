@@ -1,3 +1,5 @@
+//! Forms of input, and mappings.
+
 use std::path::Path;
 
 use serde_json::json;
@@ -81,7 +83,7 @@ fn a_mapping_opens_a_file_that_is_not_cloudevents() {
 }
 
 #[test]
-fn fields_without_telling_names_are_listed() {
+fn unknown_fields_are_listed_when_no_mapping_can_be_guessed() {
     let file = written("letters.ndjson", b"{\"a\":1,\"b\":2}");
     let run = replay(&file, &fixture("plain.toml"), &[]);
     assert_eq!(run.code, 2);
@@ -89,7 +91,7 @@ fn fields_without_telling_names_are_listed() {
 }
 
 #[test]
-fn a_mapping_that_makes_no_sense_is_refused() {
+fn an_invalid_mapping_is_refused() {
     for (map, problem) in [
         ("type", "expected FIELD=PATH"),
         ("kind=a", "expected one of id, source, type, subject, time, sequence, data"),
@@ -103,7 +105,7 @@ fn a_mapping_that_makes_no_sense_is_refused() {
 }
 
 #[test]
-fn a_file_that_is_not_there_is_an_error_that_names_it() {
+fn a_missing_file_is_an_error_with_its_name() {
     let run = replay(Path::new("nowhere.ndjson"), &fixture("shop.toml"), &[]);
     assert_eq!((run.code, run.out.as_str()), (1, ""));
     assert!(run.err.contains("nowhere.ndjson: "), "{}", run.err);

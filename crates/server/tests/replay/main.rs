@@ -1,9 +1,10 @@
-//! `everview replay`, run as people run it.
+//! Runs `everview replay` as its users do.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 mod bad_input;
 mod input;
+mod opening;
 mod output;
 mod query;
 
@@ -11,7 +12,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// What came of a run.
+/// The result of a run.
 struct Run {
     code: i32,
     out: String,
@@ -19,13 +20,13 @@ struct Run {
 }
 
 impl Run {
-    /// The whole output as JSON.
+    /// Returns the output as JSON.
     fn json(&self) -> serde_json::Value {
         serde_json::from_str(&self.out)
             .unwrap_or_else(|error| panic!("{error} in {}\n{}", self.out, self.err))
     }
 
-    /// The rows of a view.
+    /// Returns the rows of a view.
     fn rows(&self, view: &str) -> serde_json::Value {
         self.json()["views"][view]["rows"].clone()
     }
@@ -35,7 +36,7 @@ fn fixture(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(name)
 }
 
-/// A file that a test has written.
+/// Writes a file and returns its path.
 fn written(name: &str, content: &[u8]) -> PathBuf {
     let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     std::fs::write(&path, content).unwrap();
@@ -48,7 +49,7 @@ fn gzipped(content: &[u8]) -> Vec<u8> {
     encoder.finish().unwrap()
 }
 
-/// Runs `everview replay FILE --views VIEWS` and what more is asked.
+/// Runs `everview replay FILE --views VIEWS` with more arguments.
 fn replay(file: &Path, views: &Path, more: &[&str]) -> Run {
     replay_of(&[file], views, more, b"")
 }
@@ -68,7 +69,7 @@ fn replay_of(files: &[&Path], views: &Path, more: &[&str], stdin: &[u8]) -> Run 
     let mut pipe = child.stdin.take().unwrap();
     std::thread::scope(|scope| {
         scope.spawn(move || {
-            // A run that refuses its arguments reads nothing, and the pipe breaks.
+            // The command may end without reading its input, which breaks the pipe.
             let _ = pipe.write_all(stdin);
         });
         let output = child.wait_with_output().unwrap();
@@ -80,12 +81,12 @@ fn replay_of(files: &[&Path], views: &Path, more: &[&str], stdin: &[u8]) -> Run 
     })
 }
 
-/// The fixture `shop.ndjson` replayed.
+/// Replays the fixture `shop.ndjson`.
 fn shop(more: &[&str]) -> Run {
     replay(&fixture("shop.ndjson"), &fixture("shop.toml"), more)
 }
 
-/// The shop's events with lines put after them.
+/// Replays `shop.ndjson` with more lines at its end.
 fn shop_and(lines: &[u8]) -> Run {
     let mut content = std::fs::read(fixture("shop.ndjson")).unwrap();
     content.extend_from_slice(lines);

@@ -1,3 +1,5 @@
+//! Formats of the output, and the choice of views.
+
 use everview_core::orders::OrderStream;
 use serde_json::json;
 
@@ -37,7 +39,7 @@ fn numbers_are_written_exactly() {
 }
 
 #[test]
-fn only_the_views_that_are_asked_for_are_written_in_that_order() {
+fn selected_views_are_written_in_the_order_of_the_arguments() {
     let run = shop(&["--view", "revenue", "--view", "orders", "--view", "revenue"]);
     let json = run.json();
     assert_eq!(
@@ -96,7 +98,7 @@ fn tables_show_digest_and_rows() {
 }
 
 #[test]
-fn tables_do_not_obey_control_characters() {
+fn tables_escape_control_characters() {
     let file = crate::written(
         "escape.ndjson",
         br#"{"id":"1","source":"/s","type":"OrderPlaced","subject":"o","data":{"customer":"\u001b[31mred\n"}}"#,
@@ -107,7 +109,7 @@ fn tables_do_not_obey_control_characters() {
 }
 
 #[test]
-fn a_view_that_is_not_there_is_refused_with_those_that_are() {
+fn an_unknown_view_is_refused_with_the_names_of_the_others() {
     let run = shop(&["--view", "order"]);
     assert_eq!((run.code, run.out.as_str()), (2, ""));
     assert!(run.err.contains("no view `order`, there are `orders`, `revenue`"), "{}", run.err);
@@ -115,7 +117,7 @@ fn a_view_that_is_not_there_is_refused_with_those_that_are() {
 
 #[test]
 #[cfg(unix)]
-fn a_reader_that_goes_away_is_no_error() {
+fn a_closed_output_is_not_an_error() {
     use std::process::{Command, Stdio};
 
     let events: Vec<String> =
@@ -133,6 +135,7 @@ fn a_reader_that_goes_away_is_no_error() {
         let output = child.wait_with_output().unwrap();
         let err = String::from_utf8(output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(0), "{format}: {err}");
-        assert_eq!(err.lines().count(), 1, "{format}: {err}");
+        // The second line reports that no event has the weight which the view sums.
+        assert_eq!(err.lines().count(), 2, "{format}: {err}");
     }
 }

@@ -1,9 +1,11 @@
+//! Queries over a view.
+
 use serde_json::json;
 
 use crate::shop;
 
 #[test]
-fn a_view_is_filtered_sorted_and_cut_and_it_is_told_how() {
+fn a_view_is_filtered_sorted_and_limited_and_the_plan_is_explained() {
     let run = shop(&[
         "--view",
         "orders",
@@ -40,7 +42,7 @@ fn aggregates_are_one_row() {
 }
 
 #[test]
-fn a_query_is_over_one_view_and_says_what_it_does_not_understand() {
+fn a_query_needs_one_view_and_known_columns() {
     let run = shop(&["--where", "TRUE"]);
     assert_eq!(run.code, 2);
     assert!(run.err.contains("a query reads one view, found 2"), "{}", run.err);

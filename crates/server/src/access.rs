@@ -1,0 +1,100 @@
+//! Decides who may do what on a node.
+//!
+//! An access file lists API keys, the issuer of signed tokens, and the rates. A node with such a
+//! file refuses every request that nothing in it allows. The file is read again when it changes.
+
+mod key;
+mod permission;
+mod policy;
+mod rate;
+mod token;
+
+use std::path::Path;
+use std::time::Duration;
+
+use crate::watched::Watched;
+pub(crate) use key::NewKey;
+pub(crate) use permission::Need;
+use permission::Permission;
+use policy::Policy;
+pub(crate) use policy::{Identity, Refusal};
+use rate::Buckets;
+pub(crate) use rate::Taken;
+
+/// How often the file and the running responses are checked.
+pub(crate) const CHECK_PAUSE: Duration = Duration::from_secs(2);
+
+/// Why an access file cannot be used.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum AccessError {
+    /// The file cannot be read or written.
+    #[error(transparent)]
+    File(#[from] std::io::Error),
+    /// The file is not valid TOML, or a setting is missing or unknown.
+    #[error("{0}")]
+    Parse(#[from] toml::de::Error),
+    /// A setting has a value that cannot be used.
+    #[error("{place}: {problem}")]
+    Setting {
+        /// The setting.
+        place: String,
+        /// The problem.
+        problem: String,
+    },
+}
+
+/// The rules of a node.
+#[derive(Debug)]
+pub(crate) struct Access {
+    policy: Watched<Policy>,
+    buckets: Buckets,
+}
+
+impl Access {
+    /// Reads an access file.
+    pub(crate) fn open(file: &Path) -> Result<Self, AccessError> {
+        let policy = Watched::new(vec![file.to_owned()], |files| Policy::read(&files[0]))?;
+        Ok(Self { policy, buckets: Buckets::default() })
+    }
+
+    /// Reads the file again if it changed. An invalid file changes nothing.
+    pub(crate) fn refresh(&self) {
+        self.policy.refresh(|files| Policy::read(&files[0]));
+    }
+
+    /// Returns the identity that an API key or token proves.
+    pub(crate) fn identify(&self, credential: &str) -> Result<Identity, Refusal> {
+        self.policy.get().identify(credential)
+    }
+
+    /// Returns true if an identity still has the same rights.
+    pub(crate) fn knows(&self, identity: &Identity) -> bool {
+        self.policy.get().knows(identity)
+    }
+
+    /// Takes a request from the rate of an identity. Returns none if there is no limit.
+    pub(crate) async fn take(&self, identity: &Identity, permission: Permission) -> Option<Taken> {
+        let policy = self.policy.get();
+        let rate = policy.rate(permission)?;
+        if let Some(shared) = &policy.shared {
+            let key = format!("{}:{}", permission.name(), identity.name);
+            if let Some(taken) = shared.take(&key, rate).await {
+                return Some(taken);
+            }
+        }
+        Some(self.buckets.take((identity.name.clone(), permission), policy.share(rate)))
+    }
+
+    /// Returns true if the nodes count requests together, in Redis. Tries to reach it again if it
+    /// did not answer.
+    pub(crate) async fn counts_together(&self) -> bool {
+        let policy = self.policy.get();
+        let Some(shared) = &policy.shared else { return false };
+        shared.probe().await;
+        shared.is_reachable()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,100 @@
+//! The permissions that the addresses of a node need.
+
+use axum::http::Method;
+use serde::Deserialize;
+
+/// The rights of a person or program. Each role also has the permissions of those before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, clap::ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Role {
+    /// Reads events and views.
+    Viewer,
+    /// Also sends events and commands.
+    Writer,
+    /// Also defines views, and reads metrics.
+    Operator,
+    /// May do everything.
+    Admin,
+}
+
+/// The kind of a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Permission {
+    Read,
+    Write,
+    Operate,
+}
+
+impl Permission {
+    pub(super) const fn name(self) -> &'static str {
+        match self {
+            Self::Read => "read",
+            Self::Write => "write",
+            Self::Operate => "operate",
+        }
+    }
+}
+
+impl Role {
+    pub(super) const fn may(self, permission: Permission) -> bool {
+        match permission {
+            Permission::Read => true,
+            Permission::Write => !matches!(self, Self::Viewer),
+            Permission::Operate => matches!(self, Self::Operator | Self::Admin),
+        }
+    }
+
+    pub(super) const fn name(self) -> &'static str {
+        match self {
+            Self::Viewer => "viewer",
+            Self::Writer => "writer",
+            Self::Operator => "operator",
+            Self::Admin => "admin",
+        }
+    }
+}
+
+/// The data that a request is about.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Target {
+    Everything,
+    Stream(String),
+    View(String),
+}
+
+/// The permission that a request needs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Need {
+    /// Anybody may ask.
+    Nothing,
+    Permission(Permission, Target),
+}
+
+impl Need {
+    /// Returns the need of a request. `route` is the pattern of its address. Returns none for an
+    /// address that is not listed here, which nobody may use.
+    pub(crate) fn of(method: &Method, route: &str, path: &str) -> Option<Self> {
+        use Permission::{Operate, Read, Write};
+
+        let method = if method == Method::HEAD { &Method::GET } else { method };
+        let name = || {
+            let part = path.split('/').nth(2).unwrap_or_default();
+            percent_encoding::percent_decode_str(part).decode_utf8_lossy().into_owned()
+        };
+        let (permission, target) = match (method.as_str(), route) {
+            ("GET", "/healthz" | "/readyz") | ("POST", "/login") => return Some(Self::Nothing),
+            ("GET", "/streams/{stream}/events") => (Read, Target::Stream(name())),
+            ("POST", "/streams/{stream}/events") => (Write, Target::Stream(name())),
+            ("GET", "/views/{view}" | "/views/{view}/changes") => (Read, Target::View(name())),
+            (
+                "GET",
+                "/events" | "/views" | "/definitions" | "/commands" | "/cluster" | "/snapshot"
+                | "/openapi.json",
+            ) => (Read, Target::Everything),
+            ("POST", "/events" | "/commands/{type}") => (Write, Target::Everything),
+            ("PUT", "/definitions") | ("GET", "/metrics") => (Operate, Target::Everything),
+            _ => return None,
+        };
+        Some(Self::Permission(permission, target))
+    }
+}

@@ -1,0 +1,196 @@
+//! The rules in an access file.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::num::NonZeroU32;
+use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use serde::Deserialize;
+
+use super::key::{PREFIX, digest};
+use super::permission::{Permission, Role, Target};
+use super::rate::SharedBuckets;
+use super::token::{TokenRules, TokenSettings};
+use super::{AccessError, key};
+
+/// The content of an access file.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct AccessFile {
+    #[serde(default)]
+    keys: BTreeMap<String, KeyEntry>,
+    tokens: Option<TokenSettings>,
+    #[serde(default)]
+    rates: Rates,
+}
+
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct KeyEntry {
+    digest: String,
+    role: Role,
+    #[serde(default)]
+    streams: Vec<String>,
+    #[serde(default)]
+    views: Vec<String>,
+}
+
+/// The requests that each identity may send in a second.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Rates {
+    read: Option<NonZeroU32>,
+    write: Option<NonZeroU32>,
+    /// The address of a Redis server in which several nodes count together.
+    redis: Option<String>,
+    /// The number of these nodes. Each allows its share while Redis does not answer.
+    nodes: Option<NonZeroU32>,
+}
+
+/// The rights of an identity. With streams or views, it has them only there.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Grant {
+    pub(super) role: Role,
+    /// Names, or beginnings of names before a `*`.
+    pub(super) streams: Vec<String>,
+    pub(super) views: Vec<String>,
+}
+
+/// Somebody who has proved who they are.
+#[derive(Debug, Clone)]
+pub(crate) struct Identity {
+    pub(crate) name: String,
+    pub(super) grant: Grant,
+    /// The second at which its token expires. A key does not expire.
+    pub(super) expires: Option<u64>,
+}
+
+/// Why a request is refused.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Refusal {
+    #[error("expected an API key or a token in the header Authorization, as `Bearer …`")]
+    Missing,
+    #[error("the API key is not known to this node")]
+    UnknownKey,
+    #[error("the token is not valid: {0}")]
+    Token(String),
+    #[error("the role `{role}` of `{name}` may not do this")]
+    Role { name: String, role: &'static str },
+    #[error("`{name}` may use only {allowed}")]
+    Elsewhere { name: String, allowed: String },
+    #[error("nobody may use this address")]
+    Closed,
+}
+
+#[derive(Debug)]
+pub(super) struct Policy {
+    /// The keys by their digests.
+    keys: BTreeMap<String, (String, Grant)>,
+    tokens: Option<TokenRules>,
+    rates: Rates,
+    pub(super) shared: Option<SharedBuckets>,
+}
+
+impl Policy {
+    pub(super) fn read(file: &Path) -> Result<Self, AccessError> {
+        let AccessFile { keys, tokens, rates } = toml::from_str(&fs::read_to_string(file)?)?;
+        let folder = file.parent().unwrap_or(Path::new("."));
+        let tokens = tokens.map(|tokens| TokenRules::new(&tokens, folder)).transpose()?;
+        let mut by_digest = BTreeMap::new();
+        for (name, KeyEntry { digest, role, streams, views }) in keys {
+            let place = format!("keys.{name}.digest");
+            if !key::is_digest(&digest) {
+                let problem = "expected a line that `everview key` wrote".to_owned();
+                return Err(AccessError::Setting { place, problem });
+            }
+            let grant = Grant { role, streams, views };
+            if by_digest.insert(digest, (name, grant)).is_some() {
+                let problem = "another key has the same digest".to_owned();
+                return Err(AccessError::Setting { place, problem });
+            }
+        }
+        let shared = rates.redis.as_deref().map(SharedBuckets::new).transpose();
+        let shared = shared.map_err(|error| AccessError::Setting {
+            place: "rates.redis".into(),
+            problem: format!("expected an address such as redis://localhost: {error}"),
+        })?;
+        Ok(Self { keys: by_digest, tokens, rates, shared })
+    }
+
+    pub(super) fn identify(&self, credential: &str) -> Result<Identity, Refusal> {
+        if credential.starts_with(PREFIX) {
+            // Only digests are compared, and nobody can choose a key by its digest. So the time
+            // that this takes says nothing.
+            let known = self.keys.get(&digest(credential)).ok_or(Refusal::UnknownKey)?;
+            let (name, grant) = known.clone();
+            return Ok(Identity { name, grant, expires: None });
+        }
+        match &self.tokens {
+            Some(tokens) => tokens.identify(credential),
+            None => Err(Refusal::UnknownKey),
+        }
+    }
+
+    pub(super) fn knows(&self, identity: &Identity) -> bool {
+        if let Some(expires) = identity.expires {
+            return self.tokens.is_some() && now() < expires;
+        }
+        let known = (identity.name.clone(), identity.grant.clone());
+        self.keys.values().any(|key| *key == known)
+    }
+
+    pub(super) fn rate(&self, permission: Permission) -> Option<u32> {
+        let rate = match permission {
+            Permission::Read => self.rates.read,
+            Permission::Write => self.rates.write,
+            Permission::Operate => None,
+        };
+        rate.map(NonZeroU32::get)
+    }
+
+    /// Returns the part of a rate that one node allows alone.
+    pub(super) fn share(&self, rate: u32) -> u32 {
+        match (&self.shared, self.rates.nodes) {
+            (Some(_), Some(nodes)) => rate.div_ceil(nodes.get()),
+            _ => rate,
+        }
+    }
+}
+
+impl Identity {
+    /// Returns an error unless the identity may do this.
+    pub(crate) fn check(&self, permission: Permission, target: &Target) -> Result<(), Refusal> {
+        let Grant { role, streams, views } = &self.grant;
+        let name = self.name.clone();
+        if !role.may(permission) {
+            return Err(Refusal::Role { name, role: role.name() });
+        }
+        let is_allowed = match target {
+            _ if streams.is_empty() && views.is_empty() => true,
+            Target::Everything => false,
+            Target::Stream(stream) => streams.iter().any(|pattern| matches(pattern, stream)),
+            Target::View(view) => views.iter().any(|pattern| matches(pattern, view)),
+        };
+        if is_allowed {
+            return Ok(());
+        }
+        let streams = streams.iter().map(|stream| format!("/streams/{stream}/events"));
+        let views = views.iter().map(|view| format!("/views/{view}"));
+        let allowed = streams.chain(views).collect::<Vec<_>>().join(", ");
+        Err(Refusal::Elsewhere { name, allowed })
+    }
+}
+
+/// Returns true if a name equals a pattern, or begins with the part before its `*`.
+fn matches(pattern: &str, name: &str) -> bool {
+    match pattern.strip_suffix('*') {
+        Some(start) => name.starts_with(start),
+        None => pattern == name,
+    }
+}
+
+/// Returns the seconds since 1970.
+pub(super) fn now() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
+}

@@ -1,0 +1,103 @@
+//! `everview backup` and `everview restore`: copies the log of a node to one file, and back.
+
+use std::path::PathBuf;
+
+use everview_core::Position;
+
+use crate::command_line::eprint_line;
+use crate::log::{LogError, LogKeys, RestoreOptions, SqliteLog};
+use crate::serve::usual_folder;
+
+/// The options of `everview backup`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Backup {
+    /// The file to write; it must not exist yet
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+
+    /// The folder of the log, as for `serve`
+    #[arg(long, value_name = "FOLDER")]
+    data: Option<PathBuf>,
+}
+
+impl Backup {
+    /// Runs `everview backup`.
+    pub(crate) fn run(self) -> Result<(), LogError> {
+        let folder = self.data.unwrap_or_else(usual_folder);
+        SqliteLog::read(&folder)?.back_up(&self.file)?;
+        eprint_line(&format!(
+            "everview: copied the log in {} to {}",
+            folder.display(),
+            self.file.display()
+        ));
+        Ok(())
+    }
+}
+
+/// The options of `everview restore`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Restore {
+    /// The backup; the file of a damaged log works too
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+
+    /// The folder of the log, as for `serve`
+    #[arg(long, value_name = "FOLDER")]
+    data: Option<PathBuf>,
+
+    /// Replace the log in the folder; the old log is kept in a folder beside it
+    #[arg(long)]
+    replace: bool,
+
+    /// Encrypt the log with the keys in this file, if the backup is not encrypted
+    #[arg(long, value_name = "FILE")]
+    log_keys: Option<PathBuf>,
+
+    /// Restore only the events up to this position
+    #[arg(long, value_name = "POSITION")]
+    until: Option<u64>,
+}
+
+impl Restore {
+    /// Runs `everview restore`.
+    pub(crate) fn run(self) -> Result<(), LogError> {
+        let folder = self.data.unwrap_or_else(usual_folder);
+        let options =
+            RestoreOptions { replace: self.replace, until: self.until.map(Position::new) };
+        let restored = match &self.log_keys {
+            Some(keys) => {
+                SqliteLog::restore_with(&self.file, &folder, &options, &LogKeys::read(keys)?)?
+            }
+            None => SqliteLog::restore(&self.file, &folder, &options)?,
+        };
+        let head = restored.head;
+        eprint_line(&format!(
+            "everview: restored the log in {} up to event {head}",
+            folder.display()
+        ));
+        if let Some(kept) = restored.replaced {
+            eprint_line(&format!("everview: the old log is in {}", kept.display()));
+        }
+        Ok(())
+    }
+}
+
+/// Add a key to a file, which encrypts all new records of a log. The file is created if needed
+#[derive(Debug, clap::Args)]
+pub(crate) struct NewLogKey {
+    /// The file; keep it outside of the data folder, and a copy of it elsewhere
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+}
+
+impl NewLogKey {
+    /// Runs `everview log-key`.
+    pub(crate) fn run(&self) -> Result<(), LogError> {
+        let count = LogKeys::add(&self.file)?;
+        eprint_line(&format!(
+            "everview: wrote key {count} to {}. Without this file, nobody can read the log again",
+            self.file.display()
+        ));
+        Ok(())
+    }
+}

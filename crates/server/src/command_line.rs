@@ -1,0 +1,82 @@
+//! The subcommands of `everview` and their exit codes.
+
+use std::io::Write as _;
+use std::process::ExitCode;
+
+use clap::{Parser, Subcommand};
+
+use crate::{access, backup, capsule, replay, serve, study, tls};
+
+/// Read models that stay up.
+#[derive(Debug, Parser)]
+#[command(name = "everview", version)]
+struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Run a node: store events in a log, decide commands, and serve live views
+    Serve(serve::ServeOptions),
+    Key(access::NewKey),
+    Certificate(tls::NewCertificate),
+    LogKey(backup::NewLogKey),
+    /// Copy the log of a node to one file, also while the node runs
+    Backup(backup::Backup),
+    /// Create a log from a backup
+    Restore(backup::Restore),
+    /// Replay event files into views and write the views to standard output
+    Replay(replay::ReplayOptions),
+    /// Replay a capsule that the dashboard saved, and check that its views are the same
+    Capsule(capsule::CapsuleOptions),
+    /// Compare cluster designs over many simulated years of failures
+    Study(study::StudyOptions),
+}
+
+/// Runs the command that the process was started with, and returns its exit code.
+pub fn main() -> ExitCode {
+    let result = match Arguments::parse().command {
+        Command::Serve(options) => serve::run(options).map_err(|error| (error.to_string(), 1)),
+        Command::Key(options) => match options.run() {
+            Ok(key) => {
+                println!("{key}");
+                Ok(())
+            }
+            Err(error) => Err((error.to_string(), 1)),
+        },
+        Command::Certificate(options) => match options.run() {
+            Ok(key) => {
+                eprint_line(&format!("everview: the private key is in {}", key.display()));
+                Ok(())
+            }
+            Err(error) => Err((error.to_string(), 1)),
+        },
+        Command::LogKey(options) => options.run().map_err(|error| (error.to_string(), 1)),
+        Command::Backup(options) => options.run().map_err(|error| (error.to_string(), 1)),
+        Command::Restore(options) => options.run().map_err(|error| (error.to_string(), 1)),
+        Command::Replay(options) => match replay::run(&options) {
+            Ok(replay::ReplayOutcome::Clean) => Ok(()),
+            Ok(replay::ReplayOutcome::SomeRefused) => return ExitCode::from(4),
+            Err(error) => Err((error.to_string(), error.exit_code())),
+        },
+        Command::Capsule(options) => {
+            capsule::run(&options).map_err(|error| (error.to_string(), error.exit_code()))
+        }
+        Command::Study(options) => {
+            study::run(&options).map_err(|error| (error.to_string(), error.exit_code()))
+        }
+    };
+    match result {
+        Ok(()) => ExitCode::SUCCESS,
+        Err((error, code)) => {
+            eprint_line(&format!("everview: {error}"));
+            ExitCode::from(code)
+        }
+    }
+}
+
+/// Writes a line to standard error. A closed standard error is ignored.
+pub(crate) fn eprint_line(line: &str) {
+    let _ = writeln!(std::io::stderr(), "{line}");
+}

@@ -1,0 +1,52 @@
+//! Simulates a shop that sends commands, so that a new node has events to show.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use everview_core::command::Message as _;
+use everview_core::orders::{OrderEvent, OrderStream};
+
+use crate::node::Node;
+
+/// The seed of the simulated orders. It is the same on every node, and so are the orders.
+const SEED: u64 = 7;
+
+/// Sends `rate` commands a second until the node stops. After a restart it continues with the next
+/// order.
+pub(crate) async fn run(node: Arc<Node>, rate: f64) {
+    let done = node.views.run(|engine| {
+        let types = engine.log().types();
+        types.filter(|(name, _)| OrderEvent::TYPES.contains(name)).map(|(_, count)| count).sum()
+    });
+    let done: u64 = done.await.unwrap_or_default();
+    let mut turn = tokio::time::interval(pause(rate));
+    let commands = OrderStream::new(SEED).skip(usize::try_from(done).unwrap_or(usize::MAX));
+    for generated in commands {
+        tokio::select! {
+            _ = turn.tick() => {}
+            () = node.stopping() => return,
+        }
+        // An order that is refused, as by a full disk, is lost.
+        let _ = node.writer.dispatch(generated.to_command()).await;
+    }
+}
+
+/// Returns the time between two commands, from 100 µs to 100 s. Programs may pass any rate, even 0.
+fn pause(rate: f64) -> Duration {
+    let (shortest, longest) = (Duration::from_micros(100), Duration::from_secs(100));
+    Duration::try_from_secs_f64(1.0 / rate).unwrap_or(longest).clamp(shortest, longest)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_rate_gives_a_pause() {
+        assert_eq!(pause(5.0), Duration::from_millis(200));
+        assert_eq!(pause(f64::INFINITY), Duration::from_micros(100));
+        for rate in [0.0, -1.0, f64::NAN] {
+            assert_eq!(pause(rate), Duration::from_secs(100), "{rate}");
+        }
+    }
+}

@@ -1,0 +1,274 @@
+//! The latest commits in memory, for the clients that follow the log.
+//!
+//! Each commit is stored as text that is sent to every follower. A follower takes the next events
+//! when its connection can send more, so a slow one delays nobody. Older events are read from the
+//! log.
+
+use std::collections::{HashMap, VecDeque};
+use std::ops::Range;
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
+
+use bytes::Bytes;
+use everview_cluster::{History, Lineage, Term};
+use everview_core::{Epoch, Position};
+use everview_protocol::wire;
+use tokio::sync::{Notify, watch};
+
+use crate::log::{Draft, Record};
+use crate::traces::Spans;
+
+/// The most text that is kept, in bytes.
+const MAX_RECENT_BYTES: usize = 16 << 20;
+
+/// Events that were committed together.
+#[derive(Debug)]
+pub(crate) struct Commit {
+    /// The position before the first event.
+    after: Position,
+    events: Vec<CommittedEvent>,
+    /// The term in which they were accepted.
+    term: Term,
+    /// All events as server-sent events.
+    frames: Bytes,
+    /// The trace spans of the requests that sent the events.
+    pub(crate) spans: Spans,
+}
+
+/// The stream and type of an event, by which followers choose, and the place of its text.
+#[derive(Debug)]
+struct CommittedEvent {
+    stream: String,
+    event_type: String,
+    /// The ranges of the server-sent event and of the JSON in it.
+    frame: Range<usize>,
+    json: Range<usize>,
+}
+
+/// The events that a follower asked for. Without a stream and types these are all events.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct EventFilter {
+    pub(crate) stream: Option<String>,
+    pub(crate) types: Vec<String>,
+}
+
+impl EventFilter {
+    /// Returns true if the filter lets all events through.
+    pub(crate) const fn is_all(&self) -> bool {
+        self.stream.is_none() && self.types.is_empty()
+    }
+
+    /// Returns true if an event of this stream and type was asked for.
+    pub(crate) fn has(&self, stream: &str, event_type: &str) -> bool {
+        self.stream.as_ref().is_none_or(|wanted| wanted == stream)
+            && (self.types.is_empty() || self.types.iter().any(|wanted| wanted == event_type))
+    }
+
+    /// Returns true if a stored event was asked for.
+    pub(crate) fn has_record(&self, record: &Record) -> bool {
+        self.is_all()
+            || record.event().is_ok_and(|event| self.has(&event.subject, &event.event_type))
+    }
+}
+
+impl Commit {
+    /// Creates a commit of the events that were appended after a position.
+    pub(crate) fn new(after: Position, term: Term, drafts: Vec<Draft>, spans: Spans) -> Self {
+        let length = drafts.iter().map(|draft| draft.json.len() + 70).sum();
+        let (mut frames, mut events) = (String::with_capacity(length), Vec::new());
+        for (position, Draft { event, json, .. }) in (after.get() + 1..).zip(drafts) {
+            let begin = frames.len();
+            wire::write_event(term.lineage, Position::new(position), &json, &mut frames);
+            // A server-sent event ends with an empty line.
+            let (frame, end) = (begin..frames.len(), frames.len() - 2);
+            let (stream, event_type) = (event.subject, event.event_type);
+            events.push(CommittedEvent { stream, event_type, frame, json: end - json.len()..end });
+        }
+        Self { after, events, term, frames: frames.into(), spans }
+    }
+
+    /// Returns how many of the events are at or before a position.
+    fn known(&self, position: Position) -> usize {
+        let known = position.get().saturating_sub(self.after.get());
+        usize::try_from(known).map_or(self.events.len(), |known| known.min(self.events.len()))
+    }
+
+    /// Returns the JSON of the events after a position, one event a line.
+    pub(crate) fn lines_after(&self, position: Position) -> Vec<u8> {
+        let mut lines = Vec::new();
+        for event in &self.events[self.known(position)..] {
+            lines.extend_from_slice(&self.frames[event.json.clone()]);
+            lines.push(b'\n');
+        }
+        lines
+    }
+
+    /// Returns the epoch in which the events were accepted.
+    pub(crate) const fn epoch(&self) -> Epoch {
+        self.term.epoch
+    }
+
+    /// Returns the position of the last event.
+    pub(crate) fn last(&self) -> Position {
+        Position::new(self.after.get() + self.events.len() as u64)
+    }
+
+    /// Returns the server-sent events after a position that the filter lets through.
+    fn frames_after(&self, position: Position, wanted: &EventFilter) -> Bytes {
+        let events = &self.events[self.known(position)..];
+        if wanted.is_all() {
+            let begin = events.first().map_or(self.frames.len(), |event| event.frame.start);
+            return self.frames.slice(begin..);
+        }
+        let mut frames = Vec::new();
+        for event in events.iter().filter(|event| wanted.has(&event.stream, &event.event_type)) {
+            frames.extend_from_slice(&self.frames[event.frame.clone()]);
+        }
+        frames.into()
+    }
+}
+
+/// The next events for a follower.
+#[derive(Debug)]
+pub(crate) enum Next {
+    /// Server-sent events, and the position that the follower is at after them. There may be none
+    /// up to there that it asked for.
+    Frames(Bytes, Position),
+    /// The next events are no longer in memory. They have to be read from the log.
+    Older,
+    /// There are no events after the position.
+    Nothing,
+}
+
+/// The latest commits, and notifications for those who wait for the next one.
+#[derive(Debug)]
+pub(crate) struct Feed {
+    recent: RwLock<RecentCommits>,
+    head: watch::Sender<Position>,
+    /// Wakes only the followers of a stream when it changes, since there may be thousands of
+    /// others.
+    streams: Mutex<HashMap<String, Arc<Notify>>>,
+}
+
+#[derive(Debug, Default)]
+struct RecentCommits {
+    commits: VecDeque<Arc<Commit>>,
+    bytes: usize,
+}
+
+impl Feed {
+    /// Creates a feed for a log that ends at `head`.
+    pub(crate) fn new(head: Position) -> Self {
+        let (head, _) = watch::channel(head);
+        Self { recent: RwLock::default(), head, streams: Mutex::default() }
+    }
+
+    /// Returns the position of the last event that was published.
+    pub(crate) fn head(&self) -> Position {
+        *self.head.borrow()
+    }
+
+    /// Returns a receiver that changes with the head.
+    pub(crate) fn heads(&self) -> watch::Receiver<Position> {
+        self.head.subscribe()
+    }
+
+    /// Adds a commit and wakes the followers.
+    pub(crate) fn publish(&self, commit: &Arc<Commit>) {
+        {
+            let mut recent = self.recent.write().unwrap_or_else(PoisonError::into_inner);
+            recent.bytes += commit.frames.len();
+            recent.commits.push_back(Arc::clone(commit));
+            while recent.bytes > MAX_RECENT_BYTES && recent.commits.len() > 1 {
+                let oldest = recent.commits.pop_front();
+                recent.bytes -= oldest.map_or(0, |oldest| oldest.frames.len());
+            }
+        }
+        self.head.send_replace(commit.last());
+        let streams = self.streams.lock().unwrap_or_else(PoisonError::into_inner);
+        if streams.is_empty() {
+            return;
+        }
+        for event in &commit.events {
+            if let Some(followers) = streams.get(&event.stream) {
+                followers.notify_waiters();
+            }
+        }
+    }
+
+    /// Returns a notification for each new event of a stream.
+    pub(crate) fn follow(&self, stream: &str) -> Arc<Notify> {
+        let mut streams = self.streams.lock().unwrap_or_else(PoisonError::into_inner);
+        // Before the map grows, it drops the streams that have no follower any more.
+        if streams.len() == streams.capacity() {
+            streams.retain(|_, followers| Arc::strong_count(followers) > 1);
+        }
+        Arc::clone(streams.entry(stream.to_owned()).or_default())
+    }
+
+    /// Returns the next events after a position that the filter lets through.
+    pub(crate) fn after(&self, position: Position, wanted: &EventFilter) -> Next {
+        if self.head() <= position {
+            return Next::Nothing;
+        }
+        let recent = self.recent.read().unwrap_or_else(PoisonError::into_inner);
+        let at = recent.commits.partition_point(|commit| commit.last() <= position);
+        let Some(first) = recent.commits.get(at) else { return Next::Older };
+        if position < first.after {
+            return Next::Older;
+        }
+        if wanted.is_all() {
+            return Next::Frames(first.frames_after(position, wanted), first.last());
+        }
+        let mut last = position;
+        for commit in recent.commits.range(at..) {
+            let frames = commit.frames_after(position, wanted);
+            last = commit.last();
+            if !frames.is_empty() {
+                return Next::Frames(frames, last);
+            }
+        }
+        Next::Frames(Bytes::new(), last)
+    }
+}
+
+/// Returns events from the log as server-sent events, if the filter lets them through.
+pub(crate) fn frames(records: &[Record], history: &History, wanted: &EventFilter) -> Bytes {
+    let mut frames = String::new();
+    for record in records {
+        if wanted.has_record(record) {
+            let lineage = lineage_at(history, record.position);
+            wire::write_event(lineage, record.position, &record.json, &mut frames);
+        }
+    }
+    frames.into()
+}
+
+/// Returns the cursor of a position, from which a client continues.
+pub(crate) fn cursor_at(history: &History, position: Position) -> String {
+    format!("{}.{}", lineage_at(history, position), position.get())
+}
+
+/// Returns the lineage of the term in which an event was accepted.
+fn lineage_at(history: &History, position: Position) -> Lineage {
+    let terms = history.terms();
+    let begun = terms.partition_point(|term| term.first <= position);
+    begun.checked_sub(1).map_or_else(Lineage::default, |at| terms[at].lineage)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn streams_without_followers_are_dropped() {
+        let feed = Feed::new(Position::START);
+        let followed = feed.follow("order-0");
+
+        for number in 1..1_000 {
+            feed.follow(&format!("order-{number}"));
+        }
+
+        assert!(feed.streams.lock().unwrap().len() < 10);
+        assert!(Arc::ptr_eq(&followed, &feed.follow("order-0")));
+    }
+}

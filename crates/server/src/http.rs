@@ -1,0 +1,70 @@
+//! The HTTP interface of a node: its routes and what every request passes through.
+
+mod bodies;
+mod commands;
+mod definitions;
+mod events;
+mod following;
+mod guard;
+mod gzip;
+mod intake;
+mod listener;
+mod openapi;
+mod origin;
+mod page;
+mod problem;
+mod state;
+mod views;
+
+use std::sync::Arc;
+
+use axum::extract::DefaultBodyLimit;
+use axum::middleware::{from_fn, from_fn_with_state};
+use axum::routing::post;
+use axum::{Extension, Router};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+use crate::node::Node;
+use crate::traces;
+pub(crate) use guard::Guard;
+pub(crate) use listener::Listener;
+pub(crate) use origin::Allowed;
+use problem::Problem;
+
+/// Returns all routes. Their handlers also describe them for the `OpenAPI` document.
+fn interface() -> OpenApiRouter<Arc<Node>> {
+    OpenApiRouter::with_openapi(openapi::begin())
+        .routes(routes!(events::follow, events::append))
+        .routes(routes!(events::follow_stream, events::append_to))
+        .routes(routes!(commands::known))
+        .routes(routes!(commands::dispatch))
+        .routes(routes!(views::list))
+        .routes(routes!(views::read))
+        .routes(routes!(views::changes))
+        .routes(routes!(definitions::definitions, definitions::define))
+        .routes(routes!(state::cluster))
+        .routes(routes!(state::health))
+        .routes(routes!(state::readiness))
+        .routes(routes!(state::metrics))
+        .routes(routes!(state::snapshot))
+        .routes(routes!(openapi::document))
+}
+
+/// Returns the service that answers all requests, from the first check to the dashboard.
+pub(crate) fn routes(node: Arc<Node>, allowed: Allowed, guard: Guard) -> Router {
+    let (routes, document) = interface().split_for_parts();
+    routes
+        .route("/login", post(guard::login))
+        .fallback(page::read)
+        .layer(Extension(guard.clone()))
+        .layer(Extension(openapi::finish(document)))
+        .layer(DefaultBodyLimit::disable())
+        .layer(from_fn_with_state(bodies::Memory::new(), bodies::receive))
+        .layer(from_fn(problem::explain))
+        .layer(from_fn_with_state(guard, guard::check))
+        .layer(from_fn(gzip::pack))
+        .layer(from_fn(traces::request))
+        .layer(from_fn_with_state(Arc::new(allowed), origin::check))
+        .with_state(node)
+}

@@ -1,0 +1,97 @@
+//! The addresses for commands.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Path, Query, State};
+use axum::http::{HeaderMap, StatusCode};
+use everview_core::command::{Command, Need, Outcome};
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
+use utoipa::IntoParams;
+
+use super::Problem;
+use super::events::expected_version;
+use crate::node::Node;
+
+/// Returns the commands that the node decides, each with a JSON Schema of its fields.
+#[utoipa::path(
+    get,
+    path = "/commands",
+    responses((status = 200, description = "The types, with a JSON Schema each", body = Value))
+)]
+pub(super) async fn known(State(node): State<Arc<Node>>) -> Result<Json<Value>, Problem> {
+    let describe = |(name, needs): (String, Vec<Need>)| {
+        let kind = |need: &Need| if need.is_number { "integer" } else { "string" };
+        let property = |need: &Need| (need.field.to_owned(), json!({ "type": kind(need) }));
+        let properties: Map<_, _> = needs.iter().map(property).collect();
+        let required: Vec<_> = needs.iter().map(|need| need.field).collect();
+        let schema = json!({ "type": "object", "properties": properties, "required": required });
+        json!({ "type": name, "schema": schema })
+    };
+    let commands: Vec<Value> = node.writer.commands().await?.into_iter().map(describe).collect();
+    Ok(Json(json!({ "commands": commands })))
+}
+
+/// The query of an address that takes a command.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct CommandQuery {
+    /// The stream that the command belongs to.
+    #[param(example = "order-3")]
+    stream: String,
+}
+
+/// Decides a command and appends its events.
+#[utoipa::path(
+    post,
+    path = "/commands/{type}",
+    params(
+        ("type" = String, Path, description = "The type of the command", example = "PlaceOrder"),
+        CommandQuery,
+        ("Idempotency-Key" = Option<String>, Header, description = "A repeated command with the same key gets the first answer", example = "k-1"),
+        ("If-Match" = Option<String>, Header, description = "The number of events that the stream must have"),
+    ),
+    request_body(content = Value, example = json!({ "customer": "Ada Okafor", "region": "north" })),
+    responses(
+        (status = 200, description = "The command was accepted, and its events are on disk", body = Value,
+            example = json!({ "outcome": "accepted", "positions": [3], "version": 1 })),
+        (status = 404, description = "The node does not decide commands of this type"),
+        (status = 412, description = "The stream has another version: see `expected` and `found`"),
+        (status = 413, description = "The body is too large"),
+        (status = 422, description = "The command was rejected for the given `reason`, or it is invalid"),
+        (status = 507, description = "The disk is full"),
+    )
+)]
+pub(super) async fn dispatch(
+    State(node): State<Arc<Node>>,
+    Path(command_type): Path<String>,
+    Query(CommandQuery { stream }): Query<CommandQuery>,
+    headers: HeaderMap,
+    data: String,
+) -> Result<(StatusCode, Json<Value>), Problem> {
+    let key =
+        headers.get("idempotency-key").map(|key| key.to_str().map(|key| key.trim_matches('"')));
+    let key = key.transpose().map_err(|_| {
+        Problem::bad_request("header-invalid", "expected text in the header Idempotency-Key")
+    })?;
+    let command = Command {
+        command_type,
+        stream,
+        data: if data.trim().is_empty() { "{}".into() } else { data },
+        idempotency_key: key.map(str::to_owned),
+        expected_version: expected_version(&headers)?,
+    };
+    Ok(match node.writer.dispatch(command).await? {
+        Outcome::Accepted { positions, version } => {
+            let positions: Vec<u64> = positions.iter().map(|position| position.get()).collect();
+            let body = json!({ "outcome": "accepted", "positions": positions, "version": version });
+            (StatusCode::OK, Json(body))
+        }
+        Outcome::Rejected(reason) => {
+            let body = json!({ "outcome": "rejected", "reason": reason });
+            (StatusCode::UNPROCESSABLE_ENTITY, Json(body))
+        }
+    })
+}

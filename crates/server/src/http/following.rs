@@ -1,0 +1,148 @@
+//! The server-sent events of one follower, sent as fast as its connection takes them.
+
+use std::convert::Infallible;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use bytes::Bytes;
+use everview_core::Position;
+use everview_protocol::wire::Frame;
+use futures_util::stream;
+use http_body_util::StreamBody;
+use hyper::body::Frame as Piece;
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep_until};
+
+use super::Problem;
+use crate::feed::{EventFilter, Next, frames};
+use crate::log::LogError;
+use crate::metrics::FollowerGuard;
+use crate::node::Node;
+
+/// How many events are read from the log at a time.
+const PAGE_EVENTS: usize = 1_000;
+
+/// The state of a follower's connection.
+pub(super) struct FollowerStream {
+    node: Arc<Node>,
+    wanted: EventFilter,
+    position: Position,
+    /// The first event of the response, until it is sent.
+    answer: Option<Bytes>,
+    heads: watch::Receiver<Position>,
+    /// Notifies of new events in the stream that is followed, if it is only one.
+    stream: Arc<Notify>,
+    pause: Duration,
+    heartbeat: Instant,
+    /// True after the reason was sent why the log cannot be read.
+    has_failed: bool,
+    /// Counts this follower while it is connected.
+    #[expect(dead_code, reason = "it is kept to be dropped")]
+    followed: FollowerGuard,
+}
+
+impl FollowerStream {
+    /// Creates the events for a follower that is at a position. `answer` is sent first.
+    pub(super) fn new(
+        node: Arc<Node>,
+        (position, wanted): (Position, EventFilter),
+        answer: &Frame,
+        pause: Duration,
+    ) -> Self {
+        let mut text = String::new();
+        answer.write(&mut text);
+        let heads = node.feed.heads();
+        let stream = wanted.stream.as_deref();
+        let stream = stream.map_or_else(Arc::default, |stream| node.feed.follow(stream));
+        let heartbeat = Instant::now();
+        let answer = Some(text.into());
+        let followed = node.metrics.follow();
+        let has_failed = false;
+        Self {
+            node,
+            wanted,
+            position,
+            answer,
+            heads,
+            stream,
+            pause,
+            heartbeat,
+            has_failed,
+            followed,
+        }
+    }
+
+    /// Returns the body of the response.
+    pub(super) fn body(self) -> Body {
+        let pieces = stream::unfold(self, |mut following| async {
+            let bytes = following.next().await?;
+            Some((Ok::<_, Infallible>(Piece::data(bytes)), following))
+        });
+        Body::new(StreamBody::new(pieces))
+    }
+
+    /// Returns the next bytes to send, or None to end the connection.
+    async fn next(&mut self) -> Option<Bytes> {
+        if self.has_failed {
+            return None;
+        }
+        if let Some(answer) = self.answer.take() {
+            return Some(answer);
+        }
+        loop {
+            if self.heartbeat <= Instant::now() {
+                self.heartbeat = Instant::now() + spread(self.pause);
+                return Some(self.node.heartbeat());
+            }
+            let stream = Arc::clone(&self.stream);
+            let mut news = pin!(stream.notified());
+            // Subscribed before the feed is read, so no event in between is missed.
+            news.as_mut().enable();
+            match self.node.feed.after(self.position, &self.wanted) {
+                Next::Frames(bytes, last) => {
+                    self.position = last;
+                    if !bytes.is_empty() {
+                        return Some(bytes);
+                    }
+                    continue;
+                }
+                Next::Older => {
+                    let bytes = self.read().await.unwrap_or_else(|error| {
+                        self.has_failed = true;
+                        format!("event: problem\ndata: {}\n\n", Problem::from(error).body()).into()
+                    });
+                    if !bytes.is_empty() {
+                        return Some(bytes);
+                    }
+                    continue;
+                }
+                Next::Nothing => {}
+            }
+            let is_woken = self.wanted.stream.is_some();
+            tokio::select! {
+                () = news => {}
+                changed = self.heads.changed(), if !is_woken => changed.ok()?,
+                () = sleep_until(self.heartbeat) => {}
+                () = self.node.stopping() => return None,
+            }
+        }
+    }
+
+    /// Reads the next events from the log, because the feed no longer has them.
+    async fn read(&mut self) -> Result<Bytes, LogError> {
+        let records = self.node.readers.read(self.position, PAGE_EVENTS).await?;
+        if let Some(last) = records.last() {
+            self.position = last.position;
+        }
+        Ok(frames(&records, &self.node.history, &self.wanted))
+    }
+}
+
+/// Shortens a pause by up to a fifth, at random. Otherwise followers that reconnected together
+/// after a restart would get their heartbeats at the same moment for ever.
+fn spread(pause: Duration) -> Duration {
+    let chance = getrandom::u32().unwrap_or_default();
+    pause.mul_f64(1.0 - f64::from(chance) / f64::from(u32::MAX) / 5.0)
+}

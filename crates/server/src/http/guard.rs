@@ -1,0 +1,212 @@
+//! Refuses requests that the access file does not allow.
+
+use std::sync::Arc;
+
+use axum::body::{Body, HttpBody as _};
+use axum::extract::{MatchedPath, Request, State};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::middleware::Next;
+use axum::response::{Html, IntoResponse, Response};
+use axum::{Extension, Form};
+use futures_util::StreamExt as _;
+use serde::Deserialize;
+
+use super::Problem;
+use crate::access::{Access, CHECK_PAUSE, Identity, Need, Refusal, Taken};
+
+/// The cookie with the API key of a browser. Scripts cannot read it.
+const COOKIE: &str = "everview";
+
+/// How long a browser keeps it: 30 days.
+const COOKIE_SECONDS: u32 = 30 * 86_400;
+
+const LOGIN_PAGE: &str = include_str!("login.html");
+
+/// The login page has no scripts. Its text is all its own, so its style may be part of it.
+const LOGIN_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; \
+                            frame-ancestors 'none'";
+
+/// The rules for all requests.
+#[derive(Debug, Clone)]
+pub(crate) struct Guard {
+    /// None if there is no access file.
+    pub(crate) access: Option<Arc<Access>>,
+    /// True if connections use TLS.
+    pub(crate) is_encrypted: bool,
+}
+
+/// Lets a request pass if there is no access file, or if it allows the request.
+pub(super) async fn check(
+    State(Guard { access, .. }): State<Guard>,
+    route: Option<MatchedPath>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let Some(access) = access else { return next.run(request).await };
+    let has_body = !request.body().is_end_stream();
+    let mut response = check_with(access, route, request, next).await;
+    let is_refused = matches!(response.status().as_u16(), 401 | 403 | 429);
+    if has_body && is_refused {
+        // The body was not read, so the connection cannot be used again.
+        response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+    }
+    response
+}
+
+async fn check_with(
+    access: Arc<Access>,
+    route: Option<MatchedPath>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let identity = identify(&access, request.headers());
+    let path = request.uri().path();
+    let Some(route) = route else {
+        // The files of the dashboard are no secret, but its start page would find nothing.
+        let is_start = matches!(path, "/" | "/index.html");
+        return match identity {
+            Err(refusal) if is_start => login_page(&refusal),
+            _ => next.run(request).await,
+        };
+    };
+    let (permission, target) = match Need::of(request.method(), route.as_str(), path) {
+        Some(Need::Nothing) => return next.run(request).await,
+        Some(Need::Permission(permission, target)) => (permission, target),
+        None => return refuse(&Refusal::Closed),
+    };
+    let checked = identity.and_then(|identity| {
+        identity.check(permission, &target)?;
+        Ok(identity)
+    });
+    let identity = match checked {
+        Ok(identity) => identity,
+        Err(refusal) => return refuse(&refusal),
+    };
+    let taken = access.take(&identity, permission).await;
+    if let Some(taken) = taken.filter(|taken| !taken.is_allowed) {
+        return with_rate(too_many(taken), taken);
+    }
+    let response = while_allowed(next.run(request).await, access, identity);
+    match taken {
+        Some(taken) => with_rate(response, taken),
+        None => response,
+    }
+}
+
+fn identify(access: &Access, headers: &HeaderMap) -> Result<Identity, Refusal> {
+    let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
+    let bearer = text(header::AUTHORIZATION).and_then(|value| value.split_once(' '));
+    let bearer = bearer.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
+    let cookies = text(header::COOKIE).into_iter().flat_map(|cookies| cookies.split(';'));
+    let mut cookies = cookies.filter_map(|cookie| cookie.trim().split_once('='));
+    let cookie = || cookies.find(|(name, _)| *name == COOKIE).map(|(_, value)| value);
+    let credential = bearer.map(|(_, value)| value.trim()).or_else(cookie);
+    access.identify(credential.ok_or(Refusal::Missing)?)
+}
+
+/// Ends a stream of events soon after its reader lost the right to it.
+fn while_allowed(response: Response, access: Arc<Access>, identity: Identity) -> Response {
+    let kind = response.headers().get(header::CONTENT_TYPE);
+    if kind.is_none_or(|kind| kind != "text/event-stream") {
+        return response;
+    }
+    response.map(|body| {
+        let ended = async move {
+            while access.knows(&identity) {
+                tokio::time::sleep(CHECK_PAUSE).await;
+            }
+        };
+        Body::from_stream(body.into_data_stream().take_until(Box::pin(ended)))
+    })
+}
+
+fn refuse(refusal: &Refusal) -> Response {
+    let (status, code) = match refusal {
+        Refusal::Missing | Refusal::UnknownKey | Refusal::Token(_) => {
+            (StatusCode::UNAUTHORIZED, "identity-unknown")
+        }
+        Refusal::Role { .. } | Refusal::Elsewhere { .. } | Refusal::Closed => {
+            (StatusCode::FORBIDDEN, "not-allowed")
+        }
+    };
+    let mut response = Problem::new(status, code, refusal.to_string()).into_response();
+    if status == StatusCode::UNAUTHORIZED {
+        let scheme = HeaderValue::from_static("Bearer");
+        response.headers_mut().insert(header::WWW_AUTHENTICATE, scheme);
+    }
+    response
+}
+
+fn too_many(taken: Taken) -> Response {
+    let detail = format!(
+        "expected at most {} requests a second, found more: try again in {} s",
+        taken.rate, taken.wait
+    );
+    let problem = Problem::new(StatusCode::TOO_MANY_REQUESTS, "too-many-requests", detail);
+    let mut response = problem.into_response();
+    response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from(taken.wait));
+    response
+}
+
+/// Adds the fields by which a client can slow down in time.
+fn with_rate(mut response: Response, taken: Taken) -> Response {
+    let Taken { rate, left, wait, .. } = taken;
+    let fields = [
+        ("ratelimit-policy", format!("\"requests\";q={rate};w=1")),
+        ("ratelimit", format!("\"requests\";r={left};t={wait}")),
+    ];
+    for (name, value) in fields {
+        if let Ok(value) = HeaderValue::from_str(&value) {
+            response.headers_mut().insert(name, value);
+        }
+    }
+    response
+}
+
+fn login_page(refusal: &Refusal) -> Response {
+    let (status, problem) = match refusal {
+        Refusal::Missing => (StatusCode::OK, ""),
+        Refusal::UnknownKey => (StatusCode::UNAUTHORIZED, "This node does not know the key."),
+        _ => (StatusCode::UNAUTHORIZED, "The token is not valid, or has expired."),
+    };
+    let about = [
+        (header::CONTENT_SECURITY_POLICY, LOGIN_POLICY),
+        (header::CACHE_CONTROL, "no-store"),
+        // With `no-referrer`, the form would not say which page it comes from, and be refused.
+        (header::REFERRER_POLICY, "same-origin"),
+    ];
+    (status, about, Html(LOGIN_PAGE.replace("PROBLEM", problem))).into_response()
+}
+
+/// The form of the login page.
+#[derive(Deserialize)]
+pub(super) struct Login {
+    key: String,
+}
+
+/// Stores the key in a cookie, so that the dashboard can send it.
+pub(super) async fn login(
+    Extension(Guard { access, is_encrypted }): Extension<Guard>,
+    Form(Login { key }): Form<Login>,
+) -> Response {
+    let Some(access) = access else {
+        return Problem::not_found("this node needs no login").into_response();
+    };
+    let key = key.trim();
+    if let Err(refusal) = access.identify(key) {
+        return login_page(&refusal);
+    }
+    let secure = if is_encrypted { "; Secure" } else { "" };
+    // `Strict`: pages of other sites cannot use the cookie.
+    let cookie = format!(
+        "{COOKIE}={key}; HttpOnly; SameSite=Strict; Path=/; Max-Age={COOKIE_SECONDS}{secure}"
+    );
+    match HeaderValue::from_str(&cookie) {
+        Ok(cookie) => {
+            let start = HeaderValue::from_static("/");
+            let headers = [(header::SET_COOKIE, cookie), (header::LOCATION, start)];
+            (StatusCode::SEE_OTHER, headers).into_response()
+        }
+        Err(_) => login_page(&Refusal::UnknownKey),
+    }
+}

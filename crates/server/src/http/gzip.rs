@@ -1,0 +1,131 @@
+//! Compresses responses with gzip, piece by piece.
+//!
+//! Each large piece is compressed by itself. The server then keeps only a checksum for a
+//! connection, and no earlier text, which matters with thousands of followers. Small pieces, such
+//! as a single new event, are not compressed.
+
+use std::io::Write as _;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+
+use axum::body::{Body, HttpBody};
+use axum::extract::Request;
+use axum::http::{HeaderMap, HeaderValue, header};
+use axum::middleware::Next;
+use axum::response::Response;
+use bytes::Bytes;
+use flate2::write::DeflateEncoder;
+use flate2::{Compression, Crc};
+use hyper::body::Frame;
+
+/// Smaller pieces are not compressed, in bytes.
+const MIN_PACKED_BYTES: usize = 1_024;
+
+/// The header of a gzip file without name, time and known system (RFC 1952).
+const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255];
+
+/// An empty last block.
+const LAST_BLOCK: [u8; 5] = [1, 0, 0, 0xff, 0xff];
+
+/// Compresses a text response if the client accepts gzip.
+pub(super) async fn pack(request: Request, next: Next) -> Response {
+    let is_accepted = is_accepted(request.headers());
+    let mut response = next.run(request).await;
+    let headers = response.headers_mut();
+    if headers.contains_key(header::CONTENT_ENCODING) || !is_text(headers) {
+        return response;
+    }
+    headers.append(header::VARY, HeaderValue::from_static("accept-encoding"));
+    let length = response.body().size_hint().exact();
+    if !is_accepted || length.is_some_and(|length| length < MIN_PACKED_BYTES as u64) {
+        return response;
+    }
+    let headers = response.headers_mut();
+    headers.remove(header::CONTENT_LENGTH);
+    headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+    response.map(|body| {
+        Body::new(GzipBody { body, sum: Crc::new(), has_header: false, is_ended: false })
+    })
+}
+
+/// Returns true if the client accepts gzip.
+pub(super) fn is_accepted(headers: &HeaderMap) -> bool {
+    let accepted = headers.get_all(header::ACCEPT_ENCODING).iter();
+    let mut names =
+        accepted.filter_map(|value| value.to_str().ok()).flat_map(|value| value.split(','));
+    names.any(|name| {
+        let (name, weight) = name.split_once(';').unwrap_or((name, ""));
+        name.trim().eq_ignore_ascii_case("gzip") && !matches!(weight.trim(), "q=0" | "q=0.0")
+    })
+}
+
+fn is_text(headers: &HeaderMap) -> bool {
+    let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
+    kind.is_some_and(|kind| kind.starts_with("text/") || kind.contains("json"))
+}
+
+/// A body that is compressed while it is sent.
+struct GzipBody {
+    body: Body,
+    sum: Crc,
+    has_header: bool,
+    is_ended: bool,
+}
+
+impl GzipBody {
+    fn piece(&mut self, data: &[u8]) -> Vec<u8> {
+        self.sum.update(data);
+        let mut piece = Vec::with_capacity(HEADER.len() + MIN_PACKED_BYTES);
+        if !std::mem::replace(&mut self.has_header, true) {
+            piece.extend_from_slice(&HEADER);
+        }
+        match u16::try_from(data.len()) {
+            Ok(length) if data.len() < MIN_PACKED_BYTES => {
+                piece.push(0);
+                piece.extend_from_slice(&length.to_le_bytes());
+                piece.extend_from_slice(&(!length).to_le_bytes());
+                piece.extend_from_slice(data);
+                piece
+            }
+            _ => {
+                let mut packed = DeflateEncoder::new(piece, Compression::fast());
+                // Writing to memory cannot fail. The flush ends the block at a whole byte.
+                let _ = packed.write_all(data).and_then(|()| packed.flush());
+                std::mem::take(packed.get_mut())
+            }
+        }
+    }
+
+    fn end(&mut self) -> Vec<u8> {
+        let mut end = if self.has_header { Vec::new() } else { HEADER.to_vec() };
+        end.extend_from_slice(&LAST_BLOCK);
+        end.extend_from_slice(&self.sum.sum().to_le_bytes());
+        end.extend_from_slice(&self.sum.amount().to_le_bytes());
+        end
+    }
+}
+
+impl HttpBody for GzipBody {
+    type Data = Bytes;
+    type Error = axum::Error;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+        if self.is_ended {
+            return Poll::Ready(None);
+        }
+        let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
+        let bytes = match frame.map(|frame| frame.map(Frame::into_data)) {
+            Some(Ok(Ok(data))) => self.piece(&data),
+            Some(Ok(Err(other))) => return Poll::Ready(Some(Ok(other))),
+            Some(Err(error)) => return Poll::Ready(Some(Err(error))),
+            None => {
+                self.is_ended = true;
+                self.end()
+            }
+        };
+        Poll::Ready(Some(Ok(Frame::data(bytes.into()))))
+    }
+}

@@ -1,0 +1,105 @@
+//! Accepts connections and limits their number and their time.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use hyper::server::conn::http1;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::server::graceful::GracefulShutdown;
+use hyper_util::service::TowerToHyperService;
+use tokio::net::TcpListener;
+use tokio::sync::Semaphore;
+use tokio_io_timeout::TimeoutStream;
+use tokio_rustls::TlsAcceptor;
+
+use crate::command_line::eprint_line;
+
+/// How long it may take to receive the headers of a request.
+const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How long a client may read nothing before its connection is closed.
+const WRITE_TIMEOUT: Duration = Duration::from_mins(1);
+
+/// How long current requests may take after the node was told to stop.
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A socket that accepts connections.
+#[derive(Debug)]
+pub(crate) struct Listener {
+    socket: TcpListener,
+    connections: Arc<Semaphore>,
+}
+
+impl Listener {
+    /// Listens on an address, with at most `most` connections at once.
+    pub(crate) async fn bind(address: SocketAddr, most: usize) -> io::Result<Self> {
+        let socket = TcpListener::bind(address).await?;
+        Ok(Self { socket, connections: Arc::new(Semaphore::new(most)) })
+    }
+
+    /// Returns the address, with the port that the system chose.
+    pub(crate) fn address(&self) -> io::Result<SocketAddr> {
+        self.socket.local_addr()
+    }
+
+    /// Serves requests until `stop` is ready, then lets the current ones finish. With `tls`, every
+    /// connection is encrypted.
+    pub(crate) async fn serve(
+        self,
+        routes: Router,
+        tls: Option<TlsAcceptor>,
+        stop: impl Future<Output = ()>,
+    ) {
+        let mut builder = http1::Builder::new();
+        builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(32 << 10);
+        let ending = GracefulShutdown::new();
+        let mut stop = std::pin::pin!(stop);
+        loop {
+            // While no connection is free, new ones wait in the queue of the system.
+            let place = tokio::select! {
+                place = Arc::clone(&self.connections).acquire_owned() => place,
+                () = &mut stop => break,
+            };
+            let accepted = tokio::select! {
+                accepted = self.socket.accept() => accepted,
+                () = &mut stop => break,
+            };
+            let stream = match accepted {
+                Ok((stream, _)) => stream,
+                Err(error) => {
+                    // Usually there are too many open files, so wait for a connection to close.
+                    eprint_line(&format!("everview: a connection was not taken: {error}"));
+                    tokio::time::sleep(Duration::from_millis(100)).await;
+                    continue;
+                }
+            };
+            // Otherwise a small response may wait until the client confirms the one before. An
+            // error means that the client is gone.
+            let _ = stream.set_nodelay(true);
+            let mut stream = TimeoutStream::new(stream);
+            stream.set_write_timeout(Some(WRITE_TIMEOUT));
+            let (builder, ending, tls) = (builder.clone(), ending.watcher(), tls.clone());
+            let service = TowerToHyperService::new(routes.clone());
+            tokio::spawn(async move {
+                let _place = place;
+                let stream = Box::pin(stream);
+                // An error means that the client is gone, or that it speaks no TLS 1.3.
+                let _ = match tls {
+                    None => {
+                        ending.watch(builder.serve_connection(TokioIo::new(stream), service)).await
+                    }
+                    Some(tls) => {
+                        let shaken = tokio::time::timeout(HEADER_TIMEOUT, tls.accept(stream));
+                        let Ok(Ok(stream)) = shaken.await else { return };
+                        ending.watch(builder.serve_connection(TokioIo::new(stream), service)).await
+                    }
+                };
+            });
+        }
+        drop(self.socket);
+        let _ = tokio::time::timeout(STOP_TIMEOUT, ending.shutdown()).await;
+    }
+}

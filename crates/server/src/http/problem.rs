@@ -1,0 +1,175 @@
+//! Errors as JSON (RFC 9457), and the status and code of each.
+
+use axum::body::to_bytes;
+use axum::extract::Request;
+use axum::http::{StatusCode, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use everview_core::command::DispatchError;
+use everview_core::{ReadError, RefuseReason};
+use serde_json::{Map, Value, json};
+
+use crate::log::LogError;
+use crate::views::Stopped;
+use crate::writer::WriteError;
+
+/// An error response.
+#[derive(Debug)]
+pub(super) struct Problem {
+    status: StatusCode,
+    /// The kind of error, for programs.
+    code: &'static str,
+    /// A sentence for people.
+    detail: String,
+    /// Further fields for programs, such as the numbers in `detail`.
+    more: Map<String, Value>,
+}
+
+impl Problem {
+    /// Creates an error with a status, a code and a sentence.
+    pub(super) fn new(status: StatusCode, code: &'static str, detail: impl Into<String>) -> Self {
+        Self { status, code, detail: detail.into(), more: Map::new() }
+    }
+
+    /// Creates an error with status 400.
+    pub(super) fn bad_request(code: &'static str, detail: impl Into<String>) -> Self {
+        Self::new(StatusCode::BAD_REQUEST, code, detail)
+    }
+
+    /// Creates an error with status 404.
+    pub(super) fn not_found(detail: impl Into<String>) -> Self {
+        Self::new(StatusCode::NOT_FOUND, "not-found", detail)
+    }
+
+    /// Adds a field.
+    pub(super) fn with(mut self, name: &str, value: impl Into<Value>) -> Self {
+        self.more.insert(name.into(), value.into());
+        self
+    }
+
+    /// Creates the error for an invalid event. `number` counts from 1 in the request.
+    pub(super) fn event(number: usize, reason: &RefuseReason) -> Self {
+        Self::new(StatusCode::UNPROCESSABLE_ENTITY, "event-invalid", reason.to_string())
+            .with("event", number)
+    }
+}
+
+impl Problem {
+    /// Returns the body of the response.
+    pub(super) fn body(self) -> Value {
+        let Self { status, code, detail, more } = self;
+        let mut body = json!({
+            "type": format!("urn:everview:problem:{code}"),
+            "title": status.canonical_reason().unwrap_or_default(),
+            "status": status.as_u16(),
+            "code": code,
+            "detail": detail,
+        });
+        if let Value::Object(members) = &mut body {
+            members.extend(more);
+        }
+        body
+    }
+}
+
+impl IntoResponse for Problem {
+    fn into_response(self) -> Response {
+        let kind = [(header::CONTENT_TYPE, "application/problem+json")];
+        (self.status, kind, format!("{}\n", self.body())).into_response()
+    }
+}
+
+/// Converts plain-text errors of the HTTP library to JSON, such as those for a wrong method or for
+/// text that is not UTF-8.
+pub(super) async fn explain(request: Request, next: Next) -> Response {
+    let response = next.run(request).await;
+    let status = response.status();
+    let kind = response.headers().get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
+    let is_plain = kind.is_none_or(|kind| kind.starts_with("text/plain"));
+    if !is_plain || !(status.is_client_error() || status.is_server_error()) {
+        return response;
+    }
+    let text = to_bytes(response.into_body(), 4_096).await.unwrap_or_default();
+    if status == StatusCode::METHOD_NOT_ALLOWED {
+        let detail = "expected one of the methods in the header Allow, found another";
+        return Problem::new(status, "method-unknown", detail).into_response();
+    }
+    Problem::new(status, "request-invalid", String::from_utf8_lossy(&text)).into_response()
+}
+
+impl From<Stopped> for Problem {
+    fn from(stopped: Stopped) -> Self {
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, "stopping", stopped.to_string())
+    }
+}
+
+impl From<&LogError> for Problem {
+    fn from(error: &LogError) -> Self {
+        let (status, code) = match error {
+            LogError::Full => (StatusCode::INSUFFICIENT_STORAGE, "disk-full"),
+            LogError::ReadOnly { .. } => (StatusCode::SERVICE_UNAVAILABLE, "log-read-only"),
+            LogError::Damaged { .. } => (StatusCode::INTERNAL_SERVER_ERROR, "log-damaged"),
+            _ => (StatusCode::INTERNAL_SERVER_ERROR, "log-failed"),
+        };
+        Self::new(status, code, error.to_string())
+    }
+}
+
+impl From<LogError> for Problem {
+    fn from(error: LogError) -> Self {
+        Self::from(&error)
+    }
+}
+
+impl From<WriteError> for Problem {
+    fn from(error: WriteError) -> Self {
+        let detail = error.to_string();
+        match error {
+            WriteError::Version { stream, expected, found } => {
+                Self::new(StatusCode::PRECONDITION_FAILED, "version-conflict", detail)
+                    .with("stream", stream)
+                    .with("expected", expected)
+                    .with("found", found)
+            }
+            WriteError::OtherEvent { position, .. } => {
+                Self::new(StatusCode::CONFLICT, "id-taken", detail).with("position", position.get())
+            }
+            WriteError::Command(error) => Self::of_command(&error, detail),
+            WriteError::Log(error) => Self::from(&*error),
+            WriteError::Stopped => Stopped.into(),
+        }
+    }
+}
+
+impl Problem {
+    fn of_command(error: &DispatchError, detail: String) -> Self {
+        let (status, code) = match error {
+            DispatchError::NoDecider { .. } => (StatusCode::NOT_FOUND, "command-unknown"),
+            DispatchError::InvalidJson { .. } => (StatusCode::BAD_REQUEST, "json-invalid"),
+            DispatchError::InvalidCommand { .. } | DispatchError::KeyLength { .. } => {
+                (StatusCode::UNPROCESSABLE_ENTITY, "command-invalid")
+            }
+            DispatchError::KeyReused { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "key-reused"),
+            DispatchError::Conflict { .. } => (StatusCode::PRECONDITION_FAILED, "version-conflict"),
+            DispatchError::Refused { .. } => (StatusCode::FORBIDDEN, "refused"),
+            _ => (StatusCode::INTERNAL_SERVER_ERROR, "command-undecided"),
+        };
+        let problem = Self::new(status, code, detail);
+        match error {
+            DispatchError::Conflict { stream, expected, found } => problem
+                .with("stream", stream.as_str())
+                .with("expected", *expected)
+                .with("found", *found),
+            _ => problem,
+        }
+    }
+}
+
+impl From<ReadError> for Problem {
+    fn from(error: ReadError) -> Self {
+        match error {
+            ReadError::UnknownView { .. } => Self::not_found(error.to_string()),
+            _ => Self::bad_request("query-invalid", error.to_string()),
+        }
+    }
+}

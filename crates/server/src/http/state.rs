@@ -1,0 +1,76 @@
+//! The addresses for the state of a node: health, metrics and snapshots.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::{HeaderName, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+
+use super::Problem;
+use crate::feed::cursor_at;
+use crate::metrics;
+use crate::node::Node;
+
+/// Returns 200 while the process answers.
+#[utoipa::path(get, path = "/healthz", responses((status = 200, description = "The process answers", body = String)))]
+pub(super) async fn health() -> &'static str {
+    "ok\n"
+}
+
+/// Returns 200 if the log accepts events and the views are current.
+#[utoipa::path(
+    get,
+    path = "/readyz",
+    responses((status = 200, description = "The node is ready", body = String), (status = 503, description = "The node is not ready: `detail` says why"))
+)]
+pub(super) async fn readiness(State(node): State<Arc<Node>>) -> Result<&'static str, Problem> {
+    match node.trouble() {
+        None => Ok("ready\n"),
+        Some(trouble) => Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", trouble)),
+    }
+}
+
+/// Returns the state of the nodes that this node knows. The first one is the node itself.
+#[utoipa::path(
+    get,
+    path = "/cluster",
+    responses((status = 200, description = "The state of each node", body = serde_json::Value))
+)]
+pub(super) async fn cluster(State(node): State<Arc<Node>>) -> Response {
+    let mut body = String::from("{\"nodes\":[");
+    node.pulse().write(&mut body);
+    body.push_str("]}\n");
+    ([(header::CONTENT_TYPE, "application/json")], body).into_response()
+}
+
+/// Returns metrics for Prometheus.
+#[utoipa::path(
+    get,
+    path = "/metrics",
+    responses((status = 200, description = "The metrics in the OpenMetrics format", body = String, content_type = "application/openmetrics-text"))
+)]
+pub(super) async fn metrics(State(node): State<Arc<Node>>) -> Response {
+    let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+    ([(header::CONTENT_TYPE, kind)], metrics::text(&node).await).into_response()
+}
+
+/// Returns a snapshot of the views, so that clients with the same definitions need not read all
+/// events.
+#[utoipa::path(
+    get,
+    path = "/snapshot",
+    responses((status = 200, description = "The snapshot. Continue after the cursor in `everview-cursor`",
+        body = Vec<u8>, content_type = "application/octet-stream"))
+)]
+pub(super) async fn snapshot(State(node): State<Arc<Node>>) -> Result<Response, Problem> {
+    let taken =
+        node.views.run(|engine| (engine.head(), engine.digest(), engine.snapshot_of_views()));
+    let (position, digest, bytes) = taken.await?;
+    let cursor = cursor_at(&node.history, position);
+    let headers = [
+        (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
+        (HeaderName::from_static("everview-cursor"), cursor),
+        (HeaderName::from_static("everview-digest"), digest.to_string()),
+    ];
+    Ok((headers, bytes).into_response())
+}

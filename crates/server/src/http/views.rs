@@ -1,0 +1,372 @@
+//! The addresses for views: their rows and changes.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::{Body, Bytes};
+use axum::extract::{Path, Query, State};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use everview_core::{Answer, Engine, Position, Progress, Read, ReadError, Timestamp};
+use futures_util::stream;
+use http_body_util::StreamBody;
+use hyper::body::Frame as Piece;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use utoipa::IntoParams;
+
+use super::Problem;
+use crate::node::Node;
+use crate::output::{self, Listing, json as rows};
+
+/// The number of rows that are returned without `limit`.
+const DEFAULT_ROWS: usize = 1_000;
+
+/// How long a request with `after` waits for the views.
+const POSITION_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The query of an address that reads a view.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct RowsQuery {
+    /// A condition, in SQL over the view's columns.
+    #[serde(rename = "where")]
+    #[param(example = "region = 'north'")]
+    filter: Option<String>,
+    /// The columns to sort by, as in `ORDER BY`.
+    #[param(example = "region DESC")]
+    order: Option<String>,
+    /// The most rows to return; 1,000 by default.
+    #[param(example = 10)]
+    limit: Option<usize>,
+    /// The `next` of the page before.
+    cursor: Option<String>,
+    /// The position or time to read the view at.
+    #[param(example = "1")]
+    at: Option<String>,
+    /// The position that the views must have reached. The request waits for it.
+    #[param(example = 1)]
+    after: Option<u64>,
+    /// `json`, `ndjson` or `csv`, for clients that cannot set `Accept`.
+    #[param(example = "json")]
+    format: Option<String>,
+}
+
+/// The query of an address that follows a view.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ChangesQuery {
+    /// A condition, in SQL over the view's columns.
+    #[serde(rename = "where")]
+    #[param(example = "region = 'north'")]
+    filter: Option<String>,
+}
+
+/// The format of the rows in a response.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum RowFormat {
+    Json,
+    Ndjson,
+    Csv,
+}
+
+impl RowFormat {
+    fn requested(query: Option<&str>, headers: &HeaderMap) -> Result<Self, Problem> {
+        match query {
+            Some("json") => return Ok(Self::Json),
+            Some("ndjson") => return Ok(Self::Ndjson),
+            Some("csv") => return Ok(Self::Csv),
+            Some(other) => {
+                let detail = format!("expected the format json, ndjson or csv, found {other}");
+                return Err(Problem::bad_request("format-unknown", detail));
+            }
+            None => {}
+        }
+        let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
+        Ok(match accept {
+            Some(accept) if accept.contains("text/csv") => Self::Csv,
+            Some(accept) if accept.contains("ndjson") => Self::Ndjson,
+            _ => Self::Json,
+        })
+    }
+}
+
+/// Returns the names, columns and sizes of all views, and the progress of new definitions.
+#[utoipa::path(get, path = "/views", responses((status = 200, description = "All views", body = Value)))]
+pub(super) async fn list(State(node): State<Arc<Node>>) -> Result<axum::Json<Value>, Problem> {
+    let views = node.views.run_on_latest(|engine| {
+        let describe = |view: everview_core::View<'_>| {
+            json!({
+                "name": view.name(),
+                "columns": view.columns(),
+                "rows": view.len(),
+                "digest": view.digest().to_string(),
+            })
+        };
+        let views: Vec<Value> = engine.views().map(describe).collect();
+        json!({
+            "position": engine.position().get(),
+            "digest": engine.digest().to_string(),
+            "views": views,
+            "building": engine.building().map(progress),
+        })
+    });
+    Ok(axum::Json(views.await?))
+}
+
+pub(super) fn progress(Progress { done, total }: Progress) -> Value {
+    json!({ "done": done, "total": total })
+}
+
+/// Returns rows of a view, either the latest ones or those at an earlier position.
+#[utoipa::path(
+    get,
+    path = "/views/{view}",
+    params(("view" = String, Path, example = "orders"), RowsQuery),
+    responses(
+        (status = 200, description = "The rows, in JSON, NDJSON or CSV", body = Value,
+            example = json!({ "position": 1, "digest": "…", "rows": [{ "subject": "order-1", "region": "north" }] })),
+        (status = 404, description = "There is no such view"),
+        (status = 504, description = "The views did not reach the position within 10 s"),
+    )
+)]
+pub(super) async fn read(
+    State(node): State<Arc<Node>>,
+    Path(view): Path<String>,
+    Query(query): Query<RowsQuery>,
+    headers: HeaderMap,
+) -> Result<Response, Problem> {
+    let form = RowFormat::requested(query.format.as_deref(), &headers)?;
+    if let Some(position) = query.after {
+        reach(&node, Position::new(position)).await?;
+    }
+    let read = Read {
+        view: view.clone(),
+        filter: query.filter,
+        order: query.order,
+        limit: Some(query.limit.unwrap_or(DEFAULT_ROWS)),
+        after: query.cursor,
+    };
+    let answer = if let Some(at) = query.at {
+        let at = PointInTime::read(&at)?;
+        let past = node.views.run(move |engine| {
+            let position = at.position(engine)?;
+            engine.query_at(position, &read, None).map_err(Problem::from)
+        });
+        past.await??
+    } else {
+        node.views.run_on_latest(move |engine| engine.query(&read, None)).await??
+    };
+    write(&view, answer, form)
+}
+
+/// A position or a time.
+enum PointInTime {
+    Position(Position),
+    Time(Timestamp),
+}
+
+impl PointInTime {
+    fn read(text: &str) -> Result<Self, Problem> {
+        if let Ok(position) = text.parse() {
+            return Ok(Self::Position(Position::new(position)));
+        }
+        text.parse().map(Self::Time).map_err(|_| {
+            let detail = format!(
+                "expected a position such as 120 or a time such as 2026-01-31T12:00:00Z, found `{text}`"
+            );
+            Problem::bad_request("moment-invalid", detail)
+        })
+    }
+
+    fn position(&self, engine: &Engine) -> Result<Position, Problem> {
+        let head = engine.head();
+        match *self {
+            Self::Position(position) if head < position => {
+                let detail = format!("expected a position up to {head}, found {position}");
+                Err(Problem::bad_request("position-ahead", detail).with("head", head.get()))
+            }
+            Self::Position(position) => Ok(position),
+            Self::Time(time) => Ok(engine
+                .log()
+                .partition_point(|event| event.time.is_none_or(|happened| happened <= time))),
+        }
+    }
+}
+
+/// Waits until the views have reached a position.
+async fn reach(node: &Node, position: Position) -> Result<(), Problem> {
+    let mut states = node.views.states();
+    let reached = states.wait_for(|state| position <= state.position);
+    match tokio::time::timeout(POSITION_TIMEOUT, reached).await {
+        Ok(Ok(_)) => Ok(()),
+        Ok(Err(_)) => Err(crate::views::Stopped.into()),
+        Err(_) => {
+            let found = node.views.state().position;
+            let detail =
+                format!("expected the views at {position} within 10 s, found them at {found}");
+            Err(Problem::new(StatusCode::GATEWAY_TIMEOUT, "position-not-reached", detail)
+                .with("position", found.get()))
+        }
+    }
+}
+
+fn write(view: &str, answer: Answer, form: RowFormat) -> Result<Response, Problem> {
+    let (position, digest) = (answer.as_of.position, answer.as_of.digest);
+    let names: Vec<String> = answer.columns.iter().map(|name| rows::quoted(name)).collect();
+    let mut out = String::new();
+    let kind = match form {
+        RowFormat::Json => {
+            out = format!("{{\"position\":{},\"digest\":\"{digest}\",\"rows\":[", position.get());
+            for (index, row) in answer.rows.iter().enumerate() {
+                out.push_str(if index == 0 { "\n" } else { ",\n" });
+                rows::push_row(&names, row, &mut out);
+            }
+            out.push(']');
+            if let Some(next) = &answer.next {
+                out.push_str(",\"next\":");
+                out.push_str(&rows::quoted(next));
+            }
+            out.push_str("}\n");
+            "application/json"
+        }
+        RowFormat::Ndjson => {
+            for row in &answer.rows {
+                rows::push_row(&names, row, &mut out);
+                out.push('\n');
+            }
+            "application/x-ndjson"
+        }
+        RowFormat::Csv => {
+            let mut bytes = Vec::new();
+            let listing = Listing {
+                name: view,
+                digest,
+                columns: answer.columns.to_vec(),
+                len: answer.rows.len(),
+                rows: Box::new(answer.rows.into_iter()),
+            };
+            output::csv::write(listing, &mut bytes).map_err(|error| {
+                Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "csv-failed", error.to_string())
+            })?;
+            out = String::from_utf8(bytes).unwrap_or_default();
+            "text/csv; charset=utf-8"
+        }
+    };
+    let headers = [
+        (header::CONTENT_TYPE, kind.to_owned()),
+        (header::HeaderName::from_static("everview-position"), position.get().to_string()),
+        (header::HeaderName::from_static("everview-digest"), digest.to_string()),
+    ];
+    let next = answer.next.map(|next| [("everview-next", next)]);
+    Ok(match next {
+        Some(next) => (headers, next, out).into_response(),
+        None => (headers, out).into_response(),
+    })
+}
+
+/// Returns all rows of a view, and then each change, as server-sent events. A slow client gets the
+/// net changes since its last event.
+#[utoipa::path(
+    get,
+    path = "/views/{view}/changes",
+    params(("view" = String, Path, example = "orders"), ChangesQuery),
+    responses(
+        (status = 200, description = "The changes as they happen", body = String, content_type = "text/event-stream"),
+        (status = 404, description = "There is no such view"),
+    )
+)]
+pub(super) async fn changes(
+    State(node): State<Arc<Node>>,
+    Path(view): Path<String>,
+    Query(ChangesQuery { filter }): Query<ChangesQuery>,
+) -> Result<Response, Problem> {
+    let read = Read { view, filter, ..Read::default() };
+    let number = node.views.run(move |engine| engine.subscribe(&read)).await??;
+    let subscribed = ViewSubscription { node, number, is_new: true };
+    let pieces = stream::unfold(subscribed, |mut subscribed| async {
+        let text = subscribed.next().await?;
+        Some((Ok::<_, Infallible>(Piece::data(Bytes::from(text))), subscribed))
+    });
+    let kind = [(header::CONTENT_TYPE, "text/event-stream"), (header::CACHE_CONTROL, "no-store")];
+    Ok((kind, Body::new(StreamBody::new(pieces))).into_response())
+}
+
+/// A client that follows a view. Dropping this ends its subscription.
+struct ViewSubscription {
+    node: Arc<Node>,
+    number: u64,
+    is_new: bool,
+}
+
+impl ViewSubscription {
+    async fn next(&mut self) -> Option<String> {
+        let mut states = self.node.views.states();
+        loop {
+            let (number, is_new) = (self.number, core::mem::take(&mut self.is_new));
+            let news = self.node.views.run(move |engine| {
+                if !is_new && !engine.has_news(number)? {
+                    return Ok(None);
+                }
+                let batch = engine.poll(number, None)?;
+                Ok::<_, ReadError>((is_new || !batch.deltas.is_empty()).then_some(batch))
+            });
+            let batch = news.await.ok()?.ok()?;
+            if let Some(batch) = batch {
+                return Some(changes_text(&batch));
+            }
+            tokio::select! {
+                changed = states.changed() => changed.ok()?,
+                () = tokio::time::sleep(Duration::from_secs(15)) => return Some(": alive\n\n".into()),
+                () = self.node.stopping() => return None,
+            }
+        }
+    }
+}
+
+impl Drop for ViewSubscription {
+    fn drop(&mut self) {
+        let number = self.number;
+        self.node.views.run_detached(move |engine| {
+            engine.unsubscribe(number);
+        });
+    }
+}
+
+fn changes_text(batch: &everview_core::Batch) -> String {
+    let as_of = batch.as_of;
+    let mut out = format!(
+        "event: changes\nid: {0}\ndata: {{\"position\":{0},\"digest\":\"{1}\",\"changes\":[",
+        as_of.position.get(),
+        as_of.digest
+    );
+    let list = |values: &[everview_core::Value], out: &mut String| {
+        out.push('[');
+        for (index, value) in values.iter().enumerate() {
+            if index > 0 {
+                out.push(',');
+            }
+            rows::push_value(value, out);
+        }
+        out.push(']');
+    };
+    for (index, delta) in batch.deltas.iter().enumerate() {
+        out.push_str(if index == 0 { "{\"key\":" } else { ",{\"key\":" });
+        list(&delta.key, &mut out);
+        for (name, row) in [("before", &delta.before), ("after", &delta.after)] {
+            out.push_str(",\"");
+            out.push_str(name);
+            out.push_str("\":");
+            match row {
+                Some(row) => list(row, &mut out),
+                None => out.push_str("null"),
+            }
+        }
+        out.push('}');
+    }
+    out.push_str("]}\n\n");
+    out
+}

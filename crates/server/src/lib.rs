@@ -1,0 +1,37 @@
+//! The `everview` command, and a node of Everview as a library.
+//!
+//! A node stores events in a log on disk, decides commands, folds events into views, and streams
+//! events to clients over HTTP. [`Server`] starts a node with the commands and views of a Rust
+//! program.
+
+mod access;
+mod backup;
+mod capsule;
+mod clock;
+#[doc(hidden)]
+pub mod command_line;
+mod example;
+mod feed;
+mod http;
+mod input;
+pub mod log;
+mod mapping;
+mod metrics;
+mod node;
+mod output;
+mod progress;
+mod replay;
+mod report;
+mod selection;
+mod serve;
+mod server;
+mod study;
+mod tls;
+mod traces;
+mod views;
+mod watched;
+mod writer;
+
+pub use access::AccessError;
+pub use server::{Running, ServeError, Server};
+pub use tls::CertificateError;

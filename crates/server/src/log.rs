@@ -1,0 +1,249 @@
+//! The log of a node: the accepted events in order, in storage that survives a restart.
+//!
+//! A node uses any storage that implements [`EventLog`] and [`LogReader`]. One writer appends
+//! events in groups, and any number of readers run beside it.
+
+mod sqlite;
+
+use std::fmt;
+use std::path::Path;
+
+use everview_cluster::{History, Term};
+use everview_core::{Epoch, NewEvent, Position, RefuseReason};
+
+pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
+
+/// An event to append.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Draft {
+    /// The event.
+    pub event: NewEvent,
+    /// The event as it was received: a `CloudEvent` as one line of JSON. It may have attributes
+    /// that `event` has not.
+    pub json: String,
+    /// Its number in its stream, from 1.
+    pub version: u64,
+}
+
+/// An event in a log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Record {
+    /// Its position.
+    pub position: Position,
+    /// The epoch in which it was accepted.
+    pub epoch: Epoch,
+    /// Its number in its stream, from 1.
+    pub version: u64,
+    /// The event as it was received: a `CloudEvent` as one line of JSON.
+    pub json: String,
+}
+
+impl Record {
+    /// Parses the event.
+    ///
+    /// # Errors
+    ///
+    /// When the JSON is not a `CloudEvent`. A log accepts no such events.
+    pub fn event(&self) -> Result<NewEvent, RefuseReason> {
+        NewEvent::from_json(&self.json)
+    }
+}
+
+/// The stored answer to a command. A repeated command gets it again, also if it caused no event.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Remembered {
+    /// The idempotency key of the command.
+    pub key: String,
+    /// The answer in the writer's own format.
+    pub answer: String,
+}
+
+/// Why a log did not do something. The log is unchanged.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum LogError {
+    /// The disk is full. Nothing was appended.
+    #[error("the disk is full: nothing was written. Writing resumes when there is free space")]
+    Full,
+    /// Another process writes to this log.
+    #[error(
+        "{folder} is used by another Everview node: stop it, or choose another folder with --data"
+    )]
+    InUse {
+        /// The folder of the log.
+        folder: String,
+    },
+    /// A later version of Everview wrote the log.
+    #[error(
+        "{file} is a log of format {found}, and this version reads formats up to {newest}: \
+         update Everview"
+    )]
+    Format {
+        /// The file.
+        file: String,
+        /// Its format.
+        found: u32,
+        /// The newest format that this version reads.
+        newest: u32,
+    },
+    /// The file is not a log.
+    #[error("{file} is not an Everview log")]
+    Foreign {
+        /// The file.
+        file: String,
+    },
+    /// An event was changed or lost after it was written. The events before it can be read.
+    #[error(
+        "event {position} of the log is damaged: {detail}. Events before it can be read; restore the rest from a backup"
+    )]
+    Damaged {
+        /// The first event that is damaged.
+        position: Position,
+        /// The damage.
+        detail: String,
+    },
+    /// The log accepts no events, because one of its events is damaged.
+    #[error("the log is read-only, since event {position} is damaged: restore it from a backup")]
+    ReadOnly {
+        /// The first event that is damaged.
+        position: Position,
+    },
+    /// The log is damaged, but not in a single event.
+    #[error("the log is damaged: {detail}. Restore it from a backup")]
+    Corrupt {
+        /// The damage.
+        detail: String,
+    },
+    /// The log already has an event with this source and id.
+    #[error("the log already has the event `{id}` of `{source_name}`")]
+    Duplicate {
+        /// Its source.
+        source_name: String,
+        /// Its id.
+        id: String,
+    },
+    /// The version of an event is not the next one of its stream.
+    #[error("expected version {expected} of the stream `{stream}`, found {found}")]
+    Version {
+        /// The stream.
+        stream: String,
+        /// The next version of the stream.
+        expected: u64,
+        /// The version of the event.
+        found: u64,
+    },
+    /// The file or folder exists and is not overwritten.
+    #[error("{file} already exists: move it, or choose another name")]
+    Exists {
+        /// The file or folder.
+        file: String,
+    },
+    /// The keys of an encrypted log are missing, or are not its own.
+    #[error("{file}: {problem}")]
+    Keys {
+        /// The file of the log or of the keys.
+        file: String,
+        /// The problem.
+        problem: String,
+    },
+    /// The storage failed.
+    #[error("{0}")]
+    Other(Box<dyn std::error::Error + Send + Sync>),
+}
+
+/// A log that one writer appends to.
+pub trait EventLog: Send + fmt::Debug {
+    /// Returns the terms of the log.
+    fn history(&self) -> &History;
+
+    /// Returns the position of the last event.
+    fn head(&self) -> Position;
+
+    /// Begins a term with a new epoch and a new lineage. From then on, no event of an earlier term
+    /// is appended. A term without events is dropped when the next one begins.
+    ///
+    /// # Errors
+    ///
+    /// When the term cannot be written.
+    fn lead(&mut self) -> Result<Term, LogError>;
+
+    /// Appends events after the head in the current term, and stores answers. Either all of it is
+    /// written or nothing. When this returns, it is on disk.
+    ///
+    /// # Errors
+    ///
+    /// When nothing was written.
+    fn append(&mut self, events: &[Draft], answers: &[Remembered]) -> Result<(), LogError>;
+
+    /// Checks whether events can be appended, by writing something and removing it again.
+    ///
+    /// # Errors
+    ///
+    /// Why no event can be appended.
+    fn can_append(&mut self) -> Result<(), LogError>;
+
+    /// Returns the number of events in a stream.
+    ///
+    /// # Errors
+    ///
+    /// When the log cannot be read.
+    fn version(&mut self, stream: &str) -> Result<u64, LogError>;
+
+    /// Returns the position of the event with this source and id.
+    ///
+    /// # Errors
+    ///
+    /// When the log cannot be read.
+    fn find(&mut self, source: &str, id: &str) -> Result<Option<Position>, LogError>;
+
+    /// Returns the stored answer to an idempotency key.
+    ///
+    /// # Errors
+    ///
+    /// When the log cannot be read.
+    fn answer(&mut self, key: &str) -> Result<Option<String>, LogError>;
+
+    /// Returns a reader for another thread.
+    ///
+    /// # Errors
+    ///
+    /// When the log cannot be opened again.
+    fn reader(&self) -> Result<Box<dyn LogReader>, LogError>;
+}
+
+/// Reads a log while its writer appends to it.
+pub trait LogReader: Send + fmt::Debug {
+    /// Returns the events after a position in order, and nothing at the head. There are at most
+    /// `most` events with 8 MiB of JSON together, but at least one.
+    ///
+    /// # Errors
+    ///
+    /// When an event is damaged or the log cannot be read.
+    fn read(&mut self, after: Position, most: usize) -> Result<Vec<Record>, LogError>;
+
+    /// Returns the events of a stream after a position, with the same limits.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogReader::read`].
+    fn stream(
+        &mut self,
+        stream: &str,
+        after: Position,
+        most: usize,
+    ) -> Result<Vec<Record>, LogError>;
+
+    /// Checks the whole log. Damage makes the log read-only.
+    ///
+    /// # Errors
+    ///
+    /// The first damage, or why the log cannot be read.
+    fn verify(&mut self) -> Result<(), LogError>;
+
+    /// Copies the current state of the log to a new file, while events are appended.
+    ///
+    /// # Errors
+    ///
+    /// When the file exists or cannot be written, or when the log is damaged.
+    fn back_up(&mut self, file: &Path) -> Result<(), LogError>;
+}

@@ -1,0 +1,357 @@
+//! A log in one SQLite file, on one machine.
+//!
+//! ```text
+//! FOLDER/lock            taken by the process that writes
+//! FOLDER/log/log.sqlite  the log; the latest writes may be in log.sqlite-wal
+//! FOLDER/log.1           a log that was replaced by a restored one
+//! ```
+//!
+//! SQLite first writes a group of events to its write-ahead log, so one `fsync` puts the group on
+//! disk. Events are found by position, or by an index of our own (`index.rs`): an index of SQLite
+//! would write 8 KB for an event of 250 bytes.
+
+mod answer;
+mod backup;
+mod event;
+mod file;
+mod fingerprint;
+mod index;
+mod keys;
+mod reader;
+mod terms;
+mod torn;
+
+use std::collections::HashMap;
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use everview_cluster::{History, Term};
+use everview_core::{NewEvent, Position};
+use rusqlite::{Connection, TransactionBehavior};
+
+use self::answer::StoredAnswer;
+use self::event::StoredEvent;
+use self::index::{Column, Indexer};
+use self::reader::{Shared, SqliteReader, read_latest};
+use self::terms::End;
+use super::{Draft, EventLog, LogError, LogReader, Record, Remembered};
+pub use backup::{RestoreOptions, Restored};
+pub use keys::LogKeys;
+
+/// A log in a folder. Only one process can open it for writing.
+#[derive(Debug)]
+pub struct SqliteLog {
+    file: PathBuf,
+    /// None after the disk failed. The next use opens the file again.
+    connection: Option<Connection>,
+    history: History,
+    /// The term that this process began.
+    term: Option<Term>,
+    end: End,
+    shared: Arc<Shared>,
+    indexer: Indexer,
+    most_bytes: Option<u64>,
+    cut: Option<u64>,
+    /// Locks the folder while the log is open.
+    _lock: File,
+}
+
+/// The index entries that are written with each event. An event adds two, so a batch of entries is
+/// written before the next one is due.
+const ENTRIES_PER_EVENT: usize = 4;
+
+/// The free space, in bytes, that a full log needs before it accepts events again.
+const ROOM: u32 = 1 << 18;
+
+/// The result of writing a group.
+#[derive(Debug)]
+struct Written {
+    events: Vec<StoredEvent>,
+    end: End,
+    /// The last index entry that was written, for [`Indexer::wrote`].
+    last_entry: Option<(i64, i64)>,
+}
+
+impl SqliteLog {
+    /// Opens the log in a folder, and creates it if there is none.
+    ///
+    /// If one of the last events is damaged, the log opens read-only.
+    ///
+    /// # Errors
+    ///
+    /// When another process writes to the log, or the log cannot be opened.
+    pub fn open(folder: &Path) -> Result<Self, LogError> {
+        Self::open_with(folder, None)
+    }
+
+    /// Opens the log in a folder like [`SqliteLog::open`]. With keys, the log is encrypted.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`SqliteLog::open`], and when these are not the keys of the log.
+    pub fn open_with(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<Self, LogError> {
+        let lock = file::lock(folder)?;
+        let log = file::place(folder)?;
+        if !log.exists() {
+            fs::create_dir(&log)?;
+            file::sync_folder_of(&log)?;
+            file::sync_folder_of(folder)?;
+        }
+        let file = log.join(file::NAME);
+        let cut = torn::unfinished_bytes(&file)?;
+        let connection = file::open(&file, keys.as_deref().map(LogKeys::seal_of_log))?;
+        let (history, end) = terms::read(&connection)?;
+        let shared = Shared::new(end.position, keys);
+        read_latest(&connection, &shared, end)?;
+        Ok(Self {
+            file,
+            connection: Some(connection),
+            history,
+            term: None,
+            end,
+            shared: Arc::new(shared),
+            indexer: Indexer::default(),
+            most_bytes: None,
+            cut,
+            _lock: lock,
+        })
+    }
+
+    /// Returns a reader for the log in a folder, also while another process writes to it. The
+    /// reader does not see later events.
+    ///
+    /// # Errors
+    ///
+    /// When there is no log, or it cannot be opened.
+    pub fn read(folder: &Path) -> Result<Box<dyn LogReader>, LogError> {
+        let file = folder.join(file::FOLDER).join(file::NAME);
+        Ok(Box::new(SqliteReader::open(&file)?))
+    }
+
+    /// Checks a backup and makes it the log of a folder.
+    ///
+    /// The restored log begins a lineage of its own. Clients notice this and go back to the last
+    /// event that both logs have.
+    ///
+    /// # Errors
+    ///
+    /// When the folder has a log and [`RestoreOptions::replace`] is not set, when that log is in
+    /// use, or when the backup is damaged.
+    pub fn restore(
+        backup: &Path,
+        folder: &Path,
+        options: &RestoreOptions,
+    ) -> Result<Restored, LogError> {
+        backup::restore(backup, folder, options, None)
+    }
+
+    /// Restores a log like [`SqliteLog::restore`], and encrypts it if it is not encrypted yet.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`SqliteLog::restore`], and when an encrypted backup has other keys.
+    pub fn restore_with(
+        backup: &Path,
+        folder: &Path,
+        options: &RestoreOptions,
+        keys: &LogKeys,
+    ) -> Result<Restored, LogError> {
+        backup::restore(backup, folder, options, Some(keys))
+    }
+
+    /// Returns how many bytes of an unfinished write were removed from the end when the log was
+    /// opened. No client had been told that this write succeeded.
+    pub const fn cut(&self) -> Option<u64> {
+        self.cut
+    }
+
+    /// Limits the size of the file in bytes. Without a limit it may fill the disk. An append that
+    /// needs more is refused with [`LogError::Full`].
+    ///
+    /// # Errors
+    ///
+    /// When the file cannot be read.
+    pub fn set_most_bytes(&mut self, most_bytes: Option<u64>) -> Result<(), LogError> {
+        self.most_bytes = most_bytes;
+        self.with_connection(|log, connection| log.limit(connection))
+    }
+
+    fn limit(&self, connection: &Connection) -> Result<(), LogError> {
+        let page: u32 = connection.pragma_query_value(None, "page_size", |row| row.get(0))?;
+        let pages = self.most_bytes.map_or(u64::MAX, |bytes| bytes / u64::from(page));
+        // SQLite accepts no higher limit.
+        let pages = pages.clamp(1, 0xffff_fffe).cast_signed();
+        Ok(connection.pragma_update_and_check(None, "max_page_count", pages, |_| Ok(()))?)
+    }
+
+    /// Runs a task with the connection, which is opened first if needed.
+    fn with_connection<T>(
+        &mut self,
+        task: impl FnOnce(&Self, &mut Connection) -> Result<T, LogError>,
+    ) -> Result<T, LogError> {
+        let mut connection = match self.connection.take() {
+            Some(connection) => connection,
+            None => self.open_again()?,
+        };
+        let done = task(self, &mut connection);
+        // After a disk failed, the pages that SQLite has in memory may differ from the file. The
+        // connection is closed, so the file is read again.
+        if !matches!(done, Err(LogError::Other(_))) {
+            self.connection = Some(connection);
+        }
+        done
+    }
+
+    fn open_again(&self) -> Result<Connection, LogError> {
+        let seal = self.shared.keys.as_deref().map(LogKeys::seal_of_log);
+        let mut connection = file::open(&self.file, seal)?;
+        if terms::read(&connection)?.1 != self.end {
+            // The last group is in the file, but its senders were told that it was not written.
+            terms::cut(&mut connection, &self.history, self.end)?;
+        }
+        if terms::read(&connection)? != (self.history.clone(), self.end) {
+            let error = "the disk failed, and the log changed: restart the node";
+            return Err(LogError::Other(error.into()));
+        }
+        self.limit(&connection)?;
+        Ok(connection)
+    }
+
+    fn check_whole(&self) -> Result<(), LogError> {
+        match self.shared.damaged() {
+            Some(position) => Err(LogError::ReadOnly { position }),
+            None => Ok(()),
+        }
+    }
+
+    fn write(
+        &self,
+        connection: &mut Connection,
+        drafts: &[Draft],
+        answers: &[Remembered],
+    ) -> Result<Written, LogError> {
+        let term = self.term.ok_or_else(|| LogError::Other("no term has begun".into()))?;
+        let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        let (mut end, keys) = (self.end, self.shared.keys.as_deref());
+        let mut events = Vec::with_capacity(drafts.len());
+        // The last version of each stream in the group, and the identity of each event.
+        let mut group = HashMap::new();
+        for draft in drafts {
+            let NewEvent { source, id, subject, .. } = &draft.event;
+            let stream = self.shared.hide(event::stream_of(subject));
+            let identity = self.shared.hide(event::identity_of(source, id));
+            let last = |column, name| self.shared.recent.last(&transaction, column, name);
+            if group.insert(identity, 0).is_some() || last(Column::Identity, identity)?.is_some() {
+                let (source, id) = (source.clone(), id.clone());
+                return Err(LogError::Duplicate { source_name: source, id });
+            }
+            let found = match group.get(&stream) {
+                Some(&version) => version,
+                None => last(Column::Stream, stream)?.map_or(0, |(_, version)| version),
+            };
+            if draft.version != found + 1 {
+                let (stream, given) = (subject.clone(), draft.version);
+                return Err(LogError::Version { stream, expected: found + 1, found: given });
+            }
+            group.insert(stream, draft.version);
+            let record = Record {
+                position: end.position.next(),
+                epoch: term.epoch,
+                version: draft.version,
+                json: draft.json.clone(),
+            };
+            let event = StoredEvent::new(record, [stream, identity], end.checksum, keys)?;
+            event.insert(&transaction)?;
+            end = event.end();
+            events.push(event);
+        }
+        if !events.is_empty() {
+            terms::write(&transaction, term, end)?;
+        }
+        for answer in answers {
+            StoredAnswer::new(answer, end.position, keys)?.insert(&transaction)?;
+        }
+        let most = ENTRIES_PER_EVENT * events.len();
+        let last_entry = self.indexer.write(&transaction, &self.shared.recent, most)?;
+        transaction.commit()?;
+        Ok(Written { events, end, last_entry })
+    }
+}
+
+impl EventLog for SqliteLog {
+    fn history(&self) -> &History {
+        &self.history
+    }
+
+    fn head(&self) -> Position {
+        self.end.position
+    }
+
+    fn lead(&mut self) -> Result<Term, LogError> {
+        let term = terms::mint(self.history.epoch(), self.end)?;
+        self.history = self.with_connection(|log, connection| {
+            let transaction =
+                connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+            let history = terms::begin(&transaction, &log.history, term, log.end)?;
+            transaction.commit()?;
+            Ok(history)
+        })?;
+        self.term = Some(term);
+        Ok(term)
+    }
+
+    fn append(&mut self, events: &[Draft], answers: &[Remembered]) -> Result<(), LogError> {
+        self.check_whole()?;
+        let written =
+            self.with_connection(|log, connection| log.write(connection, events, answers))?;
+        self.end = written.end;
+        // The entries come first: readers expect them for every event up to the head.
+        self.shared.recent.add(&written.events);
+        self.shared.set_head(written.end.position);
+        self.indexer.wrote(written.last_entry, &self.shared.recent, written.end);
+        Ok(())
+    }
+
+    fn can_append(&mut self) -> Result<(), LogError> {
+        self.check_whole()?;
+        self.with_connection(|_, connection| {
+            let transaction =
+                connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+            transaction.execute_batch("DROP TABLE IF EXISTS room; CREATE TABLE room (bytes)")?;
+            transaction.execute("INSERT INTO room VALUES (zeroblob(?1))", [ROOM])?;
+            transaction.commit()?;
+            Ok(connection.execute_batch("DROP TABLE room")?)
+        })
+    }
+
+    fn version(&mut self, stream: &str) -> Result<u64, LogError> {
+        let name = self.shared.hide(event::stream_of(stream));
+        let last = self.with_connection(|log, connection| {
+            Ok(log.shared.recent.last(connection, Column::Stream, name)?)
+        });
+        Ok(last?.map_or(0, |(_, version)| version))
+    }
+
+    fn find(&mut self, source: &str, id: &str) -> Result<Option<Position>, LogError> {
+        let name = self.shared.hide(event::identity_of(source, id));
+        let last = self.with_connection(|log, connection| {
+            Ok(log.shared.recent.last(connection, Column::Identity, name)?)
+        });
+        Ok(last?.map(|(position, _)| position))
+    }
+
+    fn answer(&mut self, key: &str) -> Result<Option<String>, LogError> {
+        self.with_connection(|log, connection| {
+            answer::find(connection, key, log.shared.keys.as_deref())
+        })
+    }
+
+    fn reader(&self) -> Result<Box<dyn LogReader>, LogError> {
+        let connection = file::open_to_read(&self.file)?;
+        Ok(Box::new(SqliteReader { connection, shared: Arc::clone(&self.shared) }))
+    }
+}
+
+#[cfg(test)]
+mod tests;

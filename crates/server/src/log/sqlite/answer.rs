@@ -1,0 +1,140 @@
+//! The table of stored answers, by the fingerprint of their idempotency key.
+
+use everview_core::Position;
+use rusqlite::types::Value as SqlValue;
+use rusqlite::{Connection, OptionalExtension as _, Row, params};
+
+use super::fingerprint::{Fingerprint, Kind};
+use super::keys::LogKeys;
+use super::reader::PAGE;
+use crate::log::{LogError, Remembered};
+
+/// A row of the table.
+#[derive(Debug)]
+pub(super) struct StoredAnswer {
+    key: Fingerprint,
+    /// The last event of the log when the answer was given.
+    position: Position,
+    /// A text, or a blob if it is encrypted.
+    answer: SqlValue,
+}
+
+impl StoredAnswer {
+    /// Creates the row of an answer, encrypted if there are keys. `position` is the last event of
+    /// the log.
+    pub(super) fn new(
+        remembered: &Remembered,
+        position: Position,
+        keys: Option<&LogKeys>,
+    ) -> Result<Self, LogError> {
+        let answer = SqlValue::Text(remembered.answer.clone());
+        let plain = Self { key: key_of(&remembered.key), position, answer };
+        match keys {
+            Some(keys) => plain.sealed(keys),
+            None => Ok(plain),
+        }
+    }
+
+    /// Encrypts the row.
+    pub(super) fn sealed(&self, keys: &LogKeys) -> Result<Self, LogError> {
+        let answer = SqlValue::Blob(keys.seal_whole(self.position.get(), self.bytes())?);
+        Ok(Self { key: keys.hide(self.key), position: self.position, answer })
+    }
+
+    fn bytes(&self) -> &[u8] {
+        match &self.answer {
+            SqlValue::Text(text) => text.as_bytes(),
+            SqlValue::Blob(bytes) => bytes,
+            SqlValue::Null | SqlValue::Integer(_) | SqlValue::Real(_) => &[],
+        }
+    }
+
+    /// Inserts the row. An earlier answer to the same key stays.
+    pub(super) fn insert(&self, connection: &Connection) -> rusqlite::Result<()> {
+        let insert = "INSERT OR IGNORE INTO answers (key, position, checksum, answer) \
+                      VALUES (?1, ?2, ?3, ?4)";
+        let position = self.position.get().cast_signed();
+        connection.prepare_cached(insert)?.execute(params![
+            self.key,
+            position,
+            self.checksum(),
+            self.answer
+        ])?;
+        Ok(())
+    }
+
+    fn checksum(&self) -> Fingerprint {
+        let position = self.position.get().to_le_bytes();
+        Fingerprint::of(Kind::Answer, &[self.key.bytes(), &position, self.bytes()])
+    }
+
+    /// Reads a row and its checksum.
+    fn from_row(row: &Row<'_>) -> rusqlite::Result<(Self, Fingerprint)> {
+        let position = Position::new(row.get(1).map(i64::cast_unsigned)?);
+        Ok((Self { key: row.get(0)?, position, answer: row.get(3)? }, row.get(2)?))
+    }
+
+    fn checked((answer, checksum): (Self, Fingerprint)) -> Result<Self, LogError> {
+        if answer.checksum() == checksum {
+            return Ok(answer);
+        }
+        let detail = format!("an answer that was given after event {} is damaged", answer.position);
+        Err(LogError::Corrupt { detail })
+    }
+}
+
+fn key_of(key: &str) -> Fingerprint {
+    Fingerprint::of(Kind::Key, &[key.as_bytes()])
+}
+
+/// Returns the answer to an idempotency key.
+pub(super) fn find(
+    connection: &Connection,
+    key: &str,
+    keys: Option<&LogKeys>,
+) -> Result<Option<String>, LogError> {
+    let select = "SELECT key, position, checksum, answer FROM answers WHERE key = ?1";
+    let mut statement = connection.prepare_cached(select)?;
+    let name = keys.map_or(key_of(key), |keys| keys.hide(key_of(key)));
+    let found = statement.query_row([name], StoredAnswer::from_row).optional()?;
+    let Some(found) = found.map(StoredAnswer::checked).transpose()? else { return Ok(None) };
+    let opened = match (found.answer, keys) {
+        (SqlValue::Text(text), _) => Some(text),
+        (SqlValue::Blob(bytes), Some(keys)) => {
+            let text = keys.open_whole(found.position.get(), &bytes);
+            text.and_then(|text| String::from_utf8(text).ok())
+        }
+        _ => None,
+    };
+    let detail = || "a stored answer cannot be decrypted".to_owned();
+    opened.map(Some).ok_or_else(|| LogError::Corrupt { detail: detail() })
+}
+
+/// Checks the answers that were given up to `head`, and passes each to `take`.
+pub(super) fn for_each(
+    connection: &Connection,
+    head: Position,
+    mut take: impl FnMut(&StoredAnswer) -> Result<(), LogError>,
+) -> Result<(), LogError> {
+    let select = "SELECT key, position, checksum, answer FROM answers \
+                  WHERE ?1 < key AND position <= ?2 ORDER BY key LIMIT ?3";
+    let mut statement = connection.prepare(select)?;
+    let (mut last, head) = (Fingerprint::default(), head.get().cast_signed());
+    loop {
+        // In pages, since a long read keeps SQLite from reusing space in its write-ahead log.
+        let page = statement.query_map(
+            params![last, head, i64::try_from(PAGE).unwrap_or(i64::MAX)],
+            StoredAnswer::from_row,
+        )?;
+        let page: Vec<_> = page.collect::<rusqlite::Result<_>>()?;
+        let is_last = page.len() < PAGE;
+        for answer in page {
+            let answer = StoredAnswer::checked(answer)?;
+            take(&answer)?;
+            last = answer.key;
+        }
+        if is_last {
+            return Ok(());
+        }
+    }
+}

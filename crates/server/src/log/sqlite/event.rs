@@ -1,0 +1,217 @@
+//! The table of events, and the checksums that show damage.
+
+use everview_core::{Epoch, Position};
+use rusqlite::types::{ToSqlOutput, ValueRef};
+use rusqlite::{Connection, Row, Rows, params};
+
+use super::file::is_damage;
+use super::fingerprint::{Fingerprint, Kind};
+use super::keys::{LogKeys, Sealed};
+use super::terms::End;
+use crate::log::{LogError, Record};
+
+/// The most JSON that is read at once, in bytes. Only a single event may have more.
+pub(super) const PAGE_BYTES: usize = 8 << 20;
+
+/// A row of the table.
+#[derive(Debug)]
+pub(super) struct StoredEvent {
+    /// The fingerprint of its stream.
+    pub(super) stream: Fingerprint,
+    /// The fingerprint of its source and id.
+    pub(super) identity: Fingerprint,
+    /// The fingerprint of this event and all events before it.
+    pub(super) checksum: Fingerprint,
+    /// Its JSON is empty if it is encrypted and the keys are missing.
+    pub(super) record: Record,
+    sealed: Option<Sealed>,
+}
+
+/// Returns the fingerprint of a stream.
+pub(super) fn stream_of(name: &str) -> Fingerprint {
+    Fingerprint::of(Kind::Stream, &[name.as_bytes()])
+}
+
+/// Returns the fingerprint of a source and an id.
+pub(super) fn identity_of(source: &str, id: &str) -> Fingerprint {
+    Fingerprint::of(Kind::Identity, &[source.as_bytes(), id.as_bytes()])
+}
+
+impl StoredEvent {
+    /// Creates the row of an event, encrypted if there are keys. `previous` is the checksum of the
+    /// event before.
+    pub(super) fn new(
+        record: Record,
+        names: [Fingerprint; 2],
+        previous: Fingerprint,
+        keys: Option<&LogKeys>,
+    ) -> Result<Self, LogError> {
+        let seal = |keys: &LogKeys| keys.seal(record.position.get(), record.json.as_bytes());
+        let sealed = keys.map(seal).transpose()?;
+        Ok(Self::with_checksum(record, names, previous, sealed))
+    }
+
+    fn with_checksum(
+        record: Record,
+        names: [Fingerprint; 2],
+        previous: Fingerprint,
+        sealed: Option<Sealed>,
+    ) -> Self {
+        let numbers = [record.position.get(), record.epoch.get(), record.version];
+        let [position, epoch, version] = numbers.map(u64::to_le_bytes);
+        let [stream_bytes, identity_bytes] = names.each_ref().map(Fingerprint::bytes);
+        let parts: [&[u8]; 7] = [
+            previous.bytes(),
+            &position,
+            &epoch,
+            &version,
+            stream_bytes,
+            identity_bytes,
+            sealed.as_ref().map_or(record.json.as_bytes(), |sealed| &sealed.bytes),
+        ];
+        let checksum = Fingerprint::of(Kind::Event, &parts);
+        let [stream, identity] = names;
+        Self { stream, identity, checksum, record, sealed }
+    }
+
+    /// Returns the record.
+    ///
+    /// # Errors
+    ///
+    /// When it is encrypted and was read without keys.
+    pub(super) fn into_record(self) -> Result<Record, LogError> {
+        if self.sealed.is_some() && self.record.json.is_empty() {
+            let (file, problem) = ("the log".into(), "it is encrypted, and has no keys".into());
+            return Err(LogError::Keys { file, problem });
+        }
+        Ok(self.record)
+    }
+
+    /// Returns the end of a log whose last event this is.
+    pub(super) const fn end(&self) -> End {
+        End { position: self.record.position, checksum: self.checksum }
+    }
+
+    /// Inserts the row.
+    pub(super) fn insert(&self, connection: &Connection) -> rusqlite::Result<()> {
+        let Record { position, epoch, version, json } = &self.record;
+        let (key, nonce, content) = match &self.sealed {
+            Some(sealed) => (Some(sealed.key), Some(sealed.nonce), ValueRef::Blob(&sealed.bytes)),
+            None => (None, None, ValueRef::Text(json.as_bytes())),
+        };
+        connection.prepare_cached(INSERT)?.execute(params![
+            position.get().cast_signed(),
+            self.checksum,
+            epoch.get().cast_signed(),
+            version.cast_signed(),
+            self.stream,
+            self.identity,
+            ToSqlOutput::Borrowed(content),
+            key,
+            nonce,
+        ])?;
+        Ok(())
+    }
+
+    /// Reads a row. Returns None if its checksum does not match, or if it cannot be decrypted.
+    /// `previous` is the checksum of the event before.
+    fn from_row(
+        row: &Row<'_>,
+        previous: Fingerprint,
+        keys: Option<&LogKeys>,
+    ) -> rusqlite::Result<Option<Self>> {
+        let number = |column| row.get(column).map(i64::cast_unsigned);
+        let position = number(0)?;
+        let sealed = match (row.get(7)?, row.get(8)?) {
+            (None, None) => None,
+            (Some(key), Some(nonce)) => Some(Sealed { key, nonce, bytes: row.get(6)? }),
+            _ => return Ok(None),
+        };
+        let json = match (&sealed, keys) {
+            (None, _) => row.get(6)?,
+            (Some(_), None) => String::new(),
+            (Some(sealed), Some(keys)) => {
+                let json = keys.open(position, sealed).map(String::from_utf8);
+                let Some(Ok(json)) = json else { return Ok(None) };
+                json
+            }
+        };
+        let (epoch, version) = (Epoch::new(number(2)?), number(3)?);
+        let record = Record { position: Position::new(position), epoch, version, json };
+        let event = Self::with_checksum(record, [row.get(4)?, row.get(5)?], previous, sealed);
+        Ok((event.checksum == row.get(1)?).then_some(event))
+    }
+}
+
+const INSERT: &str = "INSERT INTO events \
+    (position, checksum, epoch, version, stream, identity, record, key, nonce) \
+    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)";
+
+const SELECT: &str = "SELECT \
+    position, checksum, epoch, version, stream, identity, record, key, nonce \
+    FROM events WHERE position >= ?1 ORDER BY position";
+
+/// Reads and checks the events after a position, in a log that ends at `head`. Returns at most
+/// `most` events with 8 MiB of JSON together, but at least one. They end before a damaged event.
+///
+/// # Errors
+///
+/// When the first event is damaged, or the file cannot be read.
+pub(super) fn read(
+    connection: &Connection,
+    after: Position,
+    head: Position,
+    most: usize,
+    keys: Option<&LogKeys>,
+) -> Result<Vec<StoredEvent>, LogError> {
+    let mut events: Vec<StoredEvent> = Vec::new();
+    if head <= after || most == 0 {
+        return Ok(events);
+    }
+    let mut statement = connection.prepare_cached(SELECT)?;
+    let mut rows = statement.query([after.get().cast_signed()])?;
+    let mut previous = match after {
+        Position::START => Fingerprint::default(),
+        // The checksum of the next event includes that of the event before.
+        _ => take(&mut rows, after, after.next(), |row| row.get(1).map(Some))?,
+    };
+    let (mut last, mut bytes) = (after, 0);
+    while last < head && events.len() < most {
+        let next = last.next();
+        let event =
+            match take(&mut rows, next, next, |row| StoredEvent::from_row(row, previous, keys)) {
+                Err(LogError::Damaged { .. }) if !events.is_empty() => break,
+                event => event?,
+            };
+        bytes += event.record.json.len();
+        if PAGE_BYTES < bytes && !events.is_empty() {
+            break;
+        }
+        (last, previous) = (next, event.checksum);
+        events.push(event);
+    }
+    Ok(events)
+}
+
+/// Reads the next row, which must have this position. If the row is missing or damaged, the error
+/// names the event `suspect`.
+fn take<T>(
+    rows: &mut Rows<'_>,
+    position: Position,
+    suspect: Position,
+    read: impl FnOnce(&Row<'_>) -> rusqlite::Result<Option<T>>,
+) -> Result<T, LogError> {
+    let damaged = |detail: String| LogError::Damaged { position: suspect, detail };
+    let found = rows.next().and_then(|row| {
+        let Some(row) = row else { return Ok(None) };
+        let is_it = row.get(0).map(i64::cast_unsigned)? == position.get();
+        if is_it { read(row).map(Some) } else { Ok(None) }
+    });
+    match found {
+        Ok(Some(Some(value))) => Ok(value),
+        Ok(Some(None)) => Err(damaged("its checksum does not match".into())),
+        Ok(None) => Err(damaged(format!("the file has no event {position}"))),
+        Err(error) if is_damage(&error) => Err(damaged(error.to_string())),
+        Err(error) => Err(error.into()),
+    }
+}

@@ -1,0 +1,245 @@
+//! The file of a log: its tables, and how it is created, recognised and opened.
+
+use std::fs::{self, File, TryLockError};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use rusqlite::config::DbConfig;
+use rusqlite::{Connection, Error, ErrorCode, OpenFlags};
+
+use super::fingerprint::Fingerprint;
+use crate::log::LogError;
+
+/// The folder of the log in the data folder, and the name of its file.
+pub(super) const FOLDER: &str = "log";
+pub(super) const NAME: &str = "log.sqlite";
+
+/// The folder of a restored log until it takes the place of the old one.
+pub(super) const RESTORED: &str = "restored";
+
+/// The application id of a log, `EvLg`. It tells a log from other SQLite files.
+const APPLICATION: i32 = 0x4576_4c67;
+
+/// The format of a log, and that of an encrypted one, which is the newest that can be read. A change
+/// of tables or columns needs a new format, and `open` then has to convert older files.
+const PLAIN_FORMAT: i32 = 1;
+const FORMAT: i32 = 2;
+
+/// The table of an encrypted log by which its keys are recognised.
+const SEAL: &str = "CREATE TABLE seal (names BLOB NOT NULL)";
+
+/// The tables. `docs/formats.md` describes their columns.
+const TABLES: &str = "
+    CREATE TABLE events (
+        position INTEGER PRIMARY KEY,
+        checksum BLOB NOT NULL,
+        epoch INTEGER NOT NULL,
+        version INTEGER NOT NULL,
+        stream BLOB NOT NULL,
+        identity BLOB NOT NULL,
+        key INTEGER,
+        nonce BLOB,
+        record NOT NULL
+    );
+    CREATE TABLE entries (
+        half INTEGER NOT NULL,
+        position INTEGER NOT NULL,
+        PRIMARY KEY (half, position)
+    ) WITHOUT ROWID;
+    CREATE TABLE indexed (
+        position INTEGER NOT NULL,
+        checksum BLOB NOT NULL
+    );
+    CREATE TABLE terms (
+        epoch INTEGER PRIMARY KEY,
+        lineage BLOB NOT NULL,
+        first INTEGER NOT NULL,
+        last INTEGER NOT NULL,
+        end BLOB NOT NULL,
+        checksum BLOB NOT NULL
+    );
+    CREATE TABLE answers (
+        key BLOB PRIMARY KEY,
+        position INTEGER NOT NULL,
+        checksum BLOB NOT NULL,
+        answer TEXT NOT NULL
+    ) WITHOUT ROWID;";
+
+/// The cache of the writer. It holds mostly index entries.
+const CACHE_KIB: i32 = 16 << 10;
+
+/// Opens a log for writing, and creates it if there is none. `seal` is that of its keys
+/// ([`LogKeys::seal_of_log`](super::LogKeys)), if it is encrypted.
+///
+/// # Errors
+///
+/// When the file is not a log, has a newer format or other keys, or cannot be opened.
+pub(super) fn open(file: &Path, seal: Option<Fingerprint>) -> Result<Connection, LogError> {
+    let connection = make(file, seal)?;
+    // A file that is not a log was not changed up to here.
+    connection.pragma_update_and_check(None, "journal_mode", "wal", |_| Ok(()))?;
+    connection.pragma_update(None, "synchronous", "full")?;
+    // On macOS, `fsync` alone may leave data in the memory of the disk.
+    connection.pragma_update(None, "fullfsync", true)?;
+    connection.pragma_update(None, "checkpoint_fullfsync", true)?;
+    connection.pragma_update(None, "cache_size", -CACHE_KIB)?;
+    Ok(connection)
+}
+
+/// Like [`open`], but does not sync what is written.
+pub(super) fn make(file: &Path, seal: Option<Fingerprint>) -> Result<Connection, LogError> {
+    let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE;
+    let mut connection = connect(file, flags)?;
+    if is_log(&connection, file)? {
+        check_seal(file, seal_of(&connection)?, seal)?;
+        return Ok(connection);
+    }
+    let transaction = connection.transaction()?;
+    transaction.execute_batch(TABLES)?;
+    if let Some(seal) = seal {
+        transaction.execute_batch(SEAL)?;
+        transaction.execute("INSERT INTO seal VALUES (?1)", [seal])?;
+    }
+    let format = if seal.is_some() { FORMAT } else { PLAIN_FORMAT };
+    transaction.pragma_update(None, "application_id", APPLICATION)?;
+    transaction.pragma_update(None, "user_version", format)?;
+    transaction.commit()?;
+    Ok(connection)
+}
+
+/// Returns the seal of a log, if it is encrypted.
+pub(super) fn seal_of(connection: &Connection) -> rusqlite::Result<Option<Fingerprint>> {
+    let format: i32 = connection.pragma_query_value(None, "user_version", |row| row.get(0))?;
+    let seal = || connection.query_row("SELECT names FROM seal", [], |row| row.get(0));
+    (format != PLAIN_FORMAT).then(seal).transpose()
+}
+
+/// Returns an error unless the keys fit the log.
+pub(super) fn check_seal(
+    file: &Path,
+    known: Option<Fingerprint>,
+    given: Option<Fingerprint>,
+) -> Result<(), LogError> {
+    let problem = match (known, given) {
+        _ if known == given => return Ok(()),
+        (Some(_), None) => "the log is encrypted: name the file with its keys with --log-keys",
+        (Some(_), Some(_)) => "the log has other keys than these",
+        (None, _) => "the log is not encrypted: back it up, and restore it with --log-keys",
+    };
+    Err(LogError::Keys { file: file.display().to_string(), problem: problem.into() })
+}
+
+/// Opens a log for reading.
+///
+/// # Errors
+///
+/// When there is no log, it has a newer format, or it cannot be opened.
+pub(super) fn open_to_read(file: &Path) -> Result<Connection, LogError> {
+    let connection = connect(file, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
+    if is_log(&connection, file)? { Ok(connection) } else { Err(foreign(file)) }
+}
+
+fn connect(file: &Path, flags: OpenFlags) -> Result<Connection, LogError> {
+    // One thread at a time uses a connection.
+    let connection = Connection::open_with_flags(file, flags | OpenFlags::SQLITE_OPEN_NO_MUTEX)?;
+    // Otherwise SQLite may prepare a statement again when its parameters change.
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
+    // Checks the structure of each page when it is read.
+    connection.pragma_update(None, "cell_size_check", true)?;
+    Ok(connection)
+}
+
+/// Returns true for a log, and false for an empty file.
+fn is_log(connection: &Connection, file: &Path) -> Result<bool, LogError> {
+    let number = |name| connection.pragma_query_value(None, name, |row| row.get::<_, i32>(0));
+    let read = || {
+        let tables = "SELECT count(*) FROM sqlite_schema";
+        let is_empty = connection.query_row(tables, [], |row| row.get::<_, i64>(0))? == 0;
+        Ok::<_, Error>((number("application_id")?, number("user_version")?, is_empty))
+    };
+    match read() {
+        Ok((0, 0, true)) => Ok(false),
+        Ok((APPLICATION, 1..=FORMAT, _)) => Ok(true),
+        Ok((APPLICATION, found, _)) if FORMAT < found => Err(LogError::Format {
+            file: file.display().to_string(),
+            found: found.cast_unsigned(),
+            newest: FORMAT.cast_unsigned(),
+        }),
+        Err(error) if error.sqlite_error_code() != Some(ErrorCode::NotADatabase) => {
+            Err(error.into())
+        }
+        _ => Err(foreign(file)),
+    }
+}
+
+fn foreign(file: &Path) -> LogError {
+    LogError::Foreign { file: file.display().to_string() }
+}
+
+/// Returns true if an error means that the file is damaged.
+pub(super) fn is_damage(error: &Error) -> bool {
+    match error {
+        Error::SqliteFailure(failure, _) => matches!(
+            failure.code,
+            ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase | ErrorCode::TooBig
+        ),
+        Error::FromSqlConversionFailure(..)
+        | Error::IntegralValueOutOfRange(..)
+        | Error::InvalidColumnType(..)
+        | Error::Utf8Error(..) => true,
+        _ => false,
+    }
+}
+
+impl From<Error> for LogError {
+    fn from(error: Error) -> Self {
+        match error.sqlite_error_code() {
+            Some(ErrorCode::DiskFull) => Self::Full,
+            _ if is_damage(&error) => Self::Corrupt { detail: error.to_string() },
+            _ => Self::Other(error.into()),
+        }
+    }
+}
+
+impl From<io::Error> for LogError {
+    fn from(error: io::Error) -> Self {
+        match error.kind() {
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => Self::Full,
+            _ => Self::Other(error.into()),
+        }
+    }
+}
+
+/// Locks a folder for writing, until the returned file is dropped or the process ends.
+///
+/// # Errors
+///
+/// When another process has the lock, or the folder cannot be created.
+pub(super) fn lock(folder: &Path) -> Result<File, LogError> {
+    fs::create_dir_all(folder)?;
+    let file = File::options().create(true).append(true).open(folder.join("lock"))?;
+    match file.try_lock() {
+        Ok(()) => Ok(file),
+        Err(TryLockError::WouldBlock) => {
+            Err(LogError::InUse { folder: folder.display().to_string() })
+        }
+        Err(TryLockError::Error(error)) => Err(error.into()),
+    }
+}
+
+/// Returns the folder of the log in a data folder. If a restore was interrupted before its last
+/// step, this completes it.
+pub(super) fn place(folder: &Path) -> io::Result<PathBuf> {
+    let (log, restored) = (folder.join(FOLDER), folder.join(RESTORED));
+    if !log.exists() && restored.exists() {
+        fs::rename(restored, &log)?;
+        sync_folder_of(&log)?;
+    }
+    Ok(log)
+}
+
+/// Waits until the directory entry of a file is on disk. Only Unix needs this.
+pub(super) fn sync_folder_of(file: &Path) -> io::Result<()> {
+    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
+    if cfg!(unix) { File::open(folder.unwrap_or(Path::new(".")))?.sync_all() } else { Ok(()) }
+}

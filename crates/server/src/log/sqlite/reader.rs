@@ -1,0 +1,185 @@
+//! Reads a log while its writer appends to it.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use everview_core::Position;
+use rusqlite::Connection;
+
+use super::event::{self, StoredEvent, stream_of};
+use super::fingerprint::Fingerprint;
+use super::index::{self, RecentEntries};
+use super::keys::LogKeys;
+use super::terms::{self, End};
+use super::{answer, backup, file};
+use crate::log::{LogError, LogReader, Record};
+
+/// How many events are read at a time from a whole log.
+pub(super) const PAGE: usize = 1_000;
+
+/// How many of the last events are checked when a log is opened.
+const CHECKED_AT_START: u64 = 4_096;
+
+/// The state that the writer shares with its readers.
+#[derive(Debug)]
+pub(super) struct Shared {
+    head: AtomicU64,
+    /// The position of the first event that is known to be damaged, or `u64::MAX`.
+    damaged: AtomicU64,
+    pub(super) recent: RecentEntries,
+    /// The keys of an encrypted log. A backup needs none.
+    pub(super) keys: Option<Arc<LogKeys>>,
+}
+
+impl Shared {
+    /// Creates the state of a log that ends at `head`.
+    pub(super) fn new(head: Position, keys: Option<Arc<LogKeys>>) -> Self {
+        Self {
+            head: AtomicU64::new(head.get()),
+            damaged: AtomicU64::new(u64::MAX),
+            recent: RecentEntries::default(),
+            keys,
+        }
+    }
+
+    /// Returns the fingerprint by which this log finds a name.
+    pub(super) fn hide(&self, name: Fingerprint) -> Fingerprint {
+        self.keys.as_ref().map_or(name, |keys| keys.hide(name))
+    }
+
+    /// Returns the last event that readers may read.
+    pub(super) fn head(&self) -> Position {
+        Position::new(self.head.load(Ordering::Acquire))
+    }
+
+    /// Lets readers read up to `head`.
+    pub(super) fn set_head(&self, head: Position) {
+        self.head.store(head.get(), Ordering::Release);
+    }
+
+    /// Returns the first event that is known to be damaged.
+    pub(super) fn damaged(&self) -> Option<Position> {
+        let position = self.damaged.load(Ordering::Acquire);
+        (position != u64::MAX).then(|| Position::new(position))
+    }
+
+    /// Reads events with [`event::read`], and records a damaged one.
+    pub(super) fn read(
+        &self,
+        connection: &Connection,
+        after: Position,
+        most: usize,
+    ) -> Result<Vec<StoredEvent>, LogError> {
+        let events = event::read(connection, after, self.head(), most, self.keys.as_deref());
+        if let Err(LogError::Damaged { position, .. }) = &events {
+            self.damaged.fetch_min(position.get(), Ordering::AcqRel);
+        }
+        events
+    }
+}
+
+/// Reads the last events, to check them and to build the index entries that the file lacks.
+pub(super) fn read_latest(
+    connection: &Connection,
+    shared: &Shared,
+    end: End,
+) -> Result<(), LogError> {
+    let indexed = index::indexed(connection)?;
+    let checked = Position::new(end.position.get().saturating_sub(CHECKED_AT_START));
+    let mut after = indexed.min(checked);
+    while after < end.position {
+        match shared.read(connection, after, PAGE) {
+            Ok(mut events) => {
+                after = events.last().map_or(end.position, |event| event.record.position);
+                events.retain(|event| indexed < event.record.position);
+                shared.recent.add(&events);
+            }
+            // `Shared::read` recorded the damage. The events after it are still needed for the
+            // index.
+            Err(LogError::Damaged { position, .. }) => after = position,
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
+/// A connection for reading.
+#[derive(Debug)]
+pub(super) struct SqliteReader {
+    pub(super) connection: Connection,
+    pub(super) shared: Arc<Shared>,
+}
+
+impl SqliteReader {
+    /// Opens a log. The reader sees the events up to its current end.
+    pub(super) fn open(file: &Path) -> Result<Self, LogError> {
+        let connection = file::open_to_read(file)?;
+        let (_, end) = terms::read(&connection)?;
+        let shared = Shared::new(end.position, None);
+        read_latest(&connection, &shared, end)?;
+        Ok(Self { connection, shared: Arc::new(shared) })
+    }
+}
+
+impl LogReader for SqliteReader {
+    fn read(&mut self, after: Position, most: usize) -> Result<Vec<Record>, LogError> {
+        let events = self.shared.read(&self.connection, after, most)?;
+        events.into_iter().map(StoredEvent::into_record).collect()
+    }
+
+    fn stream(
+        &mut self,
+        stream: &str,
+        after: Position,
+        most: usize,
+    ) -> Result<Vec<Record>, LogError> {
+        let (name, head) = (self.shared.hide(stream_of(stream)), self.shared.head());
+        let (mut after, mut bytes, mut records) = (after, 0, Vec::new());
+        // Another stream may have the same half of a fingerprint. Then no event is found, and the
+        // search goes on.
+        while records.is_empty() && after < head {
+            let found =
+                self.shared.recent.positions(&self.connection, name, (after, head), most)?;
+            let Some(&last) = found.last() else { break };
+            after = last;
+            for position in found {
+                let read = self.shared.read(&self.connection, position.previous(), 1);
+                let event = match read {
+                    Err(LogError::Damaged { .. }) if !records.is_empty() => return Ok(records),
+                    read => read?.pop().filter(|event| event.stream == name),
+                };
+                let Some(event) = event else { continue };
+                let record = event.into_record()?;
+                bytes += record.json.len();
+                if event::PAGE_BYTES < bytes && !records.is_empty() {
+                    return Ok(records);
+                }
+                records.push(record);
+            }
+        }
+        Ok(records)
+    }
+
+    fn verify(&mut self) -> Result<(), LogError> {
+        let Self { connection, shared } = self;
+        let (mut after, head) = (Position::START, shared.head());
+        while after < head {
+            for event in shared.read(connection, after, PAGE)? {
+                after = event.record.position;
+                if !shared.recent.has(connection, &event)? {
+                    let detail = format!("event {after} is not found by its stream and id");
+                    return Err(LogError::Corrupt { detail });
+                }
+            }
+        }
+        terms::verify(connection)?;
+        answer::for_each(connection, head, |_| Ok(()))?;
+        let found: String = connection.pragma_query_value(None, "quick_check", |row| row.get(0))?;
+        if found == "ok" { Ok(()) } else { Err(LogError::Corrupt { detail: found }) }
+    }
+
+    fn back_up(&mut self, file: &Path) -> Result<(), LogError> {
+        backup::back_up(self, file)
+    }
+}

@@ -1,0 +1,95 @@
+//! The metrics of a node, for Prometheus.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+
+use prometheus_client::encoding::text::encode;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
+use prometheus_client::registry::{Registry, Unit};
+
+use crate::node::Node;
+
+/// The metrics that are updated when something happens. Others are read for each request.
+#[derive(Debug, Clone)]
+pub(crate) struct Metrics {
+    /// The time that the log took to write each group.
+    commits: Histogram,
+    events: Counter,
+    pub(crate) followers: Gauge,
+    /// 1 if rates are counted in Redis.
+    pub(crate) shared_rates: Gauge,
+}
+
+impl Default for Metrics {
+    fn default() -> Self {
+        let commits = Histogram::new(exponential_buckets(0.000_25, 2.0, 14));
+        let [followers, shared_rates] = [Gauge::default(), Gauge::default()];
+        Self { commits, events: Counter::default(), followers, shared_rates }
+    }
+}
+
+/// Counts a follower until it is dropped.
+#[derive(Debug)]
+pub(crate) struct FollowerGuard(Gauge);
+
+impl Drop for FollowerGuard {
+    fn drop(&mut self) {
+        self.0.dec();
+    }
+}
+
+impl Metrics {
+    /// Records a group of events that was written.
+    pub(crate) fn committed(&self, events: usize, took: Duration) {
+        self.commits.observe(took.as_secs_f64());
+        self.events.inc_by(events as u64);
+    }
+
+    /// Counts one more follower.
+    pub(crate) fn follow(&self) -> FollowerGuard {
+        self.followers.inc();
+        FollowerGuard(self.followers.clone())
+    }
+}
+
+/// Returns all metrics in the `OpenMetrics` format.
+pub(crate) async fn text(node: &Arc<Node>) -> String {
+    let latest = node.views.run_on_latest(|engine| {
+        let quarantined = |view: everview_core::View<'_>| engine.quarantined(view.name()) as u64;
+        (engine.position().get(), engine.views().map(quarantined).sum::<u64>())
+    });
+    let (position, quarantined) = latest.await.unwrap_or_default();
+    let head = node.feed.head().get();
+    let Metrics { commits, events, followers, shared_rates } = node.metrics.clone();
+    let mut registry = Registry::with_prefix("everview");
+    registry.register_with_unit(
+        "commit",
+        "Time to write a group of events",
+        Unit::Seconds,
+        commits,
+    );
+    registry.register("events", "Events written since the start", events);
+    registry.register("followers", "Clients that follow the log", followers);
+    let help = "1 if the requests to several nodes are counted together";
+    registry.register("shared_rates", help, shared_rates);
+    let is_ready = u64::from(node.trouble().is_none());
+    for (name, help, value) in [
+        ("log_head", "Position of the last event", head),
+        ("views_position", "Position of the views", position),
+        ("views_lag", "Events that the views have not folded yet", head.saturating_sub(position)),
+        ("epoch", "Leadership term of the log", node.history.epoch().get()),
+        ("quarantined_events", "Events in quarantine", quarantined),
+        ("ready", "1 if the log accepts events and the views are current", is_ready),
+    ] {
+        let gauge = Gauge::<u64, AtomicU64>::default();
+        gauge.set(value);
+        registry.register(name, help, gauge);
+    }
+    let mut text = String::new();
+    // Writing to a `String` cannot fail.
+    let _ = encode(&mut text, &registry);
+    text
+}

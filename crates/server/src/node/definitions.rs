@@ -1,0 +1,148 @@
+//! The definitions of a node's views: their text, and where it is stored.
+//!
+//! Until somebody chooses definitions, the node proposes them from its events.
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use everview_core::{DefineError, Definitions, Engine, Position, Progress};
+use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError};
+use everview_protocol::proposal::propose;
+
+use super::Node;
+use crate::server::ServeError;
+use crate::views::Stopped;
+
+/// The files in the data folder with chosen and with proposed definitions.
+const CHOSEN: &str = "views.toml";
+const PROPOSED: &str = "views.proposed.toml";
+
+/// The text of the definitions, with its comments.
+#[derive(Debug)]
+pub(crate) struct DefinitionsText {
+    text: String,
+    /// True if nobody chose them.
+    are_proposed: bool,
+}
+
+/// Why definitions were not replaced.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ReplaceError {
+    #[error(transparent)]
+    Parse(#[from] DefinitionsError),
+    #[error(transparent)]
+    Define(Box<DefineError>),
+    #[error("the definitions are built, but could not be stored: {0}")]
+    Store(#[from] io::Error),
+    #[error(transparent)]
+    Stopped(#[from] Stopped),
+}
+
+impl DefinitionsText {
+    /// Returns the definitions for the start of a node: those of `file`, or else the last ones, or
+    /// else `first`, or else proposed ones.
+    pub(crate) fn read(
+        folder: &Path,
+        file: Option<&Path>,
+        first: Option<String>,
+    ) -> Result<(Self, Definitions), ServeError> {
+        let (chosen, proposed) = (folder.join(CHOSEN), folder.join(PROPOSED));
+        let (text, name, are_proposed) =
+            if let Some(path) = file.or_else(|| chosen.exists().then_some(&chosen)) {
+                (read(path)?, path.display().to_string(), false)
+            } else if let Some(text) = first {
+                (text, "the first definitions".into(), false)
+            } else if proposed.exists() {
+                (read(&proposed)?, proposed.display().to_string(), true)
+            } else {
+                (ANY_STREAM.into(), "the first definitions".into(), true)
+            };
+        let definitions = definitions::parse(&text)
+            .map_err(|error| ServeError::Definitions { file: name.clone(), error })?;
+        Engine::default()
+            .define(&definitions)
+            .map_err(|error| ServeError::Define { file: name, error: Box::new(error) })?;
+        Ok((Self { text, are_proposed }, definitions))
+    }
+
+    /// Returns true if nobody chose them.
+    pub(crate) const fn are_proposed(&self) -> bool {
+        self.are_proposed
+    }
+}
+
+fn read(path: &Path) -> Result<String, ServeError> {
+    fs::read_to_string(path)
+        .map_err(|error| ServeError::File { file: path.display().to_string(), error })
+}
+
+impl Node {
+    /// Returns the definitions as they were sent.
+    pub(crate) async fn definitions(&self) -> String {
+        self.definitions.lock().await.text.clone()
+    }
+
+    /// Replaces the definitions, and stores them for the next start. The old views answer until the
+    /// new ones are complete.
+    pub(crate) async fn define(&self, text: String) -> Result<Option<Progress>, ReplaceError> {
+        let parsed = definitions::parse(&text)?;
+        let mut current = self.definitions.lock().await;
+        let building =
+            self.views.run(move |engine| engine.begin_define(&parsed).map(|()| engine.building()));
+        let building = building.await?.map_err(|error| ReplaceError::Define(Box::new(error)))?;
+        self.store(CHOSEN, &text)?;
+        *current = DefinitionsText { text, are_proposed: false };
+        Ok(building)
+    }
+
+    /// Stores definitions that were chosen at the start for the next start.
+    pub(crate) async fn store_definitions(&self) -> io::Result<()> {
+        self.store(CHOSEN, &self.definitions().await)
+    }
+
+    /// Proposes views each time the log has become ten times as long, until somebody chooses others
+    /// or the node stops.
+    pub(crate) async fn propose_views(&self) {
+        let mut states = self.views.states();
+        let is_new = !self.folder.join(PROPOSED).exists();
+        let mut next = if is_new { 1 } else { next_proposal(self.feed.head()) };
+        loop {
+            tokio::select! {
+                _ = states.wait_for(|state| next <= state.position.get()) => {}
+                () = self.stopping() => return,
+            }
+            let mut current = self.definitions.lock().await;
+            if !current.are_proposed {
+                return;
+            }
+            let proposed = self.views.run(|engine| {
+                let text = propose(engine.log(), 1);
+                let is_defined = definitions::parse(&text)
+                    .is_ok_and(|definitions| engine.begin_define(&definitions).is_ok());
+                (is_defined.then_some(text), engine.head())
+            });
+            let Ok((text, head)) = proposed.await else { return };
+            if let Some(text) = text {
+                // If they cannot be stored, the next start proposes them again.
+                let _ = self.store(PROPOSED, &text);
+                current.text = text;
+            }
+            next = next_proposal(head);
+        }
+    }
+
+    /// Stores definitions. The old file is replaced as a whole.
+    fn store(&self, name: &str, text: &str) -> io::Result<()> {
+        let file: PathBuf = self.folder.join(name);
+        let new = file.with_extension("toml.new");
+        fs::write(&new, text)?;
+        fs::File::open(&new)?.sync_all()?;
+        fs::rename(new, file)
+    }
+}
+
+/// Returns the length of the log at which views are proposed again: the next power of ten.
+fn next_proposal(head: Position) -> u64 {
+    head.get().checked_ilog10().map_or(1, |digits| 10_u64.saturating_pow(digits + 1))
+}

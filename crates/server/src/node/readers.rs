@@ -1,0 +1,120 @@
+//! The readers of the log that requests share.
+
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+
+use everview_core::Position;
+use tokio::sync::Semaphore;
+
+use crate::log::{LogError, LogReader, Record};
+
+/// A fixed number of readers. Each is lent to one request at a time, so many slow followers open few
+/// files and hold few events in memory.
+#[derive(Debug)]
+pub(crate) struct Readers {
+    free: Arc<Mutex<Vec<Box<dyn LogReader>>>>,
+    /// One permit for each free reader.
+    permits: Arc<Semaphore>,
+    /// The damage that a reader found.
+    damage: Arc<OnceLock<String>>,
+}
+
+impl Readers {
+    /// Creates a pool of these readers.
+    pub(crate) fn new<const N: usize>(readers: [Box<dyn LogReader>; N]) -> Self {
+        let free = Arc::new(Mutex::new(readers.into()));
+        Self { free, permits: Arc::new(Semaphore::new(N)), damage: Arc::default() }
+    }
+
+    /// Returns the damage that a reader found, if one did.
+    pub(crate) fn damage(&self) -> Option<String> {
+        self.damage.get().cloned()
+    }
+
+    /// Returns up to `most` events after a position.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogReader::read`].
+    pub(crate) async fn read(&self, after: Position, most: usize) -> Result<Vec<Record>, LogError> {
+        let permit = Arc::clone(&self.permits).acquire_owned().await;
+        let permit = permit.map_err(|error| LogError::Other(error.into()))?;
+        let (free, damage) = (Arc::clone(&self.free), Arc::clone(&self.damage));
+        let read = move || {
+            // The request may be cancelled meanwhile. The reader is still in use then, so the permit
+            // stays here.
+            let _permit = permit;
+            let free = || free.lock().unwrap_or_else(PoisonError::into_inner);
+            let taken = free().pop();
+            let mut reader = taken.ok_or_else(|| LogError::Other("no reader is left".into()))?;
+            let records = reader.read(after, most);
+            if let Err(error @ (LogError::Damaged { .. } | LogError::Corrupt { .. })) = &records {
+                damage.get_or_init(|| error.to_string());
+            }
+            free().push(reader);
+            records
+        };
+        tokio::task::spawn_blocking(read).await.map_err(|error| LogError::Other(error.into()))?
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+    use std::sync::mpsc::{Receiver, Sender, channel};
+
+    use everview_core::Epoch;
+
+    use super::*;
+
+    /// A reader that reports each read, and answers it when the test allows it.
+    #[derive(Debug)]
+    struct PausedReader {
+        started: Sender<()>,
+        allowed: Receiver<()>,
+    }
+
+    impl LogReader for PausedReader {
+        fn read(&mut self, after: Position, _: usize) -> Result<Vec<Record>, LogError> {
+            self.started.send(()).unwrap();
+            self.allowed.recv().unwrap();
+            let position = after.next();
+            Ok(vec![Record { position, epoch: Epoch::new(1), version: 1, json: "{}".into() }])
+        }
+
+        fn stream(&mut self, _: &str, _: Position, _: usize) -> Result<Vec<Record>, LogError> {
+            unreachable!("the test reads all streams")
+        }
+
+        fn verify(&mut self) -> Result<(), LogError> {
+            Ok(())
+        }
+
+        fn back_up(&mut self, _: &Path) -> Result<(), LogError> {
+            Ok(())
+        }
+    }
+
+    #[tokio::test]
+    async fn a_cancelled_read_takes_no_events_from_the_next_one() {
+        let (started, starts) = channel();
+        let (allow, allowed) = channel();
+        let readers = Arc::new(Readers::new([Box::new(PausedReader { started, allowed }) as _]));
+        let read = || {
+            let readers = Arc::clone(&readers);
+            tokio::spawn(async move { readers.read(Position::START, 1).await })
+        };
+        let cancelled = read();
+        while starts.try_recv().is_err() {
+            tokio::task::yield_now().await;
+        }
+        cancelled.abort();
+        assert!(cancelled.await.unwrap_err().is_cancelled());
+
+        let next = read();
+        tokio::task::yield_now().await;
+        allow.send(()).unwrap();
+        allow.send(()).unwrap();
+
+        assert_eq!(next.await.unwrap().unwrap().len(), 1);
+    }
+}

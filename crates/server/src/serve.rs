@@ -1,0 +1,103 @@
+//! `everview serve`: runs a node with a log on disk.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+use everview_core::command::CommandBus;
+use everview_core::orders::{self, Orders};
+
+use crate::command_line::eprint_line;
+use crate::server::{ServeError, Server};
+use crate::traces::Export;
+
+/// The options of `everview serve`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct ServeOptions {
+    /// The folder of the log; it is created if it does not exist
+    #[arg(long, value_name = "FOLDER")]
+    data: Option<PathBuf>,
+
+    /// The address to listen on; port 0 chooses a free port
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:4300")]
+    listen: SocketAddr,
+
+    /// The definitions of the views, TOML or JSON; without it the last definitions are used
+    #[arg(long, value_name = "DEFS")]
+    views: Option<PathBuf>,
+
+    /// Fill the log with orders of a made-up shop, at this many commands a second
+    #[arg(long, value_name = "RATE", num_args = 0..=1, default_missing_value = "5", value_parser = rate)]
+    example: Option<f64>,
+
+    #[arg(long = "allow-origin", value_name = "ORIGIN")]
+    #[arg(help = "Allow pages of this origin, such as https://shop.example; may be repeated")]
+    origins: Vec<String>,
+
+    /// Accept requests for this host name too, as behind a proxy; may be repeated
+    #[arg(long = "allow-host", value_name = "NAME")]
+    hosts: Vec<String>,
+
+    /// Encrypt connections with TLS 1.3; a certificate and its private key, in PEM
+    #[arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"])]
+    tls: Option<Vec<PathBuf>>,
+
+    /// Accept only the requests that this file allows; `everview key` writes one
+    #[arg(long, value_name = "FILE")]
+    access: Option<PathBuf>,
+
+    /// Encrypt the log with the keys in this file; `everview log-key` makes them
+    #[arg(long, value_name = "FILE")]
+    log_keys: Option<PathBuf>,
+
+    /// Listen beyond this machine without --tls or --access, as behind a proxy that has both
+    #[arg(long)]
+    unguarded: bool,
+}
+
+fn rate(text: &str) -> Result<f64, String> {
+    let rate = text.parse().ok().filter(|rate| (0.01..=10_000.0).contains(rate));
+    rate.ok_or_else(|| "expected commands a second, from 0.01 to 10000".into())
+}
+
+/// Runs a node until the process receives Ctrl+C or SIGTERM.
+pub(crate) fn run(options: ServeOptions) -> Result<(), ServeError> {
+    let folder = options.data.unwrap_or_else(usual_folder);
+    let mut server = Server::new(&folder).listen(options.listen);
+    if let Some(views) = options.views {
+        server = server.definitions(views);
+    }
+    server = options.origins.into_iter().fold(server, Server::allow_origin);
+    server = options.hosts.into_iter().fold(server, Server::allow_host);
+    let mut scheme = "http";
+    if let Some([certificate, key]) = options.tls.as_deref() {
+        (server, scheme) = (server.tls(certificate, key), "https");
+    }
+    if let Some(access) = options.access {
+        server = server.access(access);
+    }
+    if let Some(keys) = options.log_keys {
+        server = server.log_keys(keys);
+    }
+    if options.unguarded {
+        server = server.unguarded();
+    }
+    if let Some(rate) = options.example {
+        let register = |bus: &mut CommandBus| {
+            bus.register(Orders).unwrap_or_else(|error| unreachable!("the bus is new: {error}"));
+        };
+        server = server.commands(register).first_definitions(orders::VIEWS).example(rate);
+    }
+    let traces = Export::start().map_err(ServeError::System)?;
+    let running = server.start()?;
+    let (address, log) = (running.address(), folder.display());
+    eprint_line(&format!("everview: {scheme}://{address} (log in {log})"));
+    running.wait_for_signal();
+    running.stop();
+    traces.into_iter().for_each(Export::stop);
+    Ok(())
+}
+
+/// Returns the folder that is used without `--data`.
+pub(crate) fn usual_folder() -> PathBuf {
+    dirs::data_local_dir().unwrap_or_else(|| PathBuf::from(".")).join("everview")
+}

@@ -1,0 +1,422 @@
+//! Starting and stopping a node from a Rust program.
+
+use std::fmt;
+use std::io;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use everview_core::command::CommandBus;
+use everview_core::{DefineError, Engine, Limits};
+use everview_protocol::definitions::DefinitionsError;
+use tokio::runtime::Runtime;
+use tokio::sync::oneshot;
+
+use crate::access::{Access, AccessError, CHECK_PAUSE};
+use crate::command_line::eprint_line;
+use crate::example;
+use crate::http::{self, Allowed, Guard, Listener};
+use crate::log::{LogError, LogKeys, SqliteLog};
+use crate::metrics::Metrics;
+use crate::node::{DefinitionsText, Node, Threads};
+use crate::tls::{Certificate, CertificateError};
+
+/// The most connections at once, and the number of files that the log and the rest need.
+const CONNECTIONS: usize = 15_000;
+const FILES: usize = 64;
+
+/// Creates the engine on the thread of the views.
+pub(crate) type MakeEngine = Box<dyn FnOnce() -> Result<Engine, ServeError> + Send>;
+
+/// The deciders of commands and the views in Rust that a program adds to a node.
+pub(crate) struct NodeSetup {
+    pub(crate) register_commands: Box<dyn FnOnce(&mut CommandBus) + Send>,
+    pub(crate) make_engine: MakeEngine,
+    pub(crate) definitions: DefinitionsText,
+    /// The keys of an encrypted log.
+    pub(crate) keys: Option<Arc<LogKeys>>,
+}
+
+/// Why a node did not start.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ServeError {
+    /// The log could not be opened or written.
+    #[error(transparent)]
+    Log(#[from] LogError),
+    /// The address is in use, or the process may not listen on it.
+    #[error("cannot listen at {address}: {error}. Choose another address with --listen")]
+    Listen {
+        /// The address.
+        address: SocketAddr,
+        /// Why.
+        error: io::Error,
+    },
+    /// A file could not be read or written.
+    #[error("{file}: {error}")]
+    File {
+        /// The file.
+        file: String,
+        /// Why.
+        error: io::Error,
+    },
+    /// The definitions file could not be parsed.
+    #[error("{file}: {error}")]
+    Definitions {
+        /// The file.
+        file: String,
+        /// The error, with its place.
+        error: DefinitionsError,
+    },
+    /// The definitions were parsed, but the engine refused them.
+    #[error("{file}: {error}")]
+    Define {
+        /// The file.
+        file: String,
+        /// The view, and what is wrong with it.
+        error: Box<DefineError>,
+    },
+    /// The access file cannot be used.
+    #[error("{file}: {error}")]
+    Access {
+        /// The file.
+        file: String,
+        /// Why.
+        error: AccessError,
+    },
+    /// The certificate or its key cannot be used.
+    #[error(transparent)]
+    Certificate(#[from] CertificateError),
+    /// Other machines could read and change everything.
+    #[error(
+        "other machines can reach {address}: add --tls and --access (docs/security.md), or --unguarded \
+         if a proxy guards the node"
+    )]
+    Exposed {
+        /// The address.
+        address: SocketAddr,
+    },
+    /// The operating system refused a thread, a socket or the like.
+    #[error("the node could not be started: {0}")]
+    System(io::Error),
+}
+
+/// The settings of a node that has not started yet.
+///
+/// ```no_run
+/// use everview_core::orders::Orders;
+/// use everview_server::Server;
+///
+/// let server = Server::new("data").commands(|bus| bus.register(Orders).unwrap());
+/// let running = server.start()?;
+/// println!("{}", running.address());
+/// running.stop();
+/// # Ok::<(), everview_server::ServeError>(())
+/// ```
+pub struct Server {
+    folder: PathBuf,
+    listen: SocketAddr,
+    definitions: Option<PathBuf>,
+    first_definitions: Option<String>,
+    register_commands: Box<dyn FnOnce(&mut CommandBus) + Send>,
+    register_views: Box<dyn FnOnce(&mut Engine) + Send>,
+    allowed: Allowed,
+    example: Option<f64>,
+    certificate: Option<[PathBuf; 2]>,
+    access: Option<PathBuf>,
+    is_unguarded: bool,
+    log_keys: Option<PathBuf>,
+}
+
+impl fmt::Debug for Server {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { folder, listen, .. } = self;
+        f.debug_struct("Server")
+            .field("folder", folder)
+            .field("listen", listen)
+            .finish_non_exhaustive()
+    }
+}
+
+impl Server {
+    /// Creates the settings of a node whose log is in `folder`. The folder is created if it does
+    /// not exist. The node listens on `127.0.0.1:4300`.
+    pub fn new(folder: impl Into<PathBuf>) -> Self {
+        Self {
+            folder: folder.into(),
+            listen: SocketAddr::from(([127, 0, 0, 1], 4300)),
+            definitions: None,
+            first_definitions: None,
+            register_commands: Box::new(|_| {}),
+            register_views: Box::new(|_| {}),
+            allowed: Allowed::default(),
+            example: None,
+            certificate: None,
+            access: None,
+            is_unguarded: false,
+            log_keys: None,
+        }
+    }
+
+    /// Sets the address to listen on. Port 0 chooses a free port.
+    pub fn listen(mut self, address: SocketAddr) -> Self {
+        self.listen = address;
+        self
+    }
+
+    /// Sets the definitions for a log that has none yet. Without this the node proposes them from
+    /// its events.
+    pub fn first_definitions(mut self, text: impl Into<String>) -> Self {
+        self.first_definitions = Some(text.into());
+        self
+    }
+
+    /// Reads the definitions of the views from a file, and stores them for the next start. Without
+    /// a file the node uses the last definitions.
+    pub fn definitions(mut self, file: impl Into<PathBuf>) -> Self {
+        self.definitions = Some(file.into());
+        self
+    }
+
+    /// Allows requests from pages of another origin, such as `https://shop.example`.
+    pub fn allow_origin(mut self, origin: impl Into<String>) -> Self {
+        self.allowed.origins.push(origin.into());
+        self
+    }
+
+    /// Accepts requests for another host name too, as behind a proxy.
+    pub fn allow_host(mut self, host: impl Into<String>) -> Self {
+        self.allowed.hosts.push(host.into());
+        self
+    }
+
+    /// Encrypts all connections with TLS 1.3. Both files are PEM, and are read again when the
+    /// certificate changes.
+    pub fn tls(mut self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
+        self.certificate = Some([certificate.into(), key.into()]);
+        self
+    }
+
+    /// Accepts only the requests that an access file allows.
+    pub fn access(mut self, file: impl Into<PathBuf>) -> Self {
+        self.access = Some(file.into());
+        self
+    }
+
+    /// Encrypts the log with the keys in a file, which [`LogKeys::add`] writes.
+    pub fn log_keys(mut self, file: impl Into<PathBuf>) -> Self {
+        self.log_keys = Some(file.into());
+        self
+    }
+
+    /// Listens beyond this machine also without TLS or an access file, as behind a proxy that has
+    /// both.
+    pub const fn unguarded(mut self) -> Self {
+        self.is_unguarded = true;
+        self
+    }
+
+    /// Fills the log with orders of a made-up shop, at `rate` commands a second, from 0.01 to
+    /// 10,000. The program has to register their decider, [`everview_core::orders::Orders`].
+    pub const fn example(mut self, rate: f64) -> Self {
+        self.example = Some(rate);
+        self
+    }
+
+    /// Registers deciders. `register` runs on the thread that decides commands.
+    pub fn commands(mut self, register: impl FnOnce(&mut CommandBus) + Send + 'static) -> Self {
+        self.register_commands = Box::new(register);
+        self
+    }
+
+    /// Registers views that are written in Rust. `register` runs on the thread of the engine.
+    pub fn views(mut self, register: impl FnOnce(&mut Engine) + Send + 'static) -> Self {
+        self.register_views = Box::new(register);
+        self
+    }
+
+    /// Starts the node and returns it once it listens.
+    ///
+    /// # Errors
+    ///
+    /// When the log, the definitions or the address cannot be used.
+    pub fn start(self) -> Result<Running, ServeError> {
+        let (access, certificate) =
+            (open_access(self.access)?, open_certificate(self.certificate)?);
+        let is_guarded = access.is_some() && certificate.is_some();
+        if !self.listen.ip().is_loopback() && !is_guarded && !self.is_unguarded {
+            return Err(ServeError::Exposed { address: self.listen });
+        }
+        let keys = self.log_keys.as_deref().map(LogKeys::read).transpose()?.map(Arc::new);
+        let log = SqliteLog::open_with(&self.folder, keys.clone())?;
+        if let Some(bytes) = log.cut() {
+            eprint_line(&format!(
+                "everview: removed {bytes} bytes of an unfinished write from the end of the log. \
+                 No client had been told that it succeeded"
+            ));
+        }
+        let are_given = self.definitions.is_some();
+        let (text, definitions) = DefinitionsText::read(
+            &self.folder,
+            self.definitions.as_deref(),
+            self.first_definitions,
+        )?;
+        let are_proposed = text.are_proposed();
+        let register_views = self.register_views;
+        let make_engine = Box::new(move || {
+            // The log drops repeated events, so the engine need not remember their ids.
+            let mut engine = Engine::new(Limits { duplicate_window: 1, ..Limits::default() });
+            register_views(&mut engine);
+            match engine.define(&definitions) {
+                // Only chosen definitions must fit the views written in Rust.
+                Err(error) if !are_proposed => {
+                    let file = "the definitions do not fit the views written in Rust".to_owned();
+                    Err(ServeError::Define { file, error: Box::new(error) })
+                }
+                _ => Ok(engine),
+            }
+        });
+        let register_commands = self.register_commands;
+        let setup = NodeSetup { register_commands, make_engine, definitions: text, keys };
+        let name = "everview".to_owned();
+        let (node, threads) = Node::start((name, self.folder), Box::new(log), setup)?;
+        let runtime = Runtime::new().map_err(ServeError::System)?;
+        let address = self.listen;
+        let listener = runtime.block_on(Listener::bind(address, connections()));
+        let listener = listener.map_err(|error| ServeError::Listen { address, error })?;
+        let address = listener.address().map_err(ServeError::System)?;
+        let (stop, stopped) = oneshot::channel::<()>();
+        let beating = Arc::clone(&node);
+        runtime.spawn(async move {
+            loop {
+                beating.refresh_heartbeat().await;
+                tokio::time::sleep(Duration::from_millis(500)).await;
+            }
+        });
+        if are_given && let Err(error) = runtime.block_on(node.store_definitions()) {
+            // A full disk must not keep the node from starting.
+            eprint_line(&format!(
+                "everview: the definitions are not stored for the next start: {error}"
+            ));
+        }
+        if are_proposed {
+            let proposing = Arc::clone(&node);
+            runtime.spawn(async move { proposing.propose_views().await });
+        }
+        if let Some(rate) = self.example {
+            runtime.spawn(example::run(Arc::clone(&node), rate));
+        }
+        let tls = certificate.as_ref().map(Certificate::acceptor).transpose()?;
+        let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
+        runtime.spawn(read_again(access, certificate, node.metrics.clone()));
+        let routes = http::routes(Arc::clone(&node), self.allowed, guard);
+        let serving = runtime.spawn(listener.serve(routes, tls, async {
+            // `Running` may be dropped without `stop`, which also ends the server.
+            let _ = stopped.await;
+        }));
+        Ok(Running { address, node: Some(node), threads, runtime, stop, serving })
+    }
+}
+
+fn open_access(file: Option<PathBuf>) -> Result<Option<Arc<Access>>, ServeError> {
+    let open = |file: PathBuf| {
+        let failed = |error| ServeError::Access { file: file.display().to_string(), error };
+        Access::open(&file).map(Arc::new).map_err(failed)
+    };
+    file.map(open).transpose()
+}
+
+fn open_certificate(
+    files: Option<[PathBuf; 2]>,
+) -> Result<Option<Arc<Certificate>>, CertificateError> {
+    files.map(|[certificate, key]| Certificate::open(certificate, key)).transpose()
+}
+
+/// Reads the access file and the certificate again when they change.
+async fn read_again(
+    access: Option<Arc<Access>>,
+    certificate: Option<Arc<Certificate>>,
+    metrics: Metrics,
+) {
+    loop {
+        if let Some(access) = &access {
+            access.refresh();
+            metrics.shared_rates.set(access.counts_together().await.into());
+        }
+        if let Some(certificate) = &certificate {
+            certificate.refresh();
+        }
+        tokio::time::sleep(CHECK_PAUSE).await;
+    }
+}
+
+/// Returns how many connections the system's limit for open files allows.
+fn connections() -> usize {
+    // The usual limit is about a thousand open files, but a process may raise it.
+    let files = rlimit::increase_nofile_limit((CONNECTIONS + FILES) as u64);
+    let files = files.map_or(CONNECTIONS, |files| usize::try_from(files).unwrap_or(CONNECTIONS));
+    files.saturating_sub(FILES).clamp(1, CONNECTIONS)
+}
+
+/// A running node. Call [`Running::stop`] to end it.
+pub struct Running {
+    address: SocketAddr,
+    node: Option<Arc<Node>>,
+    threads: Threads,
+    runtime: Runtime,
+    stop: oneshot::Sender<()>,
+    serving: tokio::task::JoinHandle<()>,
+}
+
+impl fmt::Debug for Running {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Running").field("address", &self.address).finish_non_exhaustive()
+    }
+}
+
+impl Running {
+    /// Returns the address that the node listens on.
+    pub const fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Blocks until the process receives Ctrl+C or SIGTERM.
+    pub fn wait_for_signal(&self) {
+        self.runtime.block_on(signal());
+    }
+
+    /// Accepts no more requests, answers the current ones, and ends the node.
+    pub fn stop(mut self) {
+        if let Some(node) = self.node.take() {
+            node.stop();
+        }
+        // The server may have ended already.
+        let _ = self.stop.send(());
+        let _ = self.runtime.block_on(self.serving);
+        // The last references to the node are dropped here, which ends its threads.
+        self.runtime.shutdown_timeout(Duration::from_secs(5));
+        for thread in self.threads {
+            let _ = thread.join();
+        }
+    }
+}
+
+#[cfg(unix)]
+async fn signal() {
+    use tokio::signal::unix::{SignalKind, signal};
+
+    let Ok(mut terminate) = signal(SignalKind::terminate()) else {
+        let _ = tokio::signal::ctrl_c().await;
+        return;
+    };
+    tokio::select! {
+        _ = tokio::signal::ctrl_c() => {}
+        _ = terminate.recv() => {}
+    }
+}
+
+#[cfg(not(unix))]
+async fn signal() {
+    let _ = tokio::signal::ctrl_c().await;
+}

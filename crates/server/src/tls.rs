@@ -1,0 +1,114 @@
+//! Encrypts connections with TLS 1.3.
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::crypto::aws_lc_rs::default_provider;
+use tokio_rustls::rustls::pki_types::pem::PemObject as _;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem};
+use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert};
+use tokio_rustls::rustls::sign::CertifiedKey;
+use tokio_rustls::rustls::version::TLS13;
+use tokio_rustls::rustls::{self, ServerConfig};
+
+use crate::watched::Watched;
+
+/// Why a certificate cannot be used.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum CertificateError {
+    /// A file cannot be read, or is not in PEM.
+    #[error("{file}: {error}")]
+    File {
+        /// The file.
+        file: String,
+        /// Why.
+        error: pem::Error,
+    },
+    /// The key does not belong to the certificate, or cannot be used.
+    #[error("the certificate and its key cannot be used: {0}")]
+    Tls(#[from] rustls::Error),
+}
+
+/// The certificate of a node. It is read again when its files change.
+#[derive(Debug)]
+pub(crate) struct Certificate(Watched<CertifiedKey>);
+
+impl Certificate {
+    /// Reads a certificate and its private key, both in PEM.
+    pub(crate) fn open(file: PathBuf, key: PathBuf) -> Result<Arc<Self>, CertificateError> {
+        Ok(Arc::new(Self(Watched::new(vec![file, key], read)?)))
+    }
+
+    /// Reads the files again if one changed. Until both belong together, connections get the old
+    /// certificate.
+    pub(crate) fn refresh(&self) {
+        self.0.refresh(read);
+    }
+
+    /// Returns the acceptor for connections.
+    pub(crate) fn acceptor(self: &Arc<Self>) -> Result<TlsAcceptor, CertificateError> {
+        let builder = ServerConfig::builder_with_provider(Arc::new(default_provider()));
+        let builder = builder.with_protocol_versions(&[&TLS13])?.with_no_client_auth();
+        let mut config = builder.with_cert_resolver(Arc::clone(self) as _);
+        config.alpn_protocols = vec![b"http/1.1".to_vec()];
+        Ok(Arc::new(config).into())
+    }
+}
+
+impl ResolvesServerCert for Certificate {
+    fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        Some(self.0.get())
+    }
+}
+
+fn read(files: &[PathBuf]) -> Result<CertifiedKey, CertificateError> {
+    let (file, key) = (&files[0], &files[1]);
+    let failed =
+        |file: &Path, error| CertificateError::File { file: file.display().to_string(), error };
+    let chain = CertificateDer::pem_file_iter(file).and_then(Iterator::collect);
+    let chain: Vec<_> = chain.map_err(|error| failed(file, error))?;
+    let key = PrivateKeyDer::from_pem_file(key).map_err(|error| failed(key, error))?;
+    Ok(CertifiedKey::from_der(chain, key, &default_provider())?)
+}
+
+/// Make a certificate for trying out TLS. Browsers warn of it until it is trusted
+#[derive(Debug, clap::Args)]
+pub(crate) struct NewCertificate {
+    /// The host names and addresses that it is for
+    #[arg(value_name = "HOST", default_values = ["localhost", "127.0.0.1", "::1"])]
+    hosts: Vec<String>,
+
+    /// The file of the certificate; its private key gets the ending `.key`
+    #[arg(long, value_name = "FILE", default_value = "everview.crt")]
+    out: PathBuf,
+}
+
+impl NewCertificate {
+    /// Writes the two files, unless there are such files. Returns the name of the key's file.
+    pub(crate) fn run(&self) -> io::Result<PathBuf> {
+        let made = rcgen::generate_simple_self_signed(self.hosts.clone());
+        let made = made.map_err(|error| io::Error::other(error.to_string()))?;
+        let key = self.out.with_extension("key");
+        write_new(&key, &made.signing_key.serialize_pem())?;
+        write_new(&self.out, &made.cert.pem())?;
+        Ok(key)
+    }
+}
+
+/// Writes a file that only its owner can read.
+fn write_new(file: &Path, text: &str) -> io::Result<()> {
+    use std::io::Write as _;
+
+    let mut options = fs::OpenOptions::new();
+    options.write(true).create_new(true);
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options
+        .open(file)
+        .and_then(|mut file| file.write_all(text.as_bytes()))
+        .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", file.display())))
+}

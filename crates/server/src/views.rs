@@ -1,0 +1,166 @@
+//! The views of a node, on a thread of their own.
+//!
+//! Other threads send it commits and closures over one queue. A commit is queued before its
+//! requests are answered, so a client that was answered finds its events in the views.
+
+mod folding;
+mod log_engine;
+mod snapshot;
+
+use std::sync::{Arc, mpsc};
+use std::thread;
+use std::time::Duration;
+
+use everview_core::{Engine, Position, Progress};
+use tokio::sync::{oneshot, watch};
+
+use crate::feed::Commit;
+use crate::log::{LogError, LogReader};
+use crate::server::ServeError;
+use folding::Folding;
+pub(crate) use snapshot::SnapshotFile;
+
+/// How long the start of a node waits for its views, so that the first requests find them.
+const START_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The most events that wait in memory for the views.
+const MAX_WAITING_EVENTS: u64 = 20_000;
+
+/// A closure to run on the engine.
+type Task = Box<dyn FnOnce(&mut Engine) + Send>;
+
+enum Message {
+    Run(Task),
+    /// A task that needs only the latest rows.
+    RunOnLatest(Task),
+    Commit(Arc<Commit>),
+    /// Commits that were not sent, because the views are far behind. The log has their events.
+    MoreInLog,
+}
+
+/// The progress of the views.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct ViewsState {
+    /// The position of the latest rows.
+    pub(crate) position: Position,
+    /// True if the views reached the end of the log since the node started.
+    pub(crate) is_current: bool,
+    /// The progress of new definitions. The old views answer until the new ones are complete.
+    pub(crate) building: Option<Progress>,
+    /// Why the views cannot go on, if so.
+    pub(crate) failure: Option<String>,
+}
+
+/// The node is stopping and runs no more tasks.
+#[derive(Debug, Clone, Copy, thiserror::Error)]
+#[error("the node is stopping")]
+pub(crate) struct Stopped;
+
+/// Sends commits and tasks to the thread of the views.
+#[derive(Debug, Clone)]
+pub(crate) struct Views {
+    messages: mpsc::Sender<Message>,
+    state: watch::Receiver<ViewsState>,
+}
+
+impl Views {
+    /// Starts the thread, which creates the engine and folds the log into it. The thread ends when
+    /// the last `Views` is dropped.
+    pub(crate) fn start(
+        (log, kept): (Box<dyn LogReader>, SnapshotFile),
+        make: impl FnOnce() -> Result<Engine, ServeError> + Send + 'static,
+    ) -> Result<(Self, thread::JoinHandle<()>), ServeError> {
+        let (messages, received) = mpsc::channel();
+        let (sender, state) = watch::channel(ViewsState::default());
+        let (alive, begun) = mpsc::channel::<()>();
+        let (refused, refusal) = mpsc::channel();
+        let run = move || {
+            let engine = match make() {
+                Ok(engine) => engine,
+                Err(error) => {
+                    let _ = refused.send(error);
+                    return;
+                }
+            };
+            drop(refused);
+            let folding = Folding::start(engine, (log, kept), sender);
+            drop(alive);
+            folding.run(&received);
+        };
+        let thread = thread::Builder::new().name("views".into()).spawn(run);
+        let thread = thread.map_err(|error| LogError::Other(error.into()))?;
+        if let Ok(error) = refusal.recv() {
+            return Err(error);
+        }
+        // Nothing is sent here. The channel closes when the views are current.
+        let _ = begun.recv_timeout(START_TIMEOUT);
+        Ok((Self { messages, state }, thread))
+    }
+
+    /// Runs a closure on the engine, which must end with its playhead at the head. After a restart,
+    /// this waits until the engine has all events of the log.
+    pub(crate) async fn run<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut Engine) -> T + Send + 'static,
+    ) -> Result<T, Stopped> {
+        self.send(Message::Run, task).await
+    }
+
+    /// Runs a closure that reads only the latest rows. This never waits for the log, so the engine
+    /// may lack earlier events. To read the past, explain a row, define views or subscribe, use
+    /// [`Views::run`].
+    pub(crate) async fn run_on_latest<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut Engine) -> T + Send + 'static,
+    ) -> Result<T, Stopped> {
+        self.send(Message::RunOnLatest, task).await
+    }
+
+    async fn send<T: Send + 'static>(
+        &self,
+        message: fn(Task) -> Message,
+        task: impl FnOnce(&mut Engine) -> T + Send + 'static,
+    ) -> Result<T, Stopped> {
+        let (answer, answered) = oneshot::channel();
+        let task = Box::new(move |engine: &mut Engine| {
+            // The client may have hung up.
+            let _ = answer.send(task(engine));
+        });
+        self.messages.send(message(task)).map_err(|_| Stopped)?;
+        answered.await.map_err(|_| Stopped)
+    }
+
+    /// Runs a closure on the engine without waiting for it.
+    pub(crate) fn run_detached(&self, task: impl FnOnce(&mut Engine) + Send + 'static) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(Message::Run(Box::new(task)));
+    }
+
+    /// Queues a commit to be folded.
+    pub(crate) fn fold(&self, commit: &Arc<Commit>) {
+        let waiting = commit.last().get().saturating_sub(self.state.borrow().position.get());
+        let message = if waiting <= MAX_WAITING_EVENTS {
+            Message::Commit(Arc::clone(commit))
+        } else {
+            Message::MoreInLog
+        };
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(message);
+    }
+
+    /// Returns the current progress.
+    pub(crate) fn state(&self) -> ViewsState {
+        self.state.borrow().clone()
+    }
+
+    /// Returns a receiver that changes with [`Views::state`].
+    pub(crate) fn states(&self) -> watch::Receiver<ViewsState> {
+        let mut states = self.state.clone();
+        // Otherwise the first wait for a change would end at once.
+        states.mark_unchanged();
+        states
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,157 @@
+//! The thread of the views: folds commits, and runs tasks in between.
+//!
+//! A node that starts reads its views from a file ([`SnapshotFile`]) and folds only the events
+//! after it, so it can answer at once. To show the past, the engine needs all events. A second
+//! engine therefore folds the whole log in small steps, and replaces the first one when it has
+//! caught up.
+
+use std::sync::mpsc::{Receiver, RecvError, TryRecvError};
+use std::time::{Duration, Instant};
+
+use everview_core::Engine;
+use tokio::sync::watch;
+
+use super::log_engine::LogEngine;
+use super::{Message, SnapshotFile, Task, ViewsState};
+use crate::command_line::eprint_line;
+use crate::log::LogReader;
+
+/// How many events are read from the log at a time, without tasks in between.
+const PAGE_EVENTS: usize = 16_384;
+
+/// How many events are folded in a step between tasks.
+const STEP_EVENTS: usize = 4_096;
+
+/// After running tasks for this long, the next step is folded even if more tasks are waiting.
+const MAX_TASK_TIME: Duration = Duration::from_millis(20);
+
+/// The state of the thread.
+pub(super) struct Folding {
+    /// The engine that answers.
+    current: LogEngine,
+    /// An engine with all events, while it catches up.
+    whole: Option<LogEngine>,
+    /// Tasks that need all events, until `whole` has them.
+    waiting: Vec<Task>,
+    log: Box<dyn LogReader>,
+    kept: SnapshotFile,
+    state: watch::Sender<ViewsState>,
+}
+
+impl Folding {
+    /// Folds the log to its end, then returns the state for [`Folding::run`].
+    pub(super) fn start(
+        engine: Engine,
+        (log, kept): (Box<dyn LogReader>, SnapshotFile),
+        state: watch::Sender<ViewsState>,
+    ) -> Self {
+        let (mut current, mut kept) = (LogEngine::new(engine), kept);
+        let empty = current.engine.clone();
+        let whole = kept.restore(&mut current.engine).then(|| LogEngine::new(empty));
+        let mut folding = Self { current, whole, waiting: Vec::new(), log, kept, state };
+        folding.read_log();
+        folding.state.send_modify(|state| state.is_current = state.failure.is_none());
+        folding
+    }
+
+    /// Folds the log to its end, unless the views have failed.
+    fn read_log(&mut self) {
+        while self.state.borrow().failure.is_none() {
+            self.publish_state();
+            match self.current.read(&mut *self.log, PAGE_EVENTS) {
+                Ok(true) => {}
+                Ok(false) => break,
+                Err(problem) => self.fail(problem),
+            }
+        }
+    }
+
+    /// Handles messages until the last `Views` is dropped, then stores the views for the next
+    /// start.
+    pub(super) fn run(mut self, messages: &Receiver<Message>) {
+        let mut turn = Instant::now();
+        loop {
+            self.publish_state();
+            let has_work = self.whole.is_some() || self.current.engine.building().is_some();
+            let message = if !has_work {
+                messages.recv().map_err(|RecvError| TryRecvError::Disconnected)
+            } else if turn.elapsed() < MAX_TASK_TIME {
+                messages.try_recv()
+            } else {
+                Err(TryRecvError::Empty)
+            };
+            match message {
+                Ok(Message::Run(task)) if self.whole.is_some() => self.waiting.push(task),
+                Ok(Message::Run(task) | Message::RunOnLatest(task)) => {
+                    task(&mut self.current.engine);
+                }
+                Ok(Message::Commit(commit)) => {
+                    // After a failure the views stay at their position.
+                    if self.state.borrow().failure.is_none() {
+                        let spans = commit.spans.begin_below("fold");
+                        let taken = self.current.take(&commit);
+                        spans.end();
+                        taken.unwrap_or_else(|problem| self.fail(problem));
+                        self.kept.write_if_due(&mut self.current.engine);
+                    }
+                }
+                Ok(Message::MoreInLog) => self.read_log(),
+                Err(TryRecvError::Empty) => {
+                    self.work();
+                    turn = Instant::now();
+                }
+                Err(TryRecvError::Disconnected) => break,
+            }
+        }
+        self.kept.write_for_next_start(&mut self.current.engine);
+    }
+
+    /// Folds the next step of the log, or of new definitions.
+    fn work(&mut self) {
+        let Some(whole) = &mut self.whole else {
+            self.current.engine.build(STEP_EVENTS);
+            return;
+        };
+        // The log may have events whose commits are still queued. The second engine must not get
+        // ahead of the first one.
+        let left = self.current.engine.head().get().saturating_sub(whole.engine.head().get());
+        let most = usize::try_from(left).map_or(STEP_EVENTS, |left| left.min(STEP_EVENTS));
+        match whole.read(&mut *self.log, most) {
+            Ok(true) => return,
+            Ok(false) => {
+                if let Some(whole) = self.whole.take() {
+                    self.take_over(whole);
+                }
+            }
+            Err(problem) => {
+                self.whole = None;
+                self.fail(problem);
+            }
+        }
+        for task in self.waiting.drain(..) {
+            task(&mut self.current.engine);
+        }
+    }
+
+    /// Replaces the engine that answers by the one that has all events.
+    fn take_over(&mut self, whole: LogEngine) {
+        let (kept, folded) = (self.current.engine.digest(), whole.engine.digest());
+        if kept != folded {
+            eprint_line("everview: the stored views did not match the log and were rebuilt");
+        }
+        self.current.engine.go_on_as(whole.engine);
+    }
+
+    fn fail(&mut self, problem: String) {
+        self.state.send_modify(|state| state.failure = Some(problem));
+    }
+
+    fn publish_state(&self) {
+        let now = (self.current.engine.position(), self.current.engine.building());
+        self.state.send_if_modified(|state| {
+            let before = (state.position, state.building);
+            (state.position, state.building) = now;
+            before != now
+        });
+    }
+}

@@ -1,0 +1,69 @@
+//! An engine that folds the events of a log.
+
+use everview_core::{Engine, Epoch, Format, Limits, Mapping, Position, Reader};
+
+use crate::feed::Commit;
+use crate::log::LogReader;
+
+/// An engine, and the reader that parses events for it.
+pub(super) struct LogEngine {
+    pub(super) engine: Engine,
+    reader: Reader,
+}
+
+impl LogEngine {
+    /// Creates a wrapper around an engine.
+    pub(super) fn new(engine: Engine) -> Self {
+        // The log already dropped repeated events, and it has no sequence numbers.
+        let mapping = Mapping { sequence: None, ..Mapping::cloud_events() };
+        let limits = Limits { input_bytes: u64::MAX, ..engine.limits() };
+        let reader = Reader::new(Format::Ndjson, &mapping, "log", limits);
+        let reader = reader.unwrap_or_else(|error| unreachable!("the mapping is ours: {error}"));
+        Self { engine, reader }
+    }
+
+    /// Folds up to `most` of the next events in the log. Returns false if there were none.
+    ///
+    /// # Errors
+    ///
+    /// Why the views cannot go on.
+    pub(super) fn read(&mut self, log: &mut dyn LogReader, most: usize) -> Result<bool, String> {
+        let records = log
+            .read(self.engine.head(), most)
+            .map_err(|error| format!("the views cannot read the log: {error}"))?;
+        let Some(last) = records.last().map(|record| record.position) else { return Ok(false) };
+        for stretch in records.chunk_by(|a, b| a.epoch == b.epoch) {
+            let lines = stretch.iter().flat_map(|record| [record.json.as_str(), "\n"]);
+            self.receive(stretch[0].epoch, lines.collect::<String>().as_bytes());
+        }
+        self.arrive(last).map(|()| true)
+    }
+
+    /// Folds the events of a commit that the engine lacks.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogEngine::read`].
+    pub(super) fn take(&mut self, commit: &Commit) -> Result<(), String> {
+        self.receive(commit.epoch(), &commit.lines_after(self.engine.head()));
+        self.arrive(commit.last().max(self.engine.head()))
+    }
+
+    fn receive(&mut self, epoch: Epoch, lines: &[u8]) {
+        self.engine.receive_in(epoch, &mut self.reader, lines);
+    }
+
+    /// Moves the playhead to the last event. It must be at `last`, since the engine may not refuse
+    /// an event that the log accepted.
+    fn arrive(&mut self, last: Position) -> Result<(), String> {
+        let head = self.engine.head();
+        self.engine.seek(head);
+        if head == last {
+            return Ok(());
+        }
+        let refused = self.engine.intake().refusals.last();
+        let refused = refused.map(|refused| refused.reason.to_string());
+        let refused = refused.unwrap_or_else(|| "it was dropped as a repeated event".into());
+        Err(format!("the views refused an event up to {last}: {refused}"))
+    }
+}

@@ -1,0 +1,256 @@
+//! Decides commands from the events of their streams.
+//!
+//! The receipt of a command is written with its events. A repeated idempotency key therefore gets
+//! the first answer for as long as the log exists, also if that was a rejection.
+
+use std::borrow::Cow;
+use std::cell::{OnceCell, RefCell};
+
+use everview_core::command::{Command, EventStore, Outcome, Receipt, StoreError};
+use everview_core::json::Json;
+use everview_core::{AppendError, Epoch, Event, NewEvent, Position};
+use serde::{Deserialize, Serialize};
+
+use super::group::Group;
+use super::{WriteError, WriterThread};
+use crate::clock;
+use crate::log::{EventLog, LogError, LogReader, Record};
+
+/// How many events of a stream are read at a time.
+const PAGE: usize = 1_000;
+
+impl WriterThread {
+    /// Decides a command, and adds its events and its receipt to a group.
+    pub(super) fn decide(
+        &mut self,
+        group: &mut Group,
+        command: &Command,
+    ) -> Result<Outcome, WriteError> {
+        let Self { bus, log, reader, .. } = self;
+        let (start, epoch) = (group.savepoint(), log.history().epoch());
+        let log_and_group =
+            LogAndGroup { log: log.as_mut(), reader: reader.as_mut(), group: &mut *group };
+        let mut store = Store {
+            log_and_group: log_and_group.into(),
+            streams: ReadStreams::default(),
+            failure: RefCell::default(),
+        };
+        let outcome = bus.dispatch(&mut store, epoch, clock::now(), command);
+        let failure = store.failure.take();
+        match failure {
+            // The command was decided without some events or receipts, so neither its events nor its
+            // receipt may be written.
+            Some(error) => {
+                group.roll_back(start);
+                Err(error.into())
+            }
+            None => Ok(outcome?),
+        }
+    }
+}
+
+/// The log, and the group that will be appended to it.
+struct LogAndGroup<'a> {
+    log: &'a mut dyn EventLog,
+    reader: &'a mut dyn LogReader,
+    group: &'a mut Group,
+}
+
+impl LogAndGroup<'_> {
+    /// Returns the events of a stream, in the log and in the group.
+    fn stream(&mut self, stream: &str) -> Result<Vec<StreamEvent>, LogError> {
+        let (mut known, mut last) = (Vec::new(), Position::START);
+        loop {
+            let records = self.reader.stream(stream, last, PAGE)?;
+            let Some(latest) = records.last() else { break };
+            last = latest.position;
+            for Record { position, epoch, version, json } in records {
+                let event = NewEvent::from_json(&json)
+                    .map_err(|error| LogError::Damaged { position, detail: error.to_string() })?;
+                known.push(StreamEvent { position, epoch, version, event, json });
+            }
+        }
+        let epoch = self.log.history().epoch();
+        known.extend(self.group.stream(stream).map(|(position, draft)| {
+            let (event, json) = (draft.event.clone(), draft.json.clone());
+            StreamEvent { position, epoch, version: draft.version, event, json }
+        }));
+        Ok(known)
+    }
+}
+
+/// An event that was read for a decision.
+struct StreamEvent {
+    position: Position,
+    epoch: Epoch,
+    version: u64,
+    event: NewEvent,
+    json: String,
+}
+
+impl StreamEvent {
+    fn as_event(&self) -> Event<'_> {
+        let NewEvent { id, source, event_type, subject, time, data } = &self.event;
+        Event {
+            position: self.position,
+            epoch: self.epoch,
+            version: self.version,
+            id: Cow::Borrowed(id),
+            source,
+            event_type,
+            subject,
+            time: *time,
+            data: Cow::Borrowed(data),
+            raw: Cow::Borrowed(&self.json),
+        }
+    }
+}
+
+/// The streams that were read for a decision. Deciders borrow events from it, so it only grows.
+#[derive(Default)]
+struct ReadStreams(OnceCell<Box<(Vec<StreamEvent>, ReadStreams)>>);
+
+impl ReadStreams {
+    fn add(&self, events: Vec<StreamEvent>) -> &[StreamEvent] {
+        let mut last = self;
+        while let Some(read) = last.0.get() {
+            last = &read.1;
+        }
+        &last.0.get_or_init(|| Box::new((events, Self::default()))).0
+    }
+}
+
+/// The log as the command bus reads and writes it.
+struct Store<'a> {
+    log_and_group: RefCell<LogAndGroup<'a>>,
+    streams: ReadStreams,
+    /// The first error while reading. Nothing that was decided after it may be written.
+    failure: RefCell<Option<LogError>>,
+}
+
+impl Store<'_> {
+    fn read<T>(&self, read: impl FnOnce(&mut LogAndGroup<'_>) -> Result<T, LogError>) -> Option<T> {
+        read(&mut self.log_and_group.borrow_mut())
+            .map_err(|error| {
+                self.failure.borrow_mut().get_or_insert(error);
+            })
+            .ok()
+    }
+
+    fn check(&mut self, event: &NewEvent) -> Result<(), AppendError> {
+        let NewEvent { source, id, data, .. } = event;
+        if self.has_event(source, id) {
+            return Err(AppendError::Duplicate { source_name: source.clone(), id: id.clone() });
+        }
+        let parsed = Json::parse(data).map(|_| ());
+        parsed.map_err(|error| AppendError::InvalidData { id: id.clone(), error })
+    }
+}
+
+impl EventStore for Store<'_> {
+    fn version(&self, stream: &str) -> u64 {
+        let version = self.read(|LogAndGroup { log, group, .. }| group.version(stream, &mut **log));
+        version.unwrap_or_default()
+    }
+
+    fn stream(&self, stream: &str) -> Vec<Event<'_>> {
+        let known = self.read(|log_and_group| log_and_group.stream(stream)).unwrap_or_default();
+        self.streams.add(known).iter().map(StreamEvent::as_event).collect()
+    }
+
+    fn append_all(
+        &mut self,
+        _epoch: Epoch,
+        expected_version: u64,
+        events: &[NewEvent],
+    ) -> Result<Vec<Position>, StoreError> {
+        self.check_version(expected_version, events)?;
+        let start = self.log_and_group.get_mut().group.savepoint();
+        let mut positions = Vec::with_capacity(events.len());
+        for (version, event) in (expected_version + 1..).zip(events) {
+            let checked = self.check(event);
+            let group = &mut *self.log_and_group.get_mut().group;
+            if let Err(error) = checked {
+                group.roll_back(start);
+                return Err(error.into());
+            }
+            // Each event is stored as one line. Outside of strings, JSON may have a space for a
+            // line end.
+            let json = event.to_json().replace(['\n', '\r'], " ");
+            positions.push(group.add(event.clone(), json, version));
+        }
+        Ok(positions)
+    }
+
+    fn has_event(&mut self, source: &str, id: &str) -> bool {
+        let is_there = self.read(|LogAndGroup { log, group, .. }| {
+            Ok(group.find(source, id).is_some() || log.find(source, id)?.is_some())
+        });
+        is_there.unwrap_or_default()
+    }
+
+    fn receipt(&self, key: &str) -> Option<Receipt> {
+        self.read(|LogAndGroup { log, group, .. }| {
+            let answer = match group.remembered(key) {
+                Some(answer) => Some(answer.to_owned()),
+                None => log.answer(key)?,
+            };
+            answer.map(|answer| StoredReceipt::read(key, &answer)).transpose()
+        })
+        .flatten()
+    }
+
+    fn keep_receipt(&mut self, receipt: Receipt) -> Option<Receipt> {
+        let Ok(answer) = serde_json::to_string(&StoredReceipt::new(&receipt)) else {
+            return Some(receipt);
+        };
+        self.log_and_group.get_mut().group.remember(receipt.key.to_string(), answer);
+        None
+    }
+}
+
+/// A receipt as the log stores it.
+#[derive(Serialize, Deserialize)]
+struct StoredReceipt {
+    command: u64,
+    /// The positions of the events, and the version of the stream after them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    accepted: Option<(Vec<u64>, u64)>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    rejected: Option<String>,
+    /// The position and epoch of the last event in the stream.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    last: Option<(u64, u64)>,
+}
+
+impl StoredReceipt {
+    fn new(receipt: &Receipt) -> Self {
+        let (accepted, rejected) = match &receipt.outcome {
+            Outcome::Accepted { positions, version } => {
+                let positions = positions.iter().map(|position| position.get()).collect();
+                (Some((positions, *version)), None)
+            }
+            Outcome::Rejected(reason) => (None, Some(reason.clone())),
+        };
+        let last = receipt.last.map(|(position, epoch)| (position.get(), epoch.get()));
+        Self { command: receipt.command, accepted, rejected, last }
+    }
+
+    fn read(key: &str, answer: &str) -> Result<Receipt, LogError> {
+        let corrupt = |detail: String| LogError::Corrupt {
+            detail: format!("the answer to the command `{key}` cannot be read: {detail}"),
+        };
+        let stub: Self =
+            serde_json::from_str(answer).map_err(|error| corrupt(error.to_string()))?;
+        let outcome = match (stub.accepted, stub.rejected) {
+            (Some((positions, version)), None) => {
+                let positions = positions.into_iter().map(Position::new).collect();
+                Outcome::Accepted { positions, version }
+            }
+            (None, Some(reason)) => Outcome::Rejected(reason),
+            _ => return Err(corrupt("it is neither accepted nor rejected".into())),
+        };
+        let last = stub.last.map(|(position, epoch)| (Position::new(position), Epoch::new(epoch)));
+        Ok(Receipt::new(key, stub.command, outcome, last))
+    }
+}

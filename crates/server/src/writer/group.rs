@@ -1,0 +1,164 @@
+//! A group of requests that are written together.
+
+use std::collections::HashMap;
+
+use everview_core::{NewEvent, Position};
+
+use super::{Answer, WriteError};
+use crate::log::{Draft, EventLog, LogError, Remembered};
+use crate::traces::Spans;
+
+/// The events and answers to write, and the requests that wait for them.
+pub(super) struct Group {
+    /// The last event of the log.
+    after: Position,
+    drafts: Vec<Draft>,
+    answers: Vec<Remembered>,
+    /// The index of each draft by its source and id.
+    names: HashMap<(String, String), usize>,
+    /// The number of events in each stream that was looked up, with those of the group.
+    versions: HashMap<String, u64>,
+    replies: Replies,
+    /// A trace span for each request.
+    pub(super) spans: Spans,
+}
+
+/// How many events and answers a group had before a request.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Savepoint {
+    drafts: usize,
+    answers: usize,
+}
+
+/// The parts of a group that are needed after writing it.
+pub(super) struct GroupParts {
+    pub(super) events: Vec<Draft>,
+    pub(super) replies: Replies,
+    pub(super) spans: Spans,
+}
+
+/// The replies to send when the group is written or refused.
+#[derive(Default)]
+pub(super) struct Replies(Vec<Reply>);
+
+/// Sends one reply.
+type Reply = Box<dyn FnOnce(Result<(), WriteError>)>;
+
+impl Replies {
+    /// Sends all replies. An error of the log replaces the answer of each request.
+    pub(super) fn answer(self, written: &Result<(), WriteError>) {
+        for answer in self.0 {
+            answer(written.clone());
+        }
+    }
+}
+
+impl Group {
+    /// Creates an empty group that follows the event at `after`.
+    pub(super) fn new(after: Position) -> Self {
+        Self {
+            after,
+            drafts: Vec::new(),
+            answers: Vec::new(),
+            names: HashMap::new(),
+            versions: HashMap::new(),
+            replies: Replies::default(),
+            spans: Spans::default(),
+        }
+    }
+
+    /// Returns the number of events.
+    pub(super) fn len(&self) -> usize {
+        self.drafts.len()
+    }
+
+    /// Returns a savepoint, to take back what a request adds from here on.
+    pub(super) const fn savepoint(&self) -> Savepoint {
+        Savepoint { drafts: self.drafts.len(), answers: self.answers.len() }
+    }
+
+    /// Returns the events and the answers to write.
+    pub(super) fn content(&self) -> (&[Draft], &[Remembered]) {
+        (&self.drafts, &self.answers)
+    }
+
+    /// Returns the position that the draft with this index will have.
+    pub(super) fn position(&self, index: usize) -> Position {
+        Position::new(self.after.get() + 1 + index as u64)
+    }
+
+    /// Returns the events of a stream in this group, with their positions.
+    pub(super) fn stream(&self, stream: &str) -> impl Iterator<Item = (Position, &Draft)> {
+        let drafts = self.drafts.iter().enumerate();
+        drafts
+            .filter(move |(_, draft)| draft.event.subject == stream)
+            .map(|(index, draft)| (self.position(index), draft))
+    }
+
+    /// Returns the number of events in a stream, with those of this group.
+    pub(super) fn version(
+        &mut self,
+        stream: &str,
+        log: &mut dyn EventLog,
+    ) -> Result<u64, LogError> {
+        if let Some(version) = self.versions.get(stream) {
+            return Ok(*version);
+        }
+        let version = log.version(stream)?;
+        self.versions.insert(stream.to_owned(), version);
+        Ok(version)
+    }
+
+    /// Returns the event of this group that has a source and id.
+    pub(super) fn find(&self, source: &str, id: &str) -> Option<(Position, &NewEvent)> {
+        let index = *self.names.get(&(source.to_owned(), id.to_owned()))?;
+        Some((self.position(index), &self.drafts[index].event))
+    }
+
+    /// Adds an event and returns its position. `version` is its number in its stream.
+    pub(super) fn add(&mut self, event: NewEvent, json: String, version: u64) -> Position {
+        self.versions.insert(event.subject.clone(), version);
+        let index = self.drafts.len();
+        self.names.insert((event.source.clone(), event.id.clone()), index);
+        self.drafts.push(Draft { event, json, version });
+        self.position(index)
+    }
+
+    /// Removes the events and answers that were added after a savepoint.
+    pub(super) fn roll_back(&mut self, savepoint: Savepoint) {
+        self.answers.truncate(savepoint.answers);
+        for Draft { event, version, .. } in self.drafts.drain(savepoint.drafts..).rev() {
+            self.versions.insert(event.subject, version - 1);
+            self.names.remove(&(event.source, event.id));
+        }
+    }
+
+    /// Returns the answer that this group stores for an idempotency key.
+    pub(super) fn remembered(&self, key: &str) -> Option<&str> {
+        let same = self.answers.iter().find(|remembered| remembered.key == key);
+        same.map(|remembered| remembered.answer.as_str())
+    }
+
+    /// Adds an answer to store for an idempotency key.
+    pub(super) fn remember(&mut self, key: String, answer: String) {
+        self.answers.push(Remembered { key, answer });
+    }
+
+    /// Sends a result when the group is written. A refusal waits too, because it may depend on
+    /// events that are not written yet.
+    pub(super) fn answer_later<T: 'static>(
+        &mut self,
+        result: Result<T, WriteError>,
+        answer: Answer<T>,
+    ) {
+        self.replies.0.push(Box::new(move |written| {
+            // The client may have hung up.
+            let _ = answer.send(written.and(result));
+        }));
+    }
+
+    /// Returns what is needed after the group was written or refused.
+    pub(super) fn into_parts(self) -> GroupParts {
+        GroupParts { events: self.drafts, replies: self.replies, spans: self.spans }
+    }
+}

@@ -1,0 +1,145 @@
+//! Files that are not written for Everview, such as logs and exports.
+
+use std::path::PathBuf;
+
+use serde_json::json;
+
+use crate::{Run, replay, replay_of, written};
+
+/// Writes the definition of a view that works for any events.
+fn streams() -> PathBuf {
+    written(
+        "streams.toml",
+        b"[views.streams]\nkey = \"subject\"\n[views.streams.on.\"*\"]\nset = { last = \"type\" }\nadd = { events = \"1\" }\n",
+    )
+}
+
+fn event(id: u32, event_type: &str, more: &str) -> String {
+    format!(
+        "{{\"specversion\":\"1.0\",\"id\":\"{id}\",\"source\":\"/shop\",\"type\":\"{event_type}\",\"subject\":\"o-1\"{more}}}\n"
+    )
+}
+
+#[track_caller]
+fn check_errors(run: &Run, code: i32, parts: &[&str]) {
+    assert_eq!(run.code, code, "{}", run.err);
+    for part in parts {
+        assert!(run.err.contains(part), "expected `{part}` in:\n{}", run.err);
+    }
+}
+
+#[test]
+fn an_ordinary_file_gives_no_warnings() {
+    let file = written("quiet.ndjson", (event(1, "Placed", "") + &event(2, "Paid", "")).as_bytes());
+    let run = replay(&file, &streams(), &[]);
+    assert_eq!(run.rows("streams"), json!([{"subject": "o-1", "last": "Paid", "events": 2}]));
+    assert_eq!((run.code, run.err.lines().count()), (0, 1), "{}", run.err);
+}
+
+#[test]
+fn an_html_page_is_refused() {
+    let file = written("page.ndjson", b"<!DOCTYPE html>\n<html>Sign in</html>\n");
+    let run = replay(&file, &streams(), &[]);
+    check_errors(&run, 1, &["page.ndjson: ", "HTML"]);
+    assert_eq!(run.out, "");
+}
+
+#[test]
+fn equal_records_in_different_files_are_all_counted() {
+    let line =
+        |user: &str| format!("{{\"source\":\"web\",\"event\":\"login\",\"user\":\"{user}\"}}\n");
+    let monday = written("monday.ndjson", (line("ada") + &line("ada")).as_bytes());
+    let tuesday = written("tuesday.ndjson", (line("ada") + &line("ben")).as_bytes());
+    let maps = ["--map", "source=source", "--map", "type=event", "--map", "subject=user"];
+    let run = replay_of(&[&monday, &tuesday], &streams(), &maps, b"");
+    assert_eq!(
+        run.rows("streams"),
+        json!([
+            {"subject": "ada", "last": "login", "events": 3},
+            {"subject": "ben", "last": "login", "events": 1},
+        ])
+    );
+    check_errors(&run, 0, &[]);
+}
+
+#[test]
+fn a_file_that_is_newest_first_is_reported_and_can_be_sorted() {
+    let at = |day: u32| format!(",\"time\":\"2026-01-0{day}T10:00:00Z\"");
+    let lines =
+        event(3, "Shipped", &at(3)) + &event(2, "Paid", &at(2)) + &event(1, "Placed", &at(1));
+    let file = written("newest-first.ndjson", lines.as_bytes());
+    let run = replay(&file, &streams(), &[]);
+    assert_eq!(run.rows("streams")[0]["last"], "Placed");
+    check_errors(&run, 0, &["2 events are earlier", "the first at #2", "--by-time"]);
+    let run = replay(&file, &streams(), &["--by-time"]);
+    assert_eq!(run.rows("streams")[0]["last"], "Shipped");
+    assert_eq!(run.err.lines().count(), 1, "{}", run.err);
+}
+
+#[test]
+fn a_name_that_no_event_has_is_reported_with_a_similar_one() {
+    let file =
+        written("prices.ndjson", event(1, "order_placed", ",\"data\":{\"price\":7}").as_bytes());
+    let views = written(
+        "prise.toml",
+        b"[views.a]\nkey = \"subject\"\n[views.a.on.OrderPlaced]\nset = { x = \"1\" }\n[views.b]\nkey = \"subject\"\n[views.b.on.\"*\"]\nadd = { total = \"data.prise\" }\n",
+    );
+    let run = replay(&file, &views, &[]);
+    check_errors(&run, 0, &["no event has `OrderPlaced`; there is `order_placed`"]);
+    check_errors(&run, 0, &["on.*.add.total: no event has `data.prise`; there is `data.price`"]);
+}
+
+#[test]
+fn an_event_type_that_is_nearly_a_defined_one_is_reported() {
+    let views = written(
+        "placed.toml",
+        b"[views.v]\nkey = \"subject\"\n[views.v.on.OrderPlaced]\nadd = { n = \"1\" }\n[views.v.on.OrderPaid]\nadd = { n = \"1\" }\n",
+    );
+    let lines = event(1, "OrderPlaced", "") + &event(2, "Order placed", "");
+    let run = replay(&written("otherwise.ndjson", lines.as_bytes()), &views, &[]);
+    check_errors(
+        &run,
+        0,
+        &["an event is left out that is a `Order placed`; there is `OrderPlaced`"],
+    );
+    // `OrderPaid` is not reported, because no event has a similar type.
+    assert_eq!(run.err.lines().count(), 2, "{}", run.err);
+}
+
+#[test]
+fn an_extension_attribute_is_read_in_a_view() {
+    let file = written("tenants.ndjson", event(1, "Placed", ",\"tenantid\":\"t-9\"").as_bytes());
+    for name in ["tenantid", "extension.tenantid"] {
+        let views = format!(
+            "[views.v]\nkey = \"subject\"\n[views.v.on.\"*\"]\nset = {{ tenant = \"{name}\" }}\n"
+        );
+        let run = replay(&file, &written("tenants.toml", views.as_bytes()), &[]);
+        assert_eq!(run.rows("v")[0]["tenant"], "t-9", "{}", run.err);
+    }
+}
+
+#[test]
+fn a_name_that_needs_quotes_is_refused_with_the_quoted_name() {
+    let file = written("one.ndjson", event(1, "Placed", "").as_bytes());
+    for (name, views, problem) in [
+        (
+            "dots.toml",
+            "[views.v]\nkey = \"subject\"\n[views.v.on.com.shop.placed]\nset = { a = \"1\" }\n",
+            "on.\"com.shop.placed\"",
+        ),
+        (
+            "hyphen.toml",
+            "[views.v]\nkey = \"subject\"\n[views.v.on.Placed]\nset = { a = \"data.order-id\" }\n",
+            "data.\"order-id\"",
+        ),
+    ] {
+        check_errors(&replay(&file, &written(name, views.as_bytes()), &[]), 3, &[name, problem]);
+    }
+}
+
+#[test]
+fn a_file_that_is_nearly_cloudevents_asks_for_a_mapping() {
+    let lines = b"{\"id\":\"1\",\"source\":\"shop\",\"type\":\"Placed\",\"timestamp\":\"2026-01-01T10:00:00Z\",\"payload\":{\"total\":1}}\n";
+    let run = replay(&written("nearly.ndjson", lines), &streams(), &[]);
+    check_errors(&run, 2, &["--map time=timestamp", "--map data=payload"]);
+}

@@ -1,0 +1,297 @@
+//! TLS, API keys and rates.
+
+use std::fs;
+use std::io::{Read as _, Write as _};
+use std::net::{SocketAddr, TcpStream};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use everview_server::{ServeError, Server};
+use serde_json::Value;
+use tokio_rustls::rustls::pki_types::pem::PemObject as _;
+use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
+use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
+
+use super::{Node, event};
+
+/// Runs the command in a folder. Returns its standard output.
+fn everview(folder: &Path, arguments: &[&str]) -> String {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_everview"));
+    let output = command.current_dir(folder).args(arguments).output().unwrap();
+    assert!(output.status.success(), "{arguments:?}: {output:?}");
+    String::from_utf8(output.stdout).unwrap().trim().to_owned()
+}
+
+/// A node with an access file, which is in its folder.
+struct GuardedNode(Node);
+
+impl GuardedNode {
+    fn start(rules: &str) -> Self {
+        let mut node = Node::without_definitions();
+        node.running.take().unwrap().stop();
+        let file = node.folder.path().join("access.toml");
+        fs::write(&file, rules).unwrap();
+        let server = Server::new(node.folder.path()).listen(([127, 0, 0, 1], 0).into());
+        node.running = Some(server.access(&file).start().unwrap());
+        Self(node)
+    }
+
+    /// Makes a key, and waits until the node knows it.
+    fn key(&self, arguments: &[&str]) -> String {
+        let key = everview(self.0.folder.path(), &[&["key"], arguments].concat());
+        let start = Instant::now();
+        while self.send("GET", "/healthz?", &key).0 != 200
+            || self.send("GET", "/events", &key).1["code"] == "identity-unknown"
+        {
+            assert!(start.elapsed() < Duration::from_secs(10));
+            std::thread::sleep(Duration::from_millis(50));
+        }
+        key
+    }
+
+    /// Sends a request with a key, and an event as its body. Returns the status and the body.
+    fn send(&self, method: &str, path: &str, key: &str) -> (u16, Value) {
+        let address = self.0.address(path);
+        let bearer = format!("Bearer {key}");
+        let agent = &self.0.agent;
+        let response = if method == "GET" {
+            agent.get(address).header("authorization", bearer).call()
+        } else {
+            let request = if method == "PUT" { agent.put(address) } else { agent.post(address) };
+            let request = request.header("authorization", bearer).content_type("application/json");
+            request.send(event("1", "Noted", "{}").as_str())
+        };
+        let mut response = response.unwrap();
+        let body = response.body_mut().read_to_vec().unwrap();
+        (response.status().as_u16(), serde_json::from_slice(&body).unwrap_or_default())
+    }
+}
+
+#[test]
+fn every_address_needs_a_key_with_the_right_role() {
+    let node = GuardedNode::start("");
+    let [viewer, writer, operator] =
+        ["viewer", "writer", "operator"].map(|role| node.key(&[role, "--role", role]));
+    let (status, document) = node.send("GET", "/openapi.json", &viewer);
+    assert_eq!(status, 200);
+    for (path, item) in document["paths"].as_object().unwrap() {
+        let address =
+            path.replace("{stream}", "o-1").replace("{view}", "none").replace("{type}", "None");
+        for method in ["GET", "POST", "PUT"] {
+            if item.get(method.to_lowercase()).is_none() {
+                continue;
+            }
+            let status = |key: &str| node.send(method, &address, key).0;
+            if matches!(&**path, "/healthz" | "/readyz") {
+                assert_eq!(status("none"), 200, "{path}");
+                continue;
+            }
+            assert_eq!(status("none"), 401, "{method} {path}");
+            let operates = method == "PUT" || path == "/metrics";
+            let expected = [method != "GET" || operates, operates, false];
+            let refused = [&viewer, &writer, &operator].map(|key| status(key) == 403);
+            assert_eq!(refused, expected, "{method} {path}");
+        }
+    }
+}
+
+#[test]
+fn a_key_for_some_streams_and_views_opens_nothing_else() {
+    let node = GuardedNode::start("");
+    let key = node.key(&["ann", "--role", "writer", "--stream", "o-*", "--view", "streams"]);
+    let status = |method, path| node.send(method, path, &key).0;
+    assert_eq!(status("POST", "/streams/o-1/events"), 201);
+    assert_eq!(status("GET", "/streams/o-1/events"), 200);
+    assert_eq!(status("GET", "/views/streams"), 200);
+    for path in ["/streams/stock/events", "/views/events_by_type", "/events", "/views", "/snapshot"]
+    {
+        let (status, problem) = node.send("GET", path, &key);
+        assert_eq!(status, 403, "{path}");
+        let detail = problem["detail"].as_str().unwrap();
+        assert_eq!(detail, "`ann` may use only /streams/o-*/events, /views/streams");
+    }
+}
+
+#[test]
+fn a_stream_of_events_ends_soon_after_its_key_is_deleted() {
+    let node = GuardedNode::start("");
+    let key = node.key(&["ann", "--role", "viewer"]);
+    let request = node.0.agent.get(node.0.address("/events")).header("accept", "text/event-stream");
+    let request = request.header("authorization", format!("Bearer {key}"));
+    let mut events = request.call().unwrap().into_body().into_reader();
+    events.read_exact(&mut [0; 10]).unwrap();
+
+    let deleted = Instant::now();
+    fs::write(node.0.folder.path().join("access.toml"), "# nobody").unwrap();
+    std::io::copy(&mut events, &mut std::io::sink()).unwrap();
+
+    assert!(deleted.elapsed() < Duration::from_secs(5), "{:?}", deleted.elapsed());
+    assert_eq!(node.send("GET", "/views", &key).0, 401);
+}
+
+#[test]
+fn too_many_requests_are_told_when_to_come_back() {
+    let node = GuardedNode::start("[rates]\nread = 1\n");
+    let key = node.key(&["ann", "--role", "viewer"]);
+    let get = || {
+        let request = node.0.agent.get(node.0.address("/views"));
+        request.header("authorization", format!("Bearer {key}")).call().unwrap()
+    };
+    let refused = (0..30).map(|_| get()).find(|response| response.status() == 429).unwrap();
+    assert_eq!(refused.headers()["retry-after"], "1");
+    assert_eq!(refused.headers()["ratelimit"], "\"requests\";r=0;t=1");
+}
+
+#[test]
+fn nodes_count_requests_together_in_redis_and_alone_without_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let socket = folder.path().join("redis.sock");
+    let mut redis = Command::new("redis-server");
+    let redis = redis.args(["--port", "0", "--save", "", "--unixsocket"]).arg(&socket);
+    let mut redis = redis.stdout(std::process::Stdio::null()).spawn().unwrap();
+    while !socket.exists() {
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    let rules = format!("[rates]\nread = 4\nnodes = 2\nredis = \"unix://{}\"\n", socket.display());
+    let nodes = [GuardedNode::start(&rules), GuardedNode::start(&rules)];
+    let key = nodes[0].key(&["ann", "--role", "viewer"]);
+    let file = |node: &GuardedNode| node.0.folder.path().join("access.toml");
+    fs::copy(file(&nodes[0]), file(&nodes[1])).unwrap();
+    while nodes[1].send("GET", "/views", &key).0 == 401 {
+        std::thread::sleep(Duration::from_millis(50));
+    }
+    let left = |node: &GuardedNode| {
+        let request = node.0.agent.get(node.0.address("/views"));
+        let response = request.header("authorization", format!("Bearer {key}")).call().unwrap();
+        let text = response.headers()["ratelimit"].to_str().unwrap().to_owned();
+        let left = text.split(['=', ';']).nth(2).unwrap().parse::<u64>().unwrap();
+        (response.headers()["ratelimit-policy"].to_str().unwrap().to_owned(), left)
+    };
+
+    while left(&nodes[0]).1 > 0 {}
+    let (policy, second) = left(&nodes[1]);
+    assert!(policy.contains("q=4") && second < 4, "{policy}, {second}");
+
+    redis.kill().unwrap();
+    redis.wait().unwrap();
+    assert_eq!(left(&nodes[1]), ("\"requests\";q=2;w=1".into(), 19));
+}
+
+#[test]
+fn a_browser_logs_in_with_a_key_and_keeps_it_in_a_cookie() {
+    let node = GuardedNode::start("");
+    let key = node.key(&["ann", "--role", "viewer"]);
+    let agent: ureq::Agent =
+        ureq::Agent::config_builder().http_status_as_error(false).max_redirects(0).build().into();
+    let start = |cookie: &str| {
+        let request = agent.get(node.0.address("/")).header("cookie", cookie);
+        request.call().unwrap().body_mut().read_to_string().unwrap()
+    };
+    assert!(start("").contains("API key"));
+    let page = agent.get(node.0.address("/")).call().unwrap();
+    // With `no-referrer`, browsers send the form without its origin, and it is refused.
+    assert_eq!(page.headers()["referrer-policy"], "same-origin");
+    let login = |key: &str| agent.post(node.0.address("/login")).send_form([("key", key)]).unwrap();
+    assert_eq!(login("everview_no").status(), 401);
+
+    let response = login(&key);
+
+    assert_eq!(
+        (response.status().as_u16(), &response.headers()["location"]),
+        (303, &"/".parse().unwrap())
+    );
+    let cookie = response.headers()["set-cookie"].to_str().unwrap().to_owned();
+    assert!(cookie.contains("HttpOnly; SameSite=Strict"), "{cookie}");
+    assert!(!start(cookie.split(';').next().unwrap()).contains("API key"));
+}
+
+#[test]
+fn nothing_in_the_folder_of_an_encrypted_node_shows_an_event() {
+    let folder = tempfile::tempdir().unwrap();
+    everview(folder.path(), &["log-key", "log.keys"]);
+    let data = folder.path().join("data");
+    let server = || {
+        let server = Server::new(&data).listen(([127, 0, 0, 1], 0).into());
+        server.log_keys(folder.path().join("log.keys")).start().unwrap()
+    };
+    let running = server();
+    let address = format!("http://{}/events", running.address());
+    let sent = event("marker", "Noted", r#"{"text":"marker"}"#);
+    ureq::post(&address).content_type("application/json").send(&*sent).unwrap();
+    running.stop();
+
+    let mut folders = vec![data.clone()];
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+            if entry.is_dir() {
+                folders.push(entry);
+                continue;
+            }
+            let bytes = fs::read(&entry).unwrap();
+            assert!(!bytes.windows(6).any(|part| part == b"marker"), "{}", entry.display());
+        }
+    }
+    let running = server();
+    let events = ureq::get(format!("http://{}/events", running.address())).call().unwrap();
+    assert_eq!(events.into_body().read_to_string().unwrap().trim(), sent);
+    running.stop();
+}
+
+#[test]
+fn a_node_is_not_exposed_without_tls_and_keys() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = || Server::new(folder.path()).listen(([0, 0, 0, 0], 0).into());
+    assert!(matches!(server().start(), Err(ServeError::Exposed { .. })));
+    server().unguarded().start().unwrap().stop();
+}
+
+/// Returns the certificate of a server, and its answer to a request over TLS.
+fn answer(address: SocketAddr, trusted: &Path) -> Result<(Vec<u8>, String), std::io::Error> {
+    let mut roots = RootCertStore::empty();
+    roots.add(CertificateDer::from_pem_file(trusted).unwrap()).unwrap();
+    let provider = Arc::new(tokio_rustls::rustls::crypto::aws_lc_rs::default_provider());
+    let config =
+        ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+    let config = config.unwrap().with_root_certificates(roots).with_no_client_auth();
+    let name = ServerName::try_from("localhost").unwrap();
+    let client = ClientConnection::new(Arc::new(config), name).unwrap();
+    let mut stream = StreamOwned::new(client, TcpStream::connect(address)?);
+    stream.write_all(b"GET /healthz HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")?;
+    let mut text = String::new();
+    stream.read_to_string(&mut text)?;
+    Ok((stream.conn.peer_certificates().unwrap()[0].to_vec(), text))
+}
+
+#[test]
+fn connections_are_encrypted_and_the_certificate_changes_without_a_restart() {
+    let folder = tempfile::tempdir().unwrap();
+    everview(folder.path(), &["certificate"]);
+    everview(folder.path(), &["certificate", "localhost", "--out", "new.crt"]);
+    let file = |name: &str| -> PathBuf { folder.path().join(name) };
+    let server = Server::new(file("data")).listen(([127, 0, 0, 1], 0).into());
+    let running = server.tls(file("everview.crt"), file("everview.key")).start().unwrap();
+    let old = file("old.crt");
+    fs::copy(file("everview.crt"), &old).unwrap();
+
+    let (first, text) = answer(running.address(), &old).unwrap();
+    assert!(text.starts_with("HTTP/1.1 200 OK") && text.ends_with("ok\n"), "{text}");
+    let mut plain = TcpStream::connect(running.address()).unwrap();
+    plain.write_all(b"GET /healthz HTTP/1.1\r\nhost: localhost\r\n\r\n").unwrap();
+    let mut found = Vec::new();
+    let _ = plain.read_to_end(&mut found);
+    assert!(!found.starts_with(b"HTTP"), "{found:?}");
+
+    fs::copy(file("new.key"), file("everview.key")).unwrap();
+    fs::copy(file("new.crt"), file("everview.crt")).unwrap();
+    let start = Instant::now();
+    let second = loop {
+        match answer(running.address(), &file("new.crt")) {
+            Ok((certificate, _)) => break certificate,
+            Err(error) => assert!(start.elapsed() < Duration::from_secs(10), "{error}"),
+        }
+    };
+    assert_ne!(first, second);
+    running.stop();
+}
