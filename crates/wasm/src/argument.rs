@@ -1,14 +1,15 @@
-//! What a program gives: objects cross as their JSON, in one step.
+//! The arguments of a program. Objects cross as their JSON, in one step. `npm/src/border.ts` has
+//! already checked that texts are texts, numbers are numbers and so on.
 
 use everview_core::Value;
 use everview_core::json::Json;
 use everview_protocol::javascript::ArgumentError;
-use js_sys::{ArrayBuffer, JSON, Number, Uint8Array};
-use wasm_bindgen::{JsCast as _, JsValue};
+use js_sys::{JSON, Number};
+use wasm_bindgen::JsValue;
 
 use crate::error::{Code, with_code};
 
-/// Reads an object.
+/// Reads an object from its JSON.
 pub(crate) fn read<T>(
     object: &JsValue,
     from_json: impl FnOnce(&str) -> Result<T, ArgumentError>,
@@ -16,22 +17,17 @@ pub(crate) fn read<T>(
     from_json(&json(object)?).map_err(with_code(Code::ArgumentInvalid))
 }
 
-/// The bytes of a typed array, also of one that was made in another window.
-pub(crate) fn bytes(array: &JsValue) -> Result<Uint8Array, JsValue> {
-    if !ArrayBuffer::is_view(array) {
-        let found = array.js_typeof().as_string().unwrap_or_default();
-        let found = format_args!("expected a Uint8Array, found {found}");
-        return Err(Code::ArgumentInvalid.error(found));
-    }
-    let view: &Uint8Array = array.unchecked_ref();
-    let (start, length) = (view.byte_offset(), view.byte_length());
-    // One whose buffer went elsewhere has no bytes, and cannot be looked at.
-    let is_empty = length == 0;
-    let whole = || Uint8Array::new_with_byte_offset_and_length(&view.buffer(), start, length);
-    Ok(if is_empty { Uint8Array::new_with_length(0) } else { whole() })
+/// Converts a count to the nearest integer in range.
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "a float becomes the nearest integer in range"
+)]
+pub(crate) fn count(number: f64) -> usize {
+    number as usize
 }
 
-/// Reads the value of a row: a number is kept as the digits it is printed with.
+/// Reads the value of a cell. A number keeps the digits that it is printed with.
 pub(crate) fn value(cell: &JsValue) -> Result<Value, JsValue> {
     let is_plain = match cell.as_f64() {
         Some(number) => number.is_finite(),
@@ -54,7 +50,7 @@ pub(crate) fn value(cell: &JsValue) -> Result<Value, JsValue> {
 }
 
 fn json(value: &JsValue) -> Result<String, JsValue> {
-    // It throws if there is a bigint inside, or a circle, and what is undefined has no text.
+    // This fails for a bigint inside an object and for a cycle, and gives no text for undefined.
     let text = JSON::stringify(value).map_err(|error| {
         let message = js_sys::Error::from(error).message();
         Code::ArgumentInvalid.error(String::from(message))

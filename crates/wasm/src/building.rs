@@ -1,21 +1,22 @@
-//! Views that are built beside those that answer.
+//! Building new views while the old ones go on answering.
 
 use everview_protocol::javascript::{Progress, Rehearsal};
 use tsify::Ts;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 
+use crate::argument;
 use crate::engine::{Engine, parse};
 use crate::error::{Code, with_code};
 use crate::values::out;
 
 #[wasm_bindgen]
 impl Engine {
-    /// Begins to build the views of a definitions file beside those that are there, which go on
-    /// answering until `build` has caught up. Only views that are new, or defined otherwise than
-    /// before, are folded. Views that were being built are given up.
+    /// Begins to build the views of a definitions file. The present views go on answering until
+    /// `build` has caught up. Only new and changed views are folded. A build that is under way is
+    /// cancelled.
     ///
-    /// Throws `definitions-invalid`; nothing has changed.
+    /// Throws `definitions-invalid`; nothing has changed then.
     #[wasm_bindgen(js_name = beginDefine)]
     pub fn begin_define(&mut self, definitions: &str) -> Result<(), JsValue> {
         let definitions = parse(definitions)?;
@@ -23,34 +24,34 @@ impl Engine {
         begun.map_err(with_code(Code::DefinitionsInvalid))
     }
 
-    /// Folds so many more events into the views that are being built, or all. Once none are left,
-    /// they take the place of those that answered so far, at the same playhead; the last call also
-    /// computes the derived views that are new.
-    pub fn build(&mut self, events: Option<u32>) -> Result<Ts<Progress>, JsValue> {
-        let events = events.map_or(usize::MAX, |events| events as usize);
+    /// Folds this many more events, or all, into the views that are being built. Once none are
+    /// left, the new views replace the old ones at the same playhead. The last call also computes
+    /// new derived views.
+    pub fn build(&mut self, events: Option<f64>) -> Result<Ts<Progress>, JsValue> {
+        let events = events.map_or(usize::MAX, argument::count);
         out(&Progress::from(self.ask(|engine| engine.build(events))?))
     }
 
-    /// How far the views that are being built have come, if any are.
+    /// Returns the progress of the views that are being built, if any are.
     pub fn building(&mut self) -> Result<Option<Ts<Progress>>, JsValue> {
         self.engine().building().map(|progress| out(&Progress::from(progress))).transpose()
     }
 
-    /// Gives up the views that are being built.
+    /// Cancels the views that are being built.
     #[wasm_bindgen(js_name = cancelDefine)]
     pub fn cancel_define(&mut self) {
         self.engine().cancel_define();
     }
 
-    /// Begins to build the views as they were defined before, and says whether there were any. Their
-    /// rows were kept, so `build` folds only the events that came since.
+    /// Begins to build the views as they were defined before. Returns false if there are none.
+    /// Their rows were kept, so `build` folds only the events since then.
     #[wasm_bindgen(js_name = undoDefine)]
     pub fn undo_define(&mut self) -> bool {
         self.engine().undo_define()
     }
 
-    /// Says what other definitions would make of the events that are set aside. It folds all events
-    /// into the views that they change, and changes nothing.
+    /// Returns what other definitions would make of the events that are set aside. It folds all
+    /// events into the views that differ, and changes nothing.
     ///
     /// Throws `definitions-invalid`.
     pub fn rehearse(&mut self, definitions: &str) -> Result<Ts<Rehearsal>, JsValue> {

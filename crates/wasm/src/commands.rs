@@ -1,4 +1,4 @@
-//! Commands that are shown before the server has decided them.
+//! Commands whose events are shown before the server has decided them.
 
 use std::borrow::Cow;
 use std::fmt::{self, Write as _};
@@ -16,33 +16,33 @@ use crate::engine::{Engine, number, place};
 use crate::error::{Code, message, with_code};
 use crate::values::out;
 
-/// Commands that were confirmed and not asked for are forgotten beyond so many.
+/// The most confirmed commands that are kept for `drainConfirmed`.
 const MOST_CONFIRMED: usize = 1_000;
 
 #[wasm_bindgen(typescript_custom_section)]
 const TYPES: &str = r#"
-/** An event of a stream, as a decider is given it. */
+/** An event of a stream, as a decider gets it. */
 export interface DecidedEvent {
-    /** What happened. */
+    /** Its type, such as `OrderPaid`. */
     readonly type: string;
     /** Its number in its stream, from 1. */
     readonly version: number;
-    /** What is to be known about it. */
+    /** Its data. */
     readonly data: any;
 }
 
 /**
- * Decides commands from the events of one stream. Its functions must be pure: the same events and the
- * same command give the same answer, here and on the server.
+ * Decides commands from the events of one stream. Its functions must be pure: the same events and
+ * command give the same result, here and on the server.
  */
 export interface Decider<State = any> {
     /** The `source` of its events, such as `/shop`. */
     source: string;
-    /** The state of a stream without events. */
+    /** Returns the state of a stream without events. */
     initial(): State;
-    /** The state after an event; also of types that it does not know. */
+    /** Returns the state after an event. It gets events of unknown types too. */
     evolve(state: State, event: DecidedEvent): State;
-    /** For each type of command, a function that gives the events it causes, or why it is rejected. */
+    /** For each type of command, a function that returns its events, or why it is rejected. */
     decide: Readonly<Record<
         string,
         (state: State, data: any) => readonly { type: string; data?: unknown }[] | { rejected: string }
@@ -52,7 +52,7 @@ export interface Decider<State = any> {
 
 #[wasm_bindgen]
 extern "C" {
-    /// A decider as the program gives it.
+    /// The decider of a program.
     #[wasm_bindgen(typescript_type = "Decider")]
     #[derive(Debug)]
     pub type DeciderDefinition;
@@ -82,18 +82,25 @@ extern "C" {
     ) -> Result<String, JsValue>;
 }
 
-/// The commands of an engine that are pending, and who decides them.
+/// The pending commands of an engine, and their deciders.
 #[derive(Debug)]
 pub(crate) struct Commands {
     bus: CommandBus,
     outbox: Outbox,
-    /// Those that were confirmed and not asked for since.
+    /// True if there is a decider.
+    pub(crate) decides: bool,
+    /// The confirmed commands that `drainConfirmed` has not returned yet.
     confirmed: Vec<command::Pending>,
 }
 
 impl Commands {
     pub(crate) fn beside(engine: &core::Engine) -> Self {
-        Self { bus: CommandBus::new(), outbox: Outbox::new(engine), confirmed: Vec::new() }
+        Self {
+            bus: CommandBus::new(),
+            outbox: Outbox::new(engine),
+            decides: false,
+            confirmed: Vec::new(),
+        }
     }
 }
 
@@ -101,21 +108,23 @@ impl Commands {
 impl Engine {
     /// Adds a decider for all its types of commands.
     ///
-    /// Throws `argument-invalid`, also if one of the types has a decider.
+    /// Throws `argument-invalid`, also if one of the types has a decider already.
     #[wasm_bindgen(js_name = registerDecider)]
     pub fn register_decider(&mut self, decider: &DeciderDefinition) -> Result<(), JsValue> {
         let functions = Functions::new(decider)
             .map_err(|error| Code::ArgumentInvalid.error(message(&error)))?;
         let decider = Decider { source: functions.source(), functions };
-        self.commands.bus.register(decider).map_err(with_code(Code::ArgumentInvalid))
+        self.commands.bus.register(decider).map_err(with_code(Code::ArgumentInvalid))?;
+        self.commands.decides = true;
+        Ok(())
     }
 
-    /// Decides a command as the server will presumably do, and shows its events at once, behind those
-    /// that were read. Unless it is rejected, it is pending from then on: it is decided anew whenever
-    /// events are read, and is confirmed when the server's events of it are among them. `now`, as
-    /// `Date.now()` has it, is when its events happen.
+    /// Decides a command as the server will presumably do, and shows its events at once, after
+    /// those that were read. Unless it is rejected, the command is then pending: it is decided
+    /// again whenever events are read, and confirmed once the server's events of it are among them.
+    /// `now` is the time of its events, as from `Date.now()`.
     ///
-    /// Throws `dispatch-failed` if there is no decision.
+    /// Throws `dispatch-failed` if no decision is reached.
     #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arguments over")]
     pub fn dispatch(&mut self, command: Ts<Command>, now: f64) -> Result<Ts<Outcome>, JsValue> {
         let command = argument::read(&command.js_value(), Command::from_json)?;
@@ -127,12 +136,12 @@ impl Engine {
         out(&Outcome::from(outcome.map_err(with_code(Code::DispatchFailed))?))
     }
 
-    /// Another future, in which a command was dispatched after a position: its events come there, and
-    /// what happened later happens all the same. `command.key` is one that no other command has. Nobody
-    /// decides the commands of the fork until its deciders are registered.
+    /// Returns a fork in which a command was dispatched after a position. Its events come there,
+    /// and the later events follow as before. `command.key` must be new. The fork has no deciders
+    /// until they are registered.
     ///
-    /// Throws `dispatch-failed` if there is no decision, and `fork-refused` if the command is rejected
-    /// there or the log does not hold the position.
+    /// Throws `dispatch-failed` if no decision is reached, and `fork-refused` if the command is
+    /// rejected there or the log does not hold the position.
     #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arguments over")]
     #[wasm_bindgen(js_name = forkWith)]
     pub fn fork_with(
@@ -155,27 +164,27 @@ impl Engine {
         }
     }
 
-    /// The commands that are pending, in the order in which they were dispatched. One that the rules
-    /// do not allow any more stays among them, without events, until the server refuses it too.
+    /// Returns the pending commands in the order of their dispatch. A command that the rules no
+    /// longer allow stays among them, without events, until the server refuses it too.
     pub fn pending(&self) -> Result<Vec<Ts<Pending>>, JsValue> {
         self.commands.outbox.pending().map(|pending| out(&Pending::from(pending))).collect()
     }
 
-    /// The commands that turned out to be confirmed since this was last asked, the latest 1,000.
+    /// Returns the commands that were confirmed since the last call, at most the latest 1,000.
     #[wasm_bindgen(js_name = drainConfirmed)]
     pub fn drain_confirmed(&mut self) -> Result<Vec<Ts<Pending>>, JsValue> {
         self.commands.confirmed.drain(..).map(|pending| out(&Pending::from(&pending))).collect()
     }
 
-    /// The last position that was read; what is behind it is the events of pending commands.
-    /// `queryAt` that position answers with confirmed rows only.
+    /// The last position that was read. Later events belong to pending commands. For confirmed rows
+    /// only, use `queryAt` with this position.
     #[wasm_bindgen(getter)]
     pub fn confirmed(&self) -> f64 {
         number(self.commands.outbox.position())
     }
 
-    /// Notes that the server accepted a command, and where its events are. They stay as they were
-    /// guessed until events up to there are read. Says whether the command is settled with that.
+    /// Records that the server accepted a command, and the positions of its events. The predicted
+    /// events stay until the log is read up to there. Returns true if this settles the command.
     #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arrays over")]
     pub fn accepted(&mut self, key: &str, positions: Vec<f64>) -> Result<bool, JsValue> {
         let positions: Vec<_> = positions.iter().copied().map(place).collect();
@@ -185,8 +194,8 @@ impl Engine {
         Ok(is_settled)
     }
 
-    /// Takes back what a command did here, since the server refused it, and decides those behind it
-    /// anew. Says whether it was pending.
+    /// Removes the events of a command that the server refused, and decides the later commands
+    /// again. Returns true if the command was pending.
     pub fn refused(&mut self, key: &str) -> Result<bool, JsValue> {
         let (engine, Commands { bus, outbox, .. }) = self.parts();
         let was_pending = outbox.refused(engine, bus, key).is_some();
@@ -196,12 +205,12 @@ impl Engine {
 }
 
 impl Engine {
-    /// Takes the log from what was confirmed so far to what is confirmed now.
+    /// Runs `take` without predicted events in the log, then decides pending commands again.
     pub(crate) fn take<T>(
         &mut self,
         take: impl FnOnce(&mut core::Engine) -> T,
     ) -> Result<T, JsValue> {
-        let (engine, Commands { bus, outbox, confirmed }) = self.parts();
+        let (engine, Commands { bus, outbox, confirmed, .. }) = self.parts();
         let (taken, more) = outbox.confirmed(engine, bus, take);
         confirmed.extend(more);
         confirmed.drain(..confirmed.len().saturating_sub(MOST_CONFIRMED));
@@ -210,7 +219,7 @@ impl Engine {
     }
 }
 
-/// Decides by calling JavaScript.
+/// A decider whose functions are written in JavaScript.
 struct Decider {
     source: String,
     functions: Functions,
@@ -244,7 +253,7 @@ impl AnyDecider for Decider {
     }
 }
 
-/// The events of a stream as one JSON text.
+/// Returns the events of a stream as one JSON text.
 fn written(stream: &[Event<'_>]) -> String {
     let mut out = String::from("[");
     for event in stream {
@@ -257,7 +266,7 @@ fn written(stream: &[Event<'_>]) -> String {
     out
 }
 
-/// What the functions answer.
+/// Reads the answer of the JavaScript functions.
 fn read(decided: &str) -> Result<Decision, String> {
     let decided = Json::parse(decided).map_err(|error| error.to_string())?;
     if let Some(reason) = decided.as_str() {

@@ -1,13 +1,13 @@
-// Decides commands by the functions of a program: from the events of a stream to those that are added.
+// Decides commands with the functions of a program, from the events of a stream.
 //
-// The engine hands over one text for a command and takes back one text.
+// The engine passes one text for each command, and gets one text back.
 
-/** An object that is not a list, and nothing else. */
+/** Returns true for an object that is not a list. */
 function isObject(value) {
   return value !== null && typeof value === "object" && !Array.isArray(value);
 }
 
-/** A decider as a program gives it, checked. */
+/** The decider of a program, checked. */
 export class Decider {
   #initial;
   #evolve;
@@ -37,7 +37,7 @@ export class Decider {
     return [...this.#decide.keys()];
   }
 
-  /** The events that a command causes, each as type and data, or the text of why it is rejected. */
+  /** Returns the events of a command as JSON, each as type and data, or why it is rejected. */
   decide(stream, type, data) {
     let state = this.#initial();
     for (const event of JSON.parse(stream)) {

@@ -6,6 +6,7 @@ use everview_protocol::definitions;
 use everview_protocol::javascript::{
     Cell, Delta, Intake, Page, Quarantined, ReadOptions, RecordedEvent, ViewSummary,
 };
+use js_sys::Uint8Array;
 use tsify::Ts;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -18,19 +19,20 @@ use crate::projector::{Definition, Projector};
 use crate::reader::Reader;
 use crate::values::out;
 
-/// With so many events read and not folded, they are, though nobody has asked yet.
+/// The most events that may be read before they are folded, even if nobody uses the views.
 const MOST_BEHIND: u64 = 1 << 15;
 
-/// How much of a whole input is read at a time.
+/// The bytes of an input that are copied at once.
 const CHUNK_BYTES: u32 = 1 << 20;
 
-/// A log of events and the views over it, which can be taken to any position.
+/// A log of events with views over it, which can be shown at any position.
 #[wasm_bindgen]
 #[derive(Debug)]
 pub struct Engine {
     pub(crate) inner: core::Engine,
-    /// Whether the playhead is at the head, but for events that were read and not folded yet: small
-    /// chunks are folded more quickly together.
+    /// True if the playhead counts as the head, although some events were read and not folded yet:
+    /// small chunks are folded more quickly together, since log and views take turns in the
+    /// processor's cache. Folding each event as it is logged takes 15 % longer.
     is_behind: bool,
     pub(crate) commands: Commands,
     pub(crate) budget: Budget,
@@ -38,7 +40,8 @@ pub struct Engine {
 
 #[wasm_bindgen]
 impl Engine {
-    /// An engine with the views of a definitions file, TOML or JSON, or with none.
+    /// Creates an engine. Its views are those of a definitions file, TOML or JSON; without one it
+    /// has none.
     ///
     /// Throws `definitions-invalid`.
     #[wasm_bindgen(constructor)]
@@ -50,17 +53,18 @@ impl Engine {
         Ok(engine)
     }
 
-    /// Replaces the views by those of a definitions file and folds the log into those that are new or
-    /// changed; `beginDefine` does it in pieces. If it throws (`definitions-invalid`), the engine keeps
-    /// the views it had.
+    /// Replaces the views by those of a definitions file, and folds the log into new and changed
+    /// ones. `beginDefine` does the same in steps.
+    ///
+    /// Throws `definitions-invalid`; the engine then keeps its views.
     pub fn define(&mut self, definitions: &str) -> Result<(), JsValue> {
         let definitions = parse(definitions)?;
         self.ask(|engine| engine.define(&definitions))?.map_err(with_code(Code::DefinitionsInvalid))
     }
 
-    /// Adds a view whose rows are made by functions, and folds the log into it. It keeps what any view
-    /// keeps: it can be taken to any position, queried and read by derived views. Handlers are called
-    /// for many events at once, so they cannot use the engine.
+    /// Adds a view that is written in JavaScript, and folds the log into it. It is a view like any
+    /// other: it can be taken to any position, queried and read by derived views. Its handlers are
+    /// called for many events at once, so they cannot use the engine.
     ///
     /// Throws `argument-invalid` and `definitions-invalid`.
     pub fn register(&mut self, name: &str, projector: &Definition) -> Result<(), JsValue> {
@@ -70,14 +74,13 @@ impl Engine {
         registered.map_err(with_code(Code::DefinitionsInvalid))
     }
 
-    /// Reads a whole input. What is wrong with a record is said in `intake`, and the rest is read. The
-    /// bytes are taken over one part after the other, and never lie in the module's memory as a whole.
+    /// Reads a whole input. Faulty records are reported in `intake`, and the rest is read. The
+    /// bytes are copied in parts, so the module never holds all of them.
     pub fn read(
         &mut self,
-        #[wasm_bindgen(unchecked_param_type = "Uint8Array")] bytes: &JsValue,
+        bytes: &Uint8Array,
         options: Option<Ts<ReadOptions>>,
     ) -> Result<(), JsValue> {
-        let bytes = argument::bytes(bytes)?;
         let mut reader = Reader::new(options)?;
         let (length, mut chunk) = (bytes.length(), Vec::new());
         for start in (0..length).step_by(CHUNK_BYTES as usize) {
@@ -95,22 +98,16 @@ impl Engine {
         self.finish(&mut reader)
     }
 
-    /// Reads a chunk of an input. The views take in what is complete.
+    /// Reads a chunk of an input. The views include all complete records.
     #[wasm_bindgen(js_name = readChunk)]
     pub fn read_chunk(&mut self, reader: &mut Reader, bytes: &[u8]) -> Result<(), JsValue> {
         if let Some(reader) = reader.begin(bytes)? {
-            let (follows, from) = (self.follows(), self.inner.position());
-            self.take(|engine| engine.receive(reader, bytes))?;
-            self.came(from, bytes.len());
-            self.is_behind = follows;
-            if self.inner.head().get() - self.inner.position().get() > MOST_BEHIND {
-                self.follow();
-            }
+            self.receive(bytes.len(), |engine| engine.receive(reader, bytes))?;
         }
         self.check()
     }
 
-    /// Ends an input: what is left is its last record, or refused.
+    /// Ends an input. Its remaining bytes are the last record, or are refused.
     pub fn finish(&mut self, reader: &mut Reader) -> Result<(), JsValue> {
         if let Some(reader) = reader.begin(&[])? {
             let from = self.inner.position();
@@ -120,32 +117,33 @@ impl Engine {
         Ok(())
     }
 
-    /// What became of the records so far.
+    /// Returns the results of reading so far.
     pub fn intake(&self) -> Result<Ts<Intake>, JsValue> {
         out(&Intake::from(self.inner.intake()))
     }
 
-    /// The last event's position; 0 when there is none.
+    /// The position of the last event; 0 if there is none.
     #[wasm_bindgen(getter)]
     pub fn head(&self) -> f64 {
         number(self.inner.head())
     }
 
-    /// The playhead: the position that the views are true at.
+    /// The playhead, which is the position of the views.
     #[wasm_bindgen(getter)]
     pub fn position(&self) -> f64 {
         let is_behind = self.is_behind && self.inner.failure().is_none();
         number(if is_behind { self.inner.head() } else { self.inner.position() })
     }
 
-    /// The digest of all views, 32 hexadecimal digits: equal for equal views, on every platform.
+    /// The digest of all views, 32 hexadecimal digits. Equal views have equal digests on every
+    /// platform.
     #[wasm_bindgen(getter)]
     pub fn digest(&mut self) -> String {
         self.engine().digest().to_string()
     }
 
-    /// Takes the playhead, and with it every view, to a position; beyond the head means the head.
-    /// While it is in the past, events are still read, and the views stay there.
+    /// Moves the playhead, and with it every view, to a position, or to the head if the position is
+    /// beyond it. While the playhead is in the past, events are still read, but the views stay.
     pub fn seek(&mut self, position: f64) -> Result<(), JsValue> {
         self.is_behind = false;
         let from = self.inner.position();
@@ -154,29 +152,31 @@ impl Engine {
         self.check()
     }
 
-    /// Forgets every event after a position.
+    /// Removes every event after a position.
     pub fn rewind(&mut self, position: f64) -> Result<(), JsValue> {
         self.take(|engine| engine.rewind(place(position)))
     }
 
-    /// The views in the order they were defined.
+    /// Returns the views in the order of their definitions.
     pub fn views(&mut self) -> Result<Vec<Ts<ViewSummary>>, JsValue> {
         let engine = &*self.engine();
         engine.views().map(|view| out(&summary(engine, view))).collect()
     }
 
-    /// Rows of a view in the view's order: `count` of them from the `first`, which counts from 0.
+    /// Returns `count` rows of a view in its order, from the row with the index `first`, which
+    /// counts from 0.
     ///
     /// Throws `view-unknown`.
     pub fn rows(
         &mut self,
         view: &str,
-        first: Option<u32>,
-        count: Option<u32>,
+        first: Option<f64>,
+        count: Option<f64>,
     ) -> Result<Ts<Page>, JsValue> {
         let engine = &*self.engine();
         let view = named(engine, view)?;
-        let (first, count) = (first.unwrap_or(0) as usize, count.unwrap_or(u32::MAX) as usize);
+        let (first, count) =
+            (first.map_or(0, argument::count), count.map_or(usize::MAX, argument::count));
         let rows = view.page(first, count).map(|row| cells(&row)).collect();
         let position = engine.position();
         out(&Page {
@@ -189,7 +189,8 @@ impl Engine {
         })
     }
 
-    /// The row of a key: the values of the key's columns or, in a derived view, of its groups.
+    /// Returns the row with a key. The key has the values of the key columns or, in a derived view,
+    /// of its groups.
     ///
     /// Throws `view-unknown`.
     #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arrays over")]
@@ -202,8 +203,8 @@ impl Engine {
         row.map(|row| row.iter().map(|value| out(&Cell::from(value))).collect()).transpose()
     }
 
-    /// The net changes to a view's rows since this was last asked; the first time, every row as
-    /// new.
+    /// Returns the net changes to a view's rows since the last call. The first call returns every
+    /// row as new.
     ///
     /// Throws `view-unknown`.
     pub fn deltas(&mut self, view: &str) -> Result<Vec<Ts<Delta>>, JsValue> {
@@ -212,13 +213,13 @@ impl Engine {
         engine.drain_deltas(view).into_iter().map(|delta| out(&Delta::from(delta))).collect()
     }
 
-    /// The events up to the playhead that views set aside, in order: of each view the first 1,000 that
-    /// it refused, and the first 1,000 that wait behind them.
+    /// Returns the events up to the playhead that views set aside, in order. For each view these
+    /// are the first 1,000 that it refused, and the first 1,000 that wait behind them.
     pub fn quarantine(&mut self) -> Result<Vec<Ts<Quarantined>>, JsValue> {
         self.engine().quarantine().map(|refused| out(&Quarantined::from(refused))).collect()
     }
 
-    /// The event at a position.
+    /// Returns the event at a position.
     pub fn event(&self, position: f64) -> Result<Option<Ts<RecordedEvent>>, JsValue> {
         let event = self.inner.log().get(place(position));
         if event.is_none() {
@@ -227,17 +228,16 @@ impl Engine {
         event.map(|event| out(&RecordedEvent::from(event))).transpose()
     }
 
-    /// The events after a position, or all, in Everview's own form: a fraction of their JSON, and
-    /// read back many times as quickly. Pieces that begin after a multiple of 4,096 events fit
-    /// together best.
+    /// Returns the events after a position, or all, in Everview's own format. It takes a fraction
+    /// of the bytes of their JSON, and is read faster. Pieces that begin after a multiple of 4,096
+    /// events fit together best.
     pub fn store(&mut self, after: Option<f64>) -> Result<Vec<u8>, JsValue> {
         self.take(|engine| engine.store(after.map_or(Position::START, place)))
     }
 
-    /// Reads stored events: those that the log does not have are appended. If it throws, nothing
-    /// has changed.
+    /// Reads stored events, and appends those that the log does not have.
     ///
-    /// Throws `stored-refused`.
+    /// Throws `stored-refused`; nothing has changed then.
     #[wasm_bindgen(js_name = readStored)]
     pub fn read_stored(&mut self, bytes: &[u8]) -> Result<(), JsValue> {
         everview_heap::reserve_for_stored(bytes.len());
@@ -246,13 +246,15 @@ impl Engine {
         Ok(())
     }
 
-    /// The views at the head with their checkpoint, to go on from later.
+    /// Returns the views at the head with their position, from which `restore` or `resume` goes on.
+    /// If the engine has deciders, the snapshot includes the events, which deciders need.
     pub fn snapshot(&mut self) -> Result<Vec<u8>, JsValue> {
-        self.take(core::Engine::snapshot)
+        let decides = self.commands.decides;
+        self.take(|engine| if decides { engine.snapshot() } else { engine.snapshot_of_views() })
     }
 
-    /// An engine that goes on after a snapshot of views with these definitions; `resume` is for views
-    /// in JavaScript.
+    /// Returns an engine that goes on from a snapshot of views with these definitions. For views in
+    /// JavaScript, use `resume`.
     ///
     /// Throws `snapshot-refused` and `definitions-invalid`.
     pub fn restore(snapshot: &[u8], definitions: &str) -> Result<Engine, JsValue> {
@@ -261,15 +263,15 @@ impl Engine {
         Ok(engine.into())
     }
 
-    /// Goes on after a snapshot instead of what is there. The views must be registered and defined as
-    /// they were then. If it throws, nothing has changed.
+    /// Replaces the events and rows by a snapshot, and goes on from it. The views must be
+    /// registered and defined as they were then.
     ///
-    /// Throws `snapshot-refused`.
+    /// Throws `snapshot-refused`; nothing has changed then.
     pub fn resume(&mut self, snapshot: &[u8]) -> Result<(), JsValue> {
         self.take(|engine| engine.resume(snapshot))?.map_err(with_code(Code::SnapshotRefused))
     }
 
-    /// Forgets all events, also those before a snapshot that it went on after. The views stay, without
+    /// Removes all events, and a snapshot from which the engine went on. The views stay, without
     /// rows.
     pub fn clear(&mut self) -> Result<(), JsValue> {
         self.take(core::Engine::clear)?.map_err(with_code(Code::DefinitionsInvalid))
@@ -284,13 +286,13 @@ impl From<core::Engine> for Engine {
 }
 
 impl Engine {
-    /// The engine with its views where they are to be.
+    /// Returns the engine, with all events folded that its views should reflect.
     pub(crate) fn engine(&mut self) -> &mut core::Engine {
         self.follow();
         &mut self.inner
     }
 
-    /// Does something for which the engine may need what it spilled, and which may take more memory.
+    /// Calls `ask`, which may need spilled data and may take more memory.
     pub(crate) fn ask<T>(
         &mut self,
         ask: impl FnOnce(&mut core::Engine) -> T,
@@ -301,9 +303,26 @@ impl Engine {
         Ok(answer)
     }
 
-    /// The engine as reading left it, and the commands beside it.
+    /// Returns the engine as reading left it, and its commands.
     pub(crate) const fn parts(&mut self) -> (&mut core::Engine, &mut Commands) {
         (&mut self.inner, &mut self.commands)
+    }
+
+    /// Calls `receive`, which reads this many bytes into the log. They are folded when the views
+    /// are used.
+    pub(crate) fn receive<T>(
+        &mut self,
+        bytes: usize,
+        receive: impl FnOnce(&mut core::Engine) -> T,
+    ) -> Result<T, JsValue> {
+        let (follows, from) = (self.follows(), self.inner.position());
+        let received = self.take(receive)?;
+        self.came(from, bytes);
+        self.is_behind = follows;
+        if self.inner.head().get() - self.inner.position().get() > MOST_BEHIND {
+            self.follow();
+        }
+        Ok(received)
     }
 
     fn follows(&self) -> bool {
@@ -342,7 +361,7 @@ pub(crate) fn parse(definitions: &str) -> Result<core::Definitions, JsValue> {
     definitions::parse(definitions).map_err(with_code(Code::DefinitionsInvalid))
 }
 
-/// The values of a key.
+/// Converts a key.
 pub(crate) fn values(key: &[Ts<Cell>]) -> Result<Vec<Value>, JsValue> {
     key.iter().map(|cell| argument::value(&cell.js_value())).collect()
 }
@@ -355,7 +374,7 @@ pub(crate) fn number(position: Position) -> f64 {
     exact(position.get())
 }
 
-/// Positions and other counts are far below 2^53, up to which a JavaScript number counts exactly.
+/// Converts a count, which is exact below 2^53, far more than there are events.
 #[expect(clippy::cast_precision_loss, reason = "counts are far below 2^53")]
 pub(crate) fn exact(count: u64) -> f64 {
     count as f64

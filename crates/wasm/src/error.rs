@@ -1,40 +1,42 @@
-//! Errors as JavaScript has them: an `Error` with a `code`.
+//! Errors for the program: each is an `Error` with a `code`.
 
 use std::fmt::Display;
 
 use js_sys::{Error, Reflect};
 use wasm_bindgen::{JsCast as _, JsValue};
 
-/// What a program can tell errors apart by. The texts of the codes are part of the package's API.
+/// The codes by which programs distinguish errors. Their texts are part of the package's API.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Code {
-    /// An argument has another shape than its type says.
+    /// An argument has another type than declared.
     ArgumentInvalid,
-    /// The definitions are not understood.
+    /// The definitions cannot be read or make no sense.
     DefinitionsInvalid,
-    /// A cursor is damaged or of another query.
+    /// A cursor is damaged or belongs to another query.
     CursorRefused,
-    /// There is no decision on a command.
+    /// No decision was reached about a command.
     DispatchFailed,
-    /// Edits do not fit a log, or two engines have nothing in common.
+    /// Edits do not fit the log, or two engines are not related.
     ForkRefused,
-    /// Events do not belong where they were to be inserted.
+    /// The engine cannot take an event that the followed server has.
+    FollowFailed,
+    /// Events cannot be inserted at this position.
     InsertRefused,
-    /// A mapping names a field that is none.
+    /// A mapping has a path that cannot be read.
     MappingInvalid,
-    /// A query's condition, order or aggregates are not understood.
+    /// A query's condition, order or aggregates cannot be read.
     QueryInvalid,
-    /// There is no row of that key.
+    /// The view has no row with this key.
     RowUnknown,
-    /// A snapshot is damaged, foreign or of other views.
+    /// A snapshot is damaged, foreign or made with other views.
     SnapshotRefused,
-    /// Something that was spilled cannot be read back.
+    /// Spilled data cannot be read back.
     StorageFailed,
-    /// Stored events are damaged or foreign, or the log does not take one of them.
+    /// Stored events are damaged or foreign, or the log refuses one of them.
     StoredRefused,
-    /// There is no subscription of that number.
+    /// There is no subscription with this number.
     SubscriptionUnknown,
-    /// There is no view of that name.
+    /// There is no view with this name.
     ViewUnknown,
 }
 
@@ -46,6 +48,7 @@ impl Code {
             Self::CursorRefused => "cursor-refused",
             Self::DispatchFailed => "dispatch-failed",
             Self::ForkRefused => "fork-refused",
+            Self::FollowFailed => "follow-failed",
             Self::InsertRefused => "insert-refused",
             Self::MappingInvalid => "mapping-invalid",
             Self::QueryInvalid => "query-invalid",
@@ -58,7 +61,7 @@ impl Code {
         }
     }
 
-    /// An `Error` with this code and a message.
+    /// Returns an `Error` with this code and a message.
     pub(crate) fn error(self, message: impl Display) -> JsValue {
         let error = Error::new(&message.to_string());
         // Setting a property of a fresh object cannot fail.
@@ -67,13 +70,13 @@ impl Code {
     }
 }
 
-/// What an exception of JavaScript says.
+/// Returns the message of a JavaScript exception.
 pub(crate) fn message(error: &JsValue) -> String {
     let message = error.dyn_ref::<Error>().and_then(|error| error.message().as_string());
     message.unwrap_or_else(|| format!("{error:?}"))
 }
 
-/// Makes an error of any kind one with this code.
+/// Returns a function that converts an error to one with this code.
 pub(crate) fn with_code<E: Display>(code: Code) -> impl FnOnce(E) -> JsValue {
     move |error| code.error(error)
 }

@@ -1,4 +1,4 @@
-//! Other futures of an engine's log, and events that come late.
+//! Forks of an engine's log, and events that arrive late.
 
 use everview_core::{self as core, CompareError, Position};
 use everview_protocol::javascript::{self, Answer, Diff, Edit, Inserted, Query, ReadOptions};
@@ -15,12 +15,12 @@ use crate::values::out;
 
 #[wasm_bindgen]
 impl Engine {
-    /// Reads a whole input whose events belong after a position of the log, as if they had come there.
-    /// The views are rewound to it and replayed, which takes time for the events after it. An event
-    /// that the log has already is dropped. A playhead behind the place stays at its event.
+    /// Reads a whole input whose events belong after a position of the log, as if they had arrived
+    /// there. The views are rewound to it and replayed, which takes time for the events after it.
+    /// Events that the log already has are dropped. A later playhead stays at its event.
     ///
-    /// Throws `insert-refused`; nothing has changed then. What is wrong with a record is said in
-    /// `intake`, and the rest is read.
+    /// Throws `insert-refused`; nothing has changed then. Faulty records are reported in `intake`,
+    /// and the rest is read.
     pub fn insert(
         &mut self,
         after: f64,
@@ -36,9 +36,9 @@ impl Engine {
         out(&Inserted::from(inserted.map_err(with_code(Code::InsertRefused))?))
     }
 
-    /// Another future: an engine whose log has these edits, in the order of their places. Both go on
-    /// by themselves and share what is the same in both. To change an event, leave it out and give
-    /// another: `{ after: 16, dropped: 1, events: [{ ...engine.event(17), data }] }`.
+    /// Returns a fork: an engine whose log has these edits, in order of position. The engines are
+    /// independent, but share the memory of what they have in common. To change an event, replace
+    /// it: `{ after: 16, dropped: 1, events: [{ ...engine.event(17), data }] }`.
     ///
     /// Throws `fork-refused`.
     #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arrays over")]
@@ -48,9 +48,9 @@ impl Engine {
         self.fork_of(&edits)
     }
 
-    /// What differs between a view at a position here and at a position of another engine: a fork of
-    /// this one, what this one was forked from, or another fork of it. It takes time for what either
-    /// touched since the logs parted.
+    /// Returns what differs between a view at a position here and at a position of a related
+    /// engine: a fork of this one, the engine it was forked from, or another fork of that. It takes
+    /// time for what changed in either engine since their logs parted.
     ///
     /// Throws `view-unknown`, and `fork-refused` if the engines have nothing in common.
     #[wasm_bindgen(js_name = diffWith)]
@@ -70,7 +70,7 @@ impl Engine {
         })?))
     }
 
-    /// Answers a query at another position than the playhead, which stays where it is.
+    /// Answers a query at another position than the playhead's. The playhead stays where it is.
     ///
     /// Throws as `query` does.
     #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arguments over")]

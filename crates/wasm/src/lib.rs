@@ -1,7 +1,10 @@
 //! The npm package `everview`: the engine for JavaScript.
 //!
-//! Nothing is decided here. Each function converts what it is given, calls the core and converts
-//! the answer; the shapes that cross are in `everview_protocol::javascript`.
+//! Each function converts its arguments, calls the core and converts the result. The types for this
+//! are in `everview_protocol::javascript`.
+//!
+//! At most four files of JavaScript belong to the module. A page requests them all at once, and the
+//! server of wasm-bindgen's test runner may leave a fifth request without an answer.
 
 mod argument;
 mod building;
@@ -9,8 +12,10 @@ mod commands;
 mod engine;
 mod error;
 mod fork;
+mod live;
 mod mapping;
 mod memory;
+mod noticed;
 mod projector;
 mod reader;
 mod reading;
@@ -19,13 +24,14 @@ mod values;
 
 pub use commands::DeciderDefinition;
 pub use engine::Engine;
+pub use live::{Follower, connect};
 pub use mapping::guess_mapping;
 pub use memory::FileDefinition;
 pub use projector::Definition;
 pub use reader::Reader;
 use wasm_bindgen::prelude::wasm_bindgen;
 
-/// Runs once, when the module is loaded: panics then say on the console what happened.
+/// Runs once when the module is loaded, and makes panics readable on the console.
 #[wasm_bindgen(start)]
 pub fn start() {
     console_error_panic_hook::set_once();

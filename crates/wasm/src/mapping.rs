@@ -1,4 +1,4 @@
-//! Guessing what the fields of an input are.
+//! Suggests a mapping for an input.
 
 use everview_core as core;
 use everview_protocol::javascript::Mapping;
@@ -8,12 +8,15 @@ use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::values::out;
 
-/// A mapping that suits the first record of an input by the names of its fields, to be shown and
-/// corrected before it is used. `bytes` is the beginning of the input; nothing is returned if no
-/// field looks like an event's type.
+/// The number of records on which the suggestion is based.
+const RECORDS: usize = 20;
+
+/// Returns a mapping that suits the first records of an input by the names of their fields. `bytes`
+/// is the beginning of the input. Show the mapping to a user before you use it, since it is a
+/// guess. Returns undefined if no field looks like the type of an event.
 #[wasm_bindgen(js_name = guessMapping)]
 pub fn guess_mapping(bytes: &[u8]) -> Result<Option<Ts<Mapping>>, JsValue> {
-    let records = core::sample(core::Format::detect(bytes), bytes, 1);
-    let guess = records.first().and_then(|record| core::Mapping::guess(record));
+    let records = core::sample(core::Format::detect(bytes), bytes, RECORDS);
+    let guess = core::Mapping::suggest(&records);
     guess.map(|guess| out(&Mapping::from(guess))).transpose()
 }

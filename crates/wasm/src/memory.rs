@@ -1,86 +1,86 @@
-//! What an engine may take of the memory, and where it puts what does not fit.
+//! The memory budget of an engine, and the file to which it spills.
 
 use everview_core::{self as core, ColdStorage, Position};
 use everview_protocol::javascript::Memory;
-use js_sys::Error;
+use js_sys::{Error, Object, Reflect, Uint8Array};
 use tsify::Ts;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::{JsCast as _, JsValue};
 
+use crate::argument;
 use crate::engine::{Engine, exact};
 use crate::error::{Code, message};
 use crate::values::out;
 
-/// An engine is measured again when it has read so many bytes more: measuring takes some time.
+/// The bytes that are read between two measurements, because measuring takes time.
 const BETWEEN: u64 = 1 << 20;
 
-/// An event that views were taken past counts as so many of them.
+/// The bytes that an event counts towards the next measurement when views move past it.
 const EVENT_BYTES: u64 = 1 << 8;
 
 #[wasm_bindgen(typescript_custom_section)]
 const TYPES: &str = r#"
 /**
- * A file, or whatever else holds bytes at places, for what an engine does not keep in memory. In a
- * worker, a `FileSystemSyncAccessHandle` is one. Both functions answer at once, and cannot use the engine.
+ * A file, or any other store of bytes, for what an engine does not keep in memory. In a worker, a
+ * `FileSystemSyncAccessHandle` is one. Both functions are synchronous, and cannot use the engine.
  */
 export interface ColdFile {
-    /** Fills the buffer with what was written from a place on, and gives the number of its bytes. */
+    /** Fills the buffer with the bytes from `at` on, and returns their number. */
     read(buffer: Uint8Array, options: { at: number }): number;
-    /** Puts the bytes of the buffer at a place, and gives their number. */
+    /** Writes the bytes of the buffer at a place, and returns their number. */
     write(buffer: Uint8Array, options: { at: number }): number;
 }
 "#;
 
 #[wasm_bindgen]
 extern "C" {
-    /// A file as the program gives it.
+    /// The file of a program.
     #[wasm_bindgen(typescript_type = "ColdFile")]
     #[derive(Debug)]
     pub type FileDefinition;
-}
-
-#[wasm_bindgen(module = "/src/cold.js")]
-extern "C" {
-    /// The JavaScript side of a file.
-    #[wasm_bindgen(js_name = ColdFile)]
-    type File;
-
-    #[wasm_bindgen(constructor, catch, js_class = "ColdFile")]
-    fn new(file: &FileDefinition) -> Result<File, JsValue>;
 
     #[wasm_bindgen(method, catch)]
-    fn read(this: &File, at: f64, length: u32) -> Result<Vec<u8>, JsValue>;
+    fn read(this: &FileDefinition, buffer: &Uint8Array, place: &Object)
+    -> Result<JsValue, JsValue>;
 
     #[wasm_bindgen(method, catch)]
-    fn write(this: &File, at: f64, bytes: &[u8]) -> Result<(), JsValue>;
+    fn write(
+        this: &FileDefinition,
+        buffer: &Uint8Array,
+        place: &Object,
+    ) -> Result<JsValue, JsValue>;
+
+    /// Returns a value as text.
+    #[wasm_bindgen(js_name = String, catch)]
+    fn text(value: &JsValue) -> Result<String, JsValue>;
 }
 
-/// What an engine may take.
+/// The memory budget of an engine.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Budget {
     bytes: Option<usize>,
-    /// How many bytes were read since the engine was measured.
+    /// The bytes that count towards the next measurement.
     unmeasured: u64,
 }
 
 #[wasm_bindgen]
 impl Engine {
-    /// How many bytes of memory the engine takes, by what they are for.
+    /// Returns the bytes of memory that the engine takes, by purpose.
     pub fn memory(&mut self) -> Result<Ts<Memory>, JsValue> {
         let budget = self.budget.bytes.map(|bytes| bytes as u64);
         let taken = everview_heap::taken().unwrap_or_default();
         out(&Memory { budget, taken, ..(&*self.engine()).into() })
     }
 
-    /// Keeps to so many bytes of memory (`memory().total`) from now on, as far as it can; `Infinity` is
-    /// no limit. What `undoDefine` would go back to is let go first; then the oldest events, and what is
-    /// needed to undo them, are spilled to the file, if there is one; then checkpoints are let go, so that
-    /// going far back takes longer. Rows stay in memory. Forks have the same budget, each for itself, and
-    /// the same file.
+    /// Keeps the engine within a budget of memory (`memory().total`) from now on, as far as it can.
+    /// `Infinity` is no limit. The engine first drops the views that `undoDefine` would restore. It
+    /// then spills the oldest events, and what is needed to undo them, to the file, if there is
+    /// one. At last it drops checkpoints, so that going far back takes longer. Rows stay in memory.
+    /// Each fork has the same budget for itself, and the same file.
     ///
-    /// What was in the file is overwritten, and what the engine puts there is of use to nobody else. What
-    /// the file does not take stays in memory (`memory().full`). When it does not give something back as
-    /// it was, what needs that throws `storage-failed`, and so does all that goes anywhere later.
+    /// The file is overwritten, and its content is of no use to anyone else. What it refuses stays
+    /// in memory (`memory().full`). If it does not return what was written, the call that needs it
+    /// throws `storage-failed`, and so does every later call that moves the views.
     ///
     /// Throws `argument-invalid`, also if the engine has a file already.
     #[wasm_bindgen(js_name = limitMemory)]
@@ -94,21 +94,27 @@ impl Engine {
             return Err(invalid("expected a number of bytes"));
         }
         if let Some(file) = file {
-            let file = File::new(&file).map_err(|error| invalid(&message(&error)))?;
+            let has = |name: &str| {
+                Reflect::get(&file, &name.into()).is_ok_and(|function| function.is_function())
+            };
+            if !has("read") || !has("write") {
+                return Err(invalid(
+                    "expected a file: an object with functions `read` and `write`",
+                ));
+            }
             if self.engine().storage().is_some() {
                 return Err(invalid("the engine has a file, and what is there is needed still"));
             }
-            self.engine().spill_to(&ColdStorage::new(file));
+            self.engine().spill_to(&ColdStorage::new(File(file)));
         }
-        self.budget.bytes = bytes.is_finite().then(|| size(bytes));
+        self.budget.bytes = bytes.is_finite().then(|| argument::count(bytes));
         self.keep();
         Ok(())
     }
 
-    /// Why something that was spilled cannot be read back, if anything could not: an error with the code
-    /// `storage-failed`. The engine stands still then: it goes on showing the rows at `position`, and
-    /// what would have to find out anything further throws this. `clear` and `resume` begin anew, without
-    /// the file.
+    /// The error, with the code `storage-failed`, if spilled data cannot be read back. The engine
+    /// is then frozen: it still shows the rows at `position`, but calls that need anything else
+    /// throw this error. `clear` and `resume` start anew, without the file.
     #[wasm_bindgen(getter, unchecked_return_type = "(Error & { code: string }) | undefined")]
     pub fn failure(&self) -> Option<Error> {
         self.check().err().map(JsValue::unchecked_into)
@@ -116,14 +122,14 @@ impl Engine {
 }
 
 impl Engine {
-    /// Throws if something that was spilled cannot be read back: then what was asked for was not done.
+    /// Throws if spilled data cannot be read back. The last call was not carried out then.
     #[inline]
     pub(crate) fn check(&self) -> Result<(), JsValue> {
         let failure = self.inner.failure();
         failure.map_or(Ok(()), |error| Err(Code::StorageFailed.error(error)))
     }
 
-    /// Takes no more memory than it may.
+    /// Brings the engine back within its budget.
     pub(crate) fn keep(&mut self) {
         self.budget.unmeasured = 0;
         if let Some(bytes) = self.budget.bytes {
@@ -131,8 +137,7 @@ impl Engine {
         }
     }
 
-    /// The same, if enough was read, or the views came far enough from a position, since that was last
-    /// looked at.
+    /// Does the same if enough was read, or the views moved far enough, since the last measurement.
     pub(crate) fn came(&mut self, from: Position, read: usize) {
         let events = self.inner.position().get().abs_diff(from.get());
         self.budget.unmeasured += read as u64 + events * EVENT_BYTES;
@@ -142,27 +147,42 @@ impl Engine {
     }
 }
 
+/// The file of a program. Its functions get copies of the bytes, since the engine's own move when
+/// its memory grows.
+struct File(FileDefinition);
+
 impl core::ColdFile for File {
     fn write(&mut self, at: u64, bytes: &[u8]) -> Result<(), String> {
-        File::write(self, exact(at), bytes).map_err(|error| message(&error))
+        let count = self.0.write(&Uint8Array::from(bytes), &place(at));
+        check(count, bytes.len())
     }
 
     fn read(&mut self, at: u64, into: &mut [u8]) -> Result<(), String> {
         let length = u32::try_from(into.len()).map_err(|error| error.to_string())?;
-        let read = File::read(self, exact(at), length).map_err(|error| message(&error))?;
-        if read.len() != into.len() {
+        let buffer = Uint8Array::new_with_length(length);
+        check(self.0.read(&buffer, &place(at)), into.len())?;
+        if buffer.length() != length {
             return Err("the buffer is not there any more".to_owned());
         }
-        into.copy_from_slice(&read);
+        buffer.copy_to(into);
         Ok(())
     }
 }
 
-#[expect(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "a float becomes the nearest integer in range"
-)]
-fn size(bytes: f64) -> usize {
-    bytes as usize
+/// Returns the options with which a file's functions are called.
+fn place(at: u64) -> Object {
+    let options = Object::new();
+    // Setting a property of a fresh object cannot fail.
+    let _ = Reflect::set(&options, &"at".into(), &exact(at).into());
+    options
+}
+
+/// Checks what a function of a file returned.
+fn check(count: Result<JsValue, JsValue>, expected: usize) -> Result<(), String> {
+    let count = count.map_err(|error| message(&error))?;
+    if count.as_f64() == Some(exact(expected as u64)) {
+        return Ok(());
+    }
+    let found = text(&count).unwrap_or_else(|error| message(&error));
+    Err(format!("expected the number of bytes, {expected}, found {found}"))
 }

@@ -1,22 +1,22 @@
-// Runs the handlers of a view over a batch of events and answers what each event does to which rows.
+// Runs the handlers of a view over a batch of events, and returns which rows each event changes.
 //
-// The engine hands events over as one text and takes back one text: nothing crosses for an event.
-// Rows that handlers ask for are fetched once for a batch, and after that are as the handlers left
-// them.
+// The engine passes one text for a batch and gets one text back, so nothing crosses for a single
+// event. Rows that handlers read are fetched once for a batch, and are then kept here as the
+// handlers left them.
 
-/** Texts of an event, in this order. Without a time, that one is empty. */
+/** The texts of an event, in this order. The time is empty if there is none. */
 const [ID, SOURCE, TYPE, SUBJECT, TIME, DATA, TEXTS] = [0, 1, 2, 3, 4, 5, 6];
 
-/** Numbers of an event, in this order. */
+/** The numbers of an event, in this order. */
 const [POSITION, EPOCH, VERSION, NUMBERS] = [0, 1, 2, 3];
 
-/** As exact decimals are kept. */
+/** The most decimal places of an exact decimal. */
 const MOST_DECIMALS = 18;
 
-/** A longer message of an exception is cut. */
+/** The length at which the message of an exception is cut. */
 const LONGEST_MESSAGE = 1000;
 
-/** An event. What nobody asks for is never cut out of the batch's text. */
+/** An event. A field is cut out of the batch's text only when a handler reads it. */
 class Event {
   #batch;
   #index;
@@ -79,9 +79,9 @@ class Rows {
   #find;
   #key;
   #columns;
-  /** Rows by the texts of their keys, with all columns; null is no row. */
+  /** Rows by the JSON of their keys, with all columns; null for a row that does not exist. */
   #rows = new Map();
-  /** Those that the event at hand changed; none while no handler runs. */
+  /** The rows that the current event changed; undefined while no handler runs. */
   #changed;
 
   constructor(key, columns, find) {
@@ -90,7 +90,7 @@ class Rows {
     this.#find = find;
   }
 
-  /** What handlers are given. */
+  /** Returns the object that handlers use. */
   view() {
     return Object.freeze({
       get: (key) => this.#get(key),
@@ -103,7 +103,7 @@ class Rows {
     this.#changed = new Map();
   }
 
-  /** Ends an event; the text of what it did. */
+  /** Ends an event and returns its changes as JSON. */
   keep() {
     const changes = [];
     for (const [name, row] of this.#changed) {
@@ -115,7 +115,7 @@ class Rows {
     return `[${changes.join()}]`;
   }
 
-  /** Ends an event that did nothing. */
+  /** Ends an event and discards its changes. */
   drop() {
     this.#changed = undefined;
   }
@@ -178,7 +178,7 @@ class Rows {
   }
 }
 
-/** A value as the engine reads it, which is JSON with integers of 64 bits. */
+/** Returns a value as the engine reads it: as JSON, with integers of up to 64 bits. */
 function written(value) {
   switch (typeof value) {
     case "string":
@@ -203,7 +203,7 @@ function written(value) {
   }
 }
 
-/** The digits that a number is printed with are what it means. */
+/** Returns a number with the digits that it is printed with. */
 function writtenNumber(value) {
   if (!Number.isFinite(value)) {
     throw new RangeError(`${value} is no number that a row can hold`);
@@ -221,7 +221,7 @@ function writtenNumber(value) {
   return String(value);
 }
 
-/** A row from its text. An integer that is not exact as a number comes in an object. */
+/** Reads a row from its text. An integer that is not exact as a number is inside an object. */
 function read(text) {
   if (text === undefined) {
     return null;
@@ -229,7 +229,7 @@ function read(text) {
   return JSON.parse(text).map((value) => (value?.integer ? BigInt(value.integer) : value));
 }
 
-/** What an exception says. */
+/** Returns the text of an exception. */
 function message(error) {
   let text;
   try {
@@ -248,7 +248,7 @@ function names(list, what) {
   return [...list];
 }
 
-/** A projector as a program gives it, checked. */
+/** The projector of a program, checked. */
 export class Projector {
   #handlers = new Map();
   #every;
@@ -287,7 +287,7 @@ export class Projector {
     return this.#every !== undefined || this.#handlers.has(type);
   }
 
-  /** Folds a batch of events. For each, the text of its changes or of why it is refused. */
+  /** Folds a batch of events. Returns for each the text of its changes, or of why it is refused. */
   run(text, ends, numbers, find) {
     // These are views of memory that moves when it grows.
     const batch = { text, ends: ends.slice(), numbers: numbers.slice() };

@@ -1,4 +1,4 @@
-//! Views that are folded by functions of the program that uses the package.
+//! Views that are folded by JavaScript functions of the program.
 
 use std::fmt::{self, Write as _};
 
@@ -10,56 +10,56 @@ use wasm_bindgen::prelude::wasm_bindgen;
 
 #[wasm_bindgen(typescript_custom_section)]
 const TYPES: &str = r#"
-/** An event, as the handlers of a projector are given it. */
+/** An event, as the handlers of a projector get it. */
 export interface ProjectedEvent {
-    /** Its place in the log. */
+    /** Its position in the log. */
     readonly position: number;
-    /** The leadership term it was accepted in. */
+    /** The leadership term in which it was accepted. */
     readonly epoch: number;
     /** Its number in its stream, from 1. */
     readonly version: number;
-    /** Its name, unique within the source. */
+    /** Its id, unique within the source. */
     readonly id: string;
-    /** Who says so. */
+    /** The system that it comes from, such as `/shop`. */
     readonly source: string;
-    /** What happened. */
+    /** Its type, such as `OrderPaid`. */
     readonly type: string;
     /** The stream it belongs to. */
     readonly subject: string;
-    /** When it happened, in RFC 3339. */
+    /** The time at which it happened, in RFC 3339. */
     readonly time: string | undefined;
-    /** What is to be known about it; parsed when it is asked for. */
+    /** Its data, parsed on first use. */
     readonly data: any;
 }
 
-/** The rows of a view while a handler folds an event into it. A key has a value for each of its columns. */
+/** The rows of a view while a handler folds an event. A key has a value for each key column. */
 export interface ProjectedRows {
-    /** A row with all its columns. */
+    /** Returns a row with all its columns. */
     get(key: readonly Cell[]): Record<string, Cell> | undefined;
-    /** Puts a row in its place; columns that it does not name are null. */
+    /** Adds or replaces a row. Columns that it does not name are null. */
     set(key: readonly Cell[], row: Readonly<Record<string, Cell | undefined>>): void;
-    /** Removes a row, if it is there. */
+    /** Removes a row, if it exists. */
     delete(key: readonly Cell[]): void;
 }
 
 /**
  * Folds an event into the rows. It must be pure: the same event and rows give the same rows. If it
- * throws, the event does nothing and is set aside, and later events of its subject wait behind it.
+ * throws, the event changes nothing and is set aside. Later events of its subject then wait.
  */
 export type Handler = (event: ProjectedEvent, rows: ProjectedRows) => void;
 
-/** A table view that is written in JavaScript: its columns, those of the key first, and its handlers. */
+/** A table view written in JavaScript: its columns, those of the key first, and its handlers. */
 export type Projector = { key: readonly string[]; columns: readonly string[] } & (
     /** One handler for events of these types; `"*"` is every type. */
     | { events: "*" | readonly string[]; project: Handler; on?: undefined }
-    /** A handler for each type; that of `"*"` is for all others. */
+    /** A handler for each type; `"*"` handles all others. */
     | { on: Readonly<Record<string, Handler>>; events?: undefined; project?: undefined }
 );
 "#;
 
 #[wasm_bindgen]
 extern "C" {
-    /// A projector as the program gives it.
+    /// The projector of a program.
     #[wasm_bindgen(typescript_type = "Projector")]
     #[derive(Debug)]
     pub type Definition;
@@ -93,7 +93,7 @@ extern "C" {
     ) -> Result<String, JsValue>;
 }
 
-/// Folds events by calling JavaScript once for a batch.
+/// Folds a batch of events with one call of JavaScript.
 pub(crate) struct Projector {
     handlers: Handlers,
 }
@@ -105,7 +105,7 @@ impl fmt::Debug for Projector {
 }
 
 impl Projector {
-    /// Checks what a program gives.
+    /// Checks the projector of a program.
     pub(crate) fn new(definition: &Definition) -> Result<Self, JsValue> {
         Ok(Self { handlers: Handlers::new(definition)? })
     }
@@ -138,12 +138,12 @@ impl BatchProjector for Projector {
     }
 }
 
-/// Events as JavaScript takes them: their texts one after the other, with where each ends there,
-/// and their numbers.
+/// Events in the form that JavaScript reads: their texts, one after the other, where each text
+/// ends, and their numbers.
 #[derive(Debug, Default)]
 struct Batch {
     text: String,
-    /// In units of UTF-16.
+    /// Where each text ends, in UTF-16 units.
     ends: Vec<u32>,
     end: u32,
     numbers: Vec<f64>,
@@ -174,7 +174,7 @@ impl Batch {
     }
 }
 
-/// A row's text. An integer that JavaScript would round is in an object.
+/// Returns a row as JSON. An integer that JavaScript would round is inside an object.
 fn written(row: &[Value]) -> String {
     let mut out = String::from("[");
     for value in row {
@@ -198,7 +198,7 @@ fn written(row: &[Value]) -> String {
     out
 }
 
-/// What the handlers answer, as far as it is understood.
+/// Reads the answers of the handlers, up to the first that is malformed.
 fn read(answers: &str) -> Vec<Result<Vec<RowChange>, ProjectError>> {
     let Ok(answers) = Json::parse(answers) else { return Vec::new() };
     let answer = |answer: Json<'_>| match answer.as_str() {

@@ -16,8 +16,8 @@ use crate::values::out;
 
 #[wasm_bindgen]
 impl Engine {
-    /// Answers a query at the playhead. With `now`, as `Date.now()` has it, the answer says how old
-    /// it is.
+    /// Answers a query at the playhead. With `now`, as from `Date.now()`, the answer includes its
+    /// age.
     ///
     /// Throws `view-unknown`, `query-invalid` and `cursor-refused`.
     pub fn query(&mut self, query: Ts<Query>, now: Option<f64>) -> Result<Ts<Answer>, JsValue> {
@@ -26,15 +26,15 @@ impl Engine {
         out(&Answer::from(answer))
     }
 
-    /// Says how a query finds its rows. It is run for that.
+    /// Runs a query and returns how it finds its rows.
     ///
     /// Throws as `query` does.
     pub fn explain(&mut self, query: Ts<Query>) -> Result<Ts<Explain>, JsValue> {
         out(&Explain::from(self.engine().explain(&read(&query)?).map_err(refused)?))
     }
 
-    /// Computes aggregates over the rows that a query finds, such as
-    /// `COUNT(*) AS orders, SUM(total) AS revenue`: an answer with one row.
+    /// Computes aggregates, such as `COUNT(*) AS orders, SUM(total) AS revenue`, over the rows that
+    /// a query finds. The answer has one row.
     ///
     /// Throws as `query` does.
     pub fn aggregate(
@@ -48,7 +48,7 @@ impl Engine {
         out(&Answer::from(answer))
     }
 
-    /// Follows a query, and gives the number to `poll` with. The first poll has every row as new.
+    /// Subscribes to a query. Returns the number for `poll`, which first returns every row as new.
     ///
     /// Throws as `query` does.
     pub fn subscribe(&mut self, query: Ts<Query>) -> Result<f64, JsValue> {
@@ -56,9 +56,9 @@ impl Engine {
         Ok(crate::engine::exact(number))
     }
 
-    /// The net changes to the answer of a query that is followed, since this was last asked. A row
-    /// that came to meet the condition is new, and one that no longer does is gone. Undefined when
-    /// nothing changed.
+    /// Returns the net changes to the answer of a subscribed query since the last poll, or
+    /// undefined if nothing changed. A row that now meets the condition is new, and one that no
+    /// longer does is gone.
     ///
     /// Throws `subscription-unknown`, and as `query` does if the views were defined anew.
     pub fn poll(
@@ -71,15 +71,16 @@ impl Engine {
         if !self.engine().has_news(number).map_err(refused)? {
             return Ok(None);
         }
-        out(&Batch::from(self.engine().poll(number, now).map_err(refused)?)).map(Some)
+        let batch = self.engine().poll(number, now).map_err(refused)?;
+        if batch.deltas.is_empty() { Ok(None) } else { out(&Batch::from(batch)).map(Some) }
     }
 
-    /// Ends a subscription, and says whether there was one of that number.
+    /// Ends a subscription. Returns false if there is none with this number.
     pub fn unsubscribe(&mut self, subscription: f64) -> bool {
         self.engine().unsubscribe(crate::engine::place(subscription).get())
     }
 
-    /// Adds an index beside those that the definitions name. It is made when it is first read.
+    /// Adds an index to those of the definitions. It is built when it is first read.
     ///
     /// Throws `definitions-invalid`.
     #[wasm_bindgen(js_name = addIndex)]
@@ -88,7 +89,7 @@ impl Engine {
         self.engine().add_index(&index.into()).map_err(with_code(Code::DefinitionsInvalid))
     }
 
-    /// The rows of a view that are equal in the columns of a unique index. All of them are kept.
+    /// Returns the rows of a view that are equal in the columns of a unique index. All are kept.
     ///
     /// Throws `view-unknown`.
     pub fn violations(&mut self, view: &str) -> Result<Vec<Ts<Violation>>, JsValue> {

@@ -1,4 +1,4 @@
-//! An engine's views at other positions than the playhead's.
+//! An engine's views at positions other than the playhead's.
 
 use everview_core::WhyError;
 use everview_protocol::javascript::{Cell, Diff, RowHistory, Why};
@@ -6,22 +6,23 @@ use tsify::Ts;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 
+use crate::argument;
 use crate::engine::{Engine, number, place, values};
 use crate::error::{Code, with_code};
 use crate::reading::refused;
 use crate::values::out;
 
-/// How many changes to a row are told unless another number is asked for.
-const LATEST: u32 = 100;
+/// The number of changes that `history` returns by default.
+const LATEST: usize = 100;
 
-/// How many contributions are listed unless another number is asked for.
-const MOST: u32 = 20;
+/// The number of contributions that `why` returns by default.
+const MOST: usize = 20;
 
 #[wasm_bindgen]
 impl Engine {
-    /// What differs between a view at one position and at another: rows that came have no `before`,
-    /// and rows that went no `after`. The playhead stays where it is. It takes time for the changes
-    /// between, not for the log.
+    /// Returns what differs between a view at two positions. New rows have no `before`, and removed
+    /// rows have no `after`. The playhead stays where it is. It takes time for the changes between
+    /// the positions, not for the whole log.
     ///
     /// Throws `view-unknown`.
     pub fn diff(&mut self, view: &str, from: f64, to: f64) -> Result<Ts<Diff>, JsValue> {
@@ -29,9 +30,9 @@ impl Engine {
         out(&Diff::from(diff.map_err(refused)?))
     }
 
-    /// What events up to the playhead made of the row of a key: the latest so many of them, 100 if
-    /// that is not said. For a table view it takes time for the events of the row; a derived view
-    /// goes back event by event until that many are found.
+    /// Returns the latest changes to a row up to the playhead, 100 by default. For a table view it
+    /// takes time for the events of the row. For a derived view it goes back event by event until
+    /// it has found them.
     ///
     /// Throws `view-unknown`.
     #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arrays over")]
@@ -39,17 +40,17 @@ impl Engine {
         &mut self,
         view: &str,
         key: Vec<Ts<Cell>>,
-        latest: Option<u32>,
+        latest: Option<f64>,
     ) -> Result<Ts<RowHistory>, JsValue> {
-        let latest = latest.unwrap_or(LATEST) as usize;
+        let latest = latest.map_or(LATEST, argument::count);
         let key = values(&key)?;
         let history = self.ask(|engine| engine.history(view, &key, latest))?;
         out(&RowHistory::from(history.map_err(refused)?))
     }
 
-    /// Why a cell of a row is what it is at the playhead: the events that made it. In a derived view
-    /// also the rows that it rests on, the largest contributions first, at most so many (20 if that
-    /// is not said), and how many there are beside.
+    /// Returns the events that made a cell what it is at the playhead. In a derived view, it also
+    /// returns the rows from which the cell was computed, the largest contributions first: at most
+    /// `most`, 20 by default, and the number of the others.
     ///
     /// Throws `view-unknown`, `row-unknown` and, for a column, `query-invalid`.
     #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arrays over")]
@@ -58,17 +59,17 @@ impl Engine {
         view: &str,
         key: Vec<Ts<Cell>>,
         column: &str,
-        most: Option<u32>,
+        most: Option<f64>,
     ) -> Result<Ts<Why>, JsValue> {
-        let most = most.unwrap_or(MOST) as usize;
+        let most = most.map_or(MOST, argument::count);
         let key = values(&key)?;
         let why = self.ask(|engine| engine.why(view, &key, column, most))?;
         out(&Why::from(why.map_err(unexplained)?))
     }
 
-    /// The first position on the way from one to another, both included, at which the view has a row
-    /// for which an SQL condition holds: onwards, where it became so; back, where it was so last.
-    /// Undefined if there is none. It goes event by event: a long way can be gone in pieces.
+    /// Returns the first position from `from` to `to` at which the view has a row that meets an SQL
+    /// condition, if any. Going forwards, that is where it became true; going back, where it was
+    /// last true. It looks at each event, so a long way can be searched in pieces.
     ///
     /// Throws `view-unknown` and `query-invalid`.
     pub fn bisect(
@@ -83,8 +84,8 @@ impl Engine {
         Ok(found.map_err(refused)?.map(number))
     }
 
-    /// The next event on the way from one position to another, back if that is before, which changes
-    /// the view or, with a key, that row of it. Undefined if there is none.
+    /// Returns the position of the next event from `from` to `to`, which may lead back, that
+    /// changes the view or, with a key, that row. Returns undefined if there is none.
     ///
     /// Throws `view-unknown`.
     #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arrays over")]
@@ -102,9 +103,9 @@ impl Engine {
         Ok(found.map_err(refused)?.map(number))
     }
 
-    /// The next event on the way from one position to another, back if that is before, for which an
-    /// SQL condition holds, such as `type = 'OrderPaid' AND data.total > 100`. Undefined if there is
-    /// none.
+    /// Returns the position of the next event from `from` to `to`, which may lead back, that meets
+    /// an SQL condition, such as `type = 'OrderPaid' AND data.total > 100`. Returns undefined if
+    /// there is none.
     ///
     /// Throws `query-invalid`.
     #[wasm_bindgen(js_name = nextEvent)]

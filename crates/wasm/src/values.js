@@ -1,6 +1,6 @@
-// Makes JavaScript values of a tape of numbers and one text, in one call for a whole answer.
+// Makes JavaScript values from a tape of numbers and one text, in one call for a whole answer.
 
-/** What follows on the tape; `values.rs` writes it. */
+/** The tags on the tape, which `values.rs` writes. */
 const [NULL, FALSE, TRUE, NUMBER, TEXT, BIGINT, LIST, OBJECT] = [0, 1, 2, 3, 4, 5, 6, 7];
 
 class Tape {
@@ -8,7 +8,7 @@ class Tape {
   #numbers;
   #at = 0;
   #from = 0;
-  /** The names of fields, each once. */
+  /** The field names that were read, each once. */
   #names = [];
 
   constructor(text, numbers) {
@@ -67,7 +67,7 @@ class Tape {
   }
 }
 
-/** The value that a tape holds. */
+/** Returns the value that a tape holds. */
 export function valueOf(text, numbers) {
   return new Tape(text, numbers).value();
 }

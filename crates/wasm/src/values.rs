@@ -1,4 +1,4 @@
-//! What is given back to a program: it is written as one text and a tape of numbers, of which
+//! Results for the program. They are written as one text and a tape of numbers, from which
 //! JavaScript makes values in one call. A call for each value costs many times as much.
 
 use std::fmt::{Error, Write as _};
@@ -18,7 +18,7 @@ extern "C" {
     fn value_of(text: &str, numbers: &[f64]) -> JsValue;
 }
 
-/// What follows on the tape; `values.js` reads it.
+/// The tags on the tape, which `values.js` reads.
 #[derive(Debug, Clone, Copy)]
 enum Tag {
     Null,
@@ -31,21 +31,21 @@ enum Tag {
     Object,
 }
 
-/// Makes a JavaScript value of a Rust one.
+/// Converts a Rust value to a JavaScript value.
 pub(crate) fn out<T: Tsify + Serialize>(value: &T) -> Result<Ts<T>, JsValue> {
     let mut tape = Tape::default();
     value.serialize(&mut tape).map_err(with_code(Code::ArgumentInvalid))?;
     Ok(Ts::new_unchecked(value_of(&tape.text, &tape.numbers)))
 }
 
-/// A value as JavaScript takes it.
+/// A value in the form that JavaScript reads.
 #[derive(Debug, Default)]
 struct Tape {
     /// All texts, one after the other.
     text: String,
-    /// Tags, each with what belongs to it. Lengths of texts are in units of UTF-16.
+    /// Tags, each followed by its numbers. The lengths of texts are in UTF-16 units.
     numbers: Vec<f64>,
-    /// The names of fields that the text has already.
+    /// The field names that the text already contains.
     names: Vec<&'static str>,
 }
 
@@ -90,7 +90,7 @@ fn length(length: usize) -> f64 {
     length as f64
 }
 
-/// Integers cross as numbers where these are exact.
+/// Writes integers as numbers where these are exact.
 macro_rules! integers {
     ($($method:ident: $integer:ty),*) => {
         $(fn $method(self, number: $integer) -> Result<(), Error> {
@@ -100,7 +100,7 @@ macro_rules! integers {
     };
 }
 
-/// Kinds that nothing which is given back has.
+/// Refuses the kinds of values that no result has.
 macro_rules! refused {
     ($($method:ident($($argument:ty),*) -> $ok:ty;)*) => {
         $(fn $method(self, $(_: $argument),*) -> Result<$ok, Error> {

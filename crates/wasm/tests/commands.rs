@@ -14,7 +14,7 @@ key = "subject"
 set = { by = "data.by" }
 "#;
 
-/// A seat is taken once.
+/// A decider that lets each seat be taken once.
 const SEATS: &str = r#"return {
     source: "/seats",
     initial: () => null,
@@ -49,7 +49,7 @@ fn dispatch(engine: &mut Engine, key: &str, seat: &str, by: &str) -> Result<Outc
     engine.dispatch(command(key, seat, by), 0.0).map(|outcome| outcome.to_rust().unwrap())
 }
 
-/// The server's event of a command.
+/// Returns the server's event of a command.
 fn taken(key: &str, seat: &str, by: &str) -> String {
     format!(
         r#"{{"specversion":"1.0","id":"command/{key}/1","source":"/seats","type":"SeatTaken","subject":"{seat}","data":{{"by":"{by}"}}}}"#
@@ -98,7 +98,7 @@ fn a_command_is_shown_at_once_and_confirmed_by_the_event_of_the_server() {
 }
 
 #[wasm_bindgen_test]
-fn nothing_of_a_wrong_guess_is_left() {
+fn a_wrong_prediction_leaves_no_trace() {
     let mut engine = engine();
     dispatch(&mut engine, "k1", "a", "me").unwrap();
     engine.read(&Uint8Array::from(taken("k2", "a", "you").as_bytes()), None).unwrap();
@@ -128,7 +128,7 @@ fn an_answer_settles_a_command_once_its_events_are_there() {
 }
 
 #[wasm_bindgen_test]
-fn what_is_not_decided_says_why() {
+fn a_command_without_a_decision_has_an_error() {
     let mut engine = engine();
     let refused = |engine: &mut Engine, by| text(&dispatch(engine, "k1", "a", by).unwrap_err());
     assert_eq!(

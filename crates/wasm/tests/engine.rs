@@ -4,7 +4,7 @@ use everview::{Engine, Reader, guess_mapping};
 use everview_core::Value;
 use everview_core::orders::{OrderStream, VIEWS};
 use everview_protocol::javascript::{Cell, Index, Mapping, Query, ReadOptions};
-use js_sys::{DataView, Function, Reflect, Uint8Array};
+use js_sys::{Function, Reflect, Uint8Array};
 use tsify::{Ts, Tsify as _};
 use wasm_bindgen::{JsCast as _, JsValue};
 use wasm_bindgen_test::wasm_bindgen_test;
@@ -25,8 +25,8 @@ const EVENTS: &str = r#"{"specversion":"1.0","id":"1","source":"/s","type":"Plac
 not an event
 "#;
 
-/// What the first 5,000 events of the order stream with seed 42 come to in the order views: the
-/// native tests compare with the same file.
+/// The digests of the order views after the first 5,000 events of the order stream with seed 42.
+/// The native tests compare with the same file.
 const CONFORMANCE: &str = include_str!("../../../tests/fixtures/conformance.digest");
 
 fn engine() -> Engine {
@@ -64,6 +64,26 @@ fn rows_cross_exactly() {
     let row =
         engine().row("revenue", vec![Cell("south".into()).into_ts().unwrap()]).unwrap().unwrap();
     assert!(JsValue::from(row[1].clone()).is_bigint());
+}
+
+#[wasm_bindgen_test]
+fn times_are_read_in_the_given_format_and_events_are_sorted() {
+    let options =
+        r#"{"timeFormat":"month-first","mapping":{"type":"what","subject":"who","time":"at"}}"#;
+    let options = Ts::new_unchecked(js_sys::JSON::parse(options).unwrap());
+    let definitions = "[views.last]\nkey = \"subject\"\n[views.last.on.\"*\"]\nset = { what = \"type\", at = \"time\" }";
+    let mut engine = Engine::new(Some(definitions.to_owned())).unwrap();
+    let rows = b"what,who,at\nPaid,a,02/03/2026\nPlaced,a,02/01/2026\n";
+    engine.read(&Uint8Array::from(&rows[..]), Some(options)).unwrap();
+    assert_eq!(
+        engine.notices().unwrap(),
+        ["the event at #2 is earlier than the one before it in its stream"]
+    );
+    engine.order_by_time().unwrap();
+    assert!(engine.notices().unwrap().is_empty());
+    let page = engine.rows("last", None, None).unwrap().to_rust().unwrap();
+    let row: Vec<String> = page.rows[0].iter().map(|cell| cell.0.to_string()).collect();
+    assert_eq!(row, ["a", "Paid", "2026-02-03T00:00:00.000Z"]);
 }
 
 #[wasm_bindgen_test]
@@ -109,7 +129,7 @@ fn two_positions_are_compared_from_wherever_the_playhead_is() {
 }
 
 #[wasm_bindgen_test]
-fn what_became_of_a_row_is_told_event_by_event() {
+fn the_history_of_a_row_has_each_event() {
     let mut engine = engine();
     let key = || vec![Cell("north".into()).into_ts().unwrap()];
     let history = engine.history("revenue", key(), None).unwrap().to_rust().unwrap();
@@ -118,7 +138,7 @@ fn what_became_of_a_row_is_told_event_by_event() {
     let positions: Vec<u64> = history.written.iter().map(|written| written.position).collect();
     assert_eq!(positions, [1, 3]);
     assert_eq!((after(0), after(1)), ("10.25".to_owned(), "11".to_owned()));
-    let last = engine.history("revenue", key(), Some(1)).unwrap().to_rust().unwrap();
+    let last = engine.history("revenue", key(), Some(1.0)).unwrap().to_rust().unwrap();
     assert!(last.has_earlier && last.written == history.written[1..]);
 }
 
@@ -132,7 +152,7 @@ fn a_cell_says_which_events_and_which_rows_made_it() {
     assert_eq!((&cause.before.0, cause.after.0.to_string()), (&Value::Null, "0.75".to_owned()));
     assert_eq!(cause.clause.as_deref(), Some("on.Placed.set.total"));
 
-    let why = engine.why("revenue", key("north"), "revenue", Some(1)).unwrap().to_rust().unwrap();
+    let why = engine.why("revenue", key("north"), "revenue", Some(1.0)).unwrap().to_rust().unwrap();
     assert_eq!((why.value.0.to_string(), why.rest), ("11".to_owned(), 1));
     assert_eq!(why.contributions[0].amount.0.to_string(), "10.25");
     let source = &why.contributions[0].rows[0];
@@ -148,7 +168,7 @@ fn a_cell_says_which_events_and_which_rows_made_it() {
 }
 
 #[wasm_bindgen_test]
-fn positions_are_found_by_what_is_so_there_what_changes_and_what_happens() {
+fn positions_are_found_by_condition_change_and_event() {
     let mut engine = engine();
     engine.seek(2.0).unwrap();
     let digest = engine.digest();
@@ -186,7 +206,7 @@ fn chunks_of_any_size_come_to_the_same() {
 }
 
 #[wasm_bindgen_test]
-fn what_changed_is_told_once() {
+fn changes_are_returned_once() {
     let mut engine = engine();
     assert_eq!(engine.deltas("revenue").unwrap().len(), 2);
     assert!(engine.deltas("revenue").unwrap().is_empty());
@@ -232,15 +252,8 @@ fn errors_are_errors_with_a_code() {
 }
 
 #[wasm_bindgen_test]
-fn what_is_no_array_of_bytes_is_refused_and_any_view_of_bytes_is_read() {
-    let mut engine = Engine::new(None).unwrap();
-    let error = engine.read(&"{}".into(), None).unwrap_err();
-    assert_eq!(code(&error), "argument-invalid");
+fn detached_bytes_are_refused() {
     let bytes = Uint8Array::from(EVENTS.as_bytes());
-    let view = DataView::new(&bytes.buffer(), 0, EVENTS.len());
-    engine.read(&view, None).unwrap();
-    assert!(engine.head() > 1.0);
-
     let transfer =
         Function::new_with_args("bytes", "structuredClone(bytes, { transfer: [bytes.buffer] })");
     transfer.call1(&JsValue::NULL, &bytes).unwrap();
@@ -326,7 +339,7 @@ fn the_old_views_answer_until_the_new_ones_are_built() {
     let before = engine.digest();
     let doubled = DEFINITIONS.replace("data.total", "data.total * 2");
     engine.begin_define(&doubled).unwrap();
-    let progress = engine.build(Some(2)).unwrap().to_rust().unwrap();
+    let progress = engine.build(Some(2.0)).unwrap().to_rust().unwrap();
     assert_eq!((progress.done, progress.total, engine.digest()), (2, 3, before.clone()));
     assert_eq!(engine.building().unwrap().unwrap().to_rust().unwrap(), progress);
     engine.build(None).unwrap();
@@ -344,13 +357,13 @@ fn the_old_views_answer_until_the_new_ones_are_built() {
     assert!(engine.undo_define());
     engine.cancel_define();
     assert!(engine.undo_define(), "it was only given up");
-    engine.build(Some(0)).unwrap();
+    engine.build(Some(0.0)).unwrap();
     assert_eq!(engine.digest(), before);
     assert_eq!(code(&engine.begin_define("views = 1").unwrap_err()), "definitions-invalid");
 }
 
 #[wasm_bindgen_test]
-fn what_waits_says_behind_what_and_a_rehearsal_what_would_be_taken_in() {
+fn a_waiting_event_names_the_refused_one_and_a_rehearsal_finds_the_accepted_ones() {
     let dividing = DEFINITIONS.replace("data.total", "60 / data.total");
     let mut engine = Engine::new(Some(dividing)).unwrap();
     for (id, total) in [(1, 0), (2, 3)] {
@@ -378,7 +391,7 @@ fn an_argument_of_another_shape_is_refused_with_what_was_found() {
     let expected =
         "expected null, a boolean, an exact number, a bigint of 64 bits or a string, found";
     assert_eq!(refusal(f64::NAN.into()), format!("{expected} NaN"));
-    assert_eq!(refusal(1e300.into()), format!("{expected} 1e+300"));
+    assert_eq!(refusal(f64::INFINITY.into()), format!("{expected} Infinity"));
     assert_eq!(refusal(u64::MAX.into()), format!("{expected} bigint"));
     assert_eq!(refusal(js_sys::Object::new().into()), format!("{expected} object"));
     for key in [JsValue::NULL, true.into(), 0.5.into(), i64::MIN.into(), "a".into()] {
@@ -401,7 +414,7 @@ fn an_argument_of_another_shape_is_refused_with_what_was_found() {
 }
 
 #[wasm_bindgen_test]
-fn whoever_looks_while_chunks_are_read_sees_all_that_was_read() {
+fn views_include_all_chunks_that_were_read() {
     let mut engine = Engine::new(Some(DEFINITIONS.to_owned())).unwrap();
     let mut reader = Reader::new(None).unwrap();
     let lines: Vec<String> = EVENTS.lines().take(3).map(|line| format!("{line}\n")).collect();
@@ -414,7 +427,7 @@ fn whoever_looks_while_chunks_are_read_sees_all_that_was_read() {
         let seen = |engine: &mut Engine| (engine.position(), engine.head(), engine.digest());
         assert_eq!(seen(&mut engine), seen(&mut whole));
     }
-    // Who looks at the past stays there.
+    // A playhead in the past stays there.
     engine.seek(1.0).unwrap();
     let digest = engine.digest();
     engine.read_chunk(&mut reader, lines[0].replace("\"1\"", "\"99\"").as_bytes()).unwrap();

@@ -1,4 +1,4 @@
-//! Other futures and late events as JavaScript sees them.
+//! Forks and late events as JavaScript sees them.
 
 use everview::Engine;
 use everview_protocol::javascript::{Edit, Query};

@@ -1,4 +1,4 @@
-//! Engines that keep to a budget, with files in JavaScript, in Node.js and in browsers.
+//! Engines that keep within a memory budget, with files in JavaScript, in Node.js and in browsers.
 
 use everview::{Engine, FileDefinition};
 use everview_core::orders::{OrderStream, VIEWS};
@@ -8,10 +8,10 @@ use tsify::Ts;
 use wasm_bindgen::{JsCast as _, JsValue};
 use wasm_bindgen_test::wasm_bindgen_test;
 
-/// Enough for some full segments of the log.
+/// Enough events for some full segments of the log.
 const EVENTS: usize = 13_000;
 
-/// Makes a file in memory. Once it is `broken`, what it does is handed to a function.
+/// Makes a file in memory. Once it is `broken`, a function decides what its own functions return.
 const FILE: &str = r"((spoil) => {
     let all = new Uint8Array(0);
     const end = (count, buffer, at) => (file.broken ? spoil(count, buffer, at) : count);
@@ -33,7 +33,7 @@ const FILE: &str = r"((spoil) => {
     return file;
 })";
 
-/// What files do that are broken, and what is said of it.
+/// The faults of broken files, and the messages that they cause.
 const FAULTS: [(&str, &str); 7] = [
     ("() => { throw new Error('the disk is gone'); }", "the disk is gone"),
     ("() => { throw Object.assign(new Error(), { message: 7 }); }", "7"),
@@ -67,7 +67,7 @@ fn engine() -> Engine {
     engine
 }
 
-/// An engine that has spilled what it can, and its file.
+/// Returns an engine that has spilled what it can, and its file.
 fn spilled(spoil: &str) -> (Engine, FileDefinition) {
     let (mut engine, file) = (engine(), file(spoil));
     engine.limit_memory(0.0, Some(file.clone().unchecked_into())).unwrap();
@@ -83,7 +83,7 @@ fn edit() -> Vec<Ts<Edit>> {
     vec![Ts::new_unchecked(JSON::parse(r#"{"after":5000,"dropped":1}"#).unwrap())]
 }
 
-/// Its code and message.
+/// Returns the code and the message of an error.
 fn text(error: impl AsRef<JsValue>) -> String {
     let text =
         |name: &str| Reflect::get(error.as_ref(), &name.into()).unwrap().as_string().unwrap();
@@ -138,7 +138,7 @@ fn an_engine_keeps_to_its_budget_while_it_reads() {
 }
 
 #[wasm_bindgen_test]
-fn what_a_file_does_not_take_stays_in_memory() {
+fn data_that_a_file_refuses_stays_in_memory() {
     for (spoil, message) in FAULTS {
         let (mut engine, file) = (engine(), file(spoil));
         let expected = shown(&mut engine);
@@ -155,7 +155,7 @@ fn what_a_file_does_not_take_stays_in_memory() {
 }
 
 #[wasm_bindgen_test]
-fn what_a_file_does_not_give_back_is_said_and_nothing_wrong_is_shown() {
+fn unreadable_data_in_a_file_is_reported_and_never_shown() {
     let altered = ("(count, buffer) => { buffer[count >> 1] ^= 1; return count; }", "found others");
     for (spoil, message) in FAULTS.into_iter().chain([altered]) {
         let (mut engine, file) = spilled(spoil);
@@ -208,7 +208,7 @@ fn what_a_file_does_not_give_back_is_said_and_nothing_wrong_is_shown() {
 }
 
 #[wasm_bindgen_test]
-fn a_file_that_uses_the_engine_is_told_that_it_cannot() {
+fn a_file_cannot_use_the_engine() {
     let (mut engine, file) = spilled("(count) => engine.seek(1) ?? count");
     let fork = engine.fork(edit()).unwrap();
     break_it(&file);
@@ -229,7 +229,7 @@ fn a_file_that_uses_the_engine_is_told_that_it_cannot() {
 }
 
 #[wasm_bindgen_test]
-fn what_is_no_file_or_no_budget_is_refused() {
+fn an_invalid_file_or_budget_is_refused() {
     let mut engine = Engine::new(None).unwrap();
     for source in ["null", "7", "({})", "({ read() {} })", "({ read: 1, write() {} })"] {
         let file = js_sys::eval(source).unwrap().unchecked_into();

@@ -5,7 +5,7 @@ use js_sys::{Reflect, Uint8Array};
 use wasm_bindgen::{JsCast as _, JsValue};
 use wasm_bindgen_test::wasm_bindgen_test;
 
-/// Accounts between which amounts are moved.
+/// A projector of accounts between which amounts are moved.
 const ACCOUNTS: &str = r#"({
     key: ["name"],
     columns: ["amount", "moves"],
@@ -59,7 +59,7 @@ fn engine(projector: &str, views: &str) -> Engine {
     engine
 }
 
-/// An engine that has read the events in pieces of so many.
+/// Returns an engine that has read the events in pieces of `size`.
 fn fed(size: usize) -> Engine {
     let mut engine = engine(ACCOUNTS, VIEWS);
     for piece in lines(&EVENTS).chunks(size) {
@@ -179,7 +179,7 @@ fn values_that_a_row_cannot_hold_refuse_their_event() {
 }
 
 #[wasm_bindgen_test]
-fn what_a_handler_does_wrong_is_said() {
+fn errors_of_a_handler_are_reported() {
     for (body, message) in [
         ("rows.set(['k'], { w: 1 })", "TypeError: no column `w`; there are v"),
         ("rows.get('k')", "TypeError: expected a list with a value for each of: k"),
@@ -205,7 +205,7 @@ fn what_a_handler_does_wrong_is_said() {
 }
 
 #[wasm_bindgen_test]
-fn a_projector_that_is_none_is_refused() {
+fn an_invalid_projector_is_refused() {
     let text = |value: &JsValue, name: &str| {
         Reflect::get(value, &name.into()).unwrap().as_string().unwrap()
     };

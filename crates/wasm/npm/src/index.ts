@@ -1,14 +1,15 @@
 import { type Input, loadOnce } from "./load.js";
+import { unpack } from "./unpack.js";
 
 export type { Input };
 export * from "./exports.js";
 
 /**
- * Loads the engine. Everything else in this package throws until this is done; doing it again
+ * Loads the engine. Everything else in this package throws until this is done. Calling it again
  * changes nothing.
  *
- * @param input where the WebAssembly comes from, when it is not beside this file
+ * @param input the WebAssembly module, if the one inside the package is not to be used
  */
 export function init(input?: Input | Promise<Input>): Promise<void> {
-  return loadOnce(() => input ?? new URL("./everview_bg.wasm", import.meta.url));
+  return loadOnce(() => input ?? unpack());
 }

@@ -1,9 +1,13 @@
-// Loading the WebAssembly module, once. Until then every use of it throws.
+// Loads the WebAssembly module once. Until then every use of it throws.
 
+import { coded } from "./border.js";
 import * as bindings from "./everview_bg.js";
+import type { Module } from "./platform.js";
 
-/** Where the module can come from: an address, an answer, its bytes, or itself when compiled. */
-export type Input = string | URL | Request | Response | BufferSource | WebAssembly.Module;
+/** The sources of the module: its address, a response, its bytes, or the compiled module. */
+export type Input = string | URL | Request | Response | ArrayBuffer | ArrayBufferView | Module;
+
+type Find = () => Promise<Input> | Input;
 
 const notInitialised = new Proxy(
   {},
@@ -15,44 +19,48 @@ const notInitialised = new Proxy(
 );
 bindings.__wbg_set_wasm(notInitialised);
 
+let compiling: Promise<Module> | undefined;
 let loading: Promise<void> | undefined;
 
-/** Loads the module from what `find` finds, unless that was done or is being done. */
-export function loadOnce(find: () => Promise<Input> | Input): Promise<void> {
+/** Compiles the module that `find` returns, unless one is compiled or compiling already. */
+export function compileOnce(find: Find): Promise<Module> {
+  compiling ??= compile(find).catch((cause) => {
+    compiling = undefined;
+    throw notLoaded(cause);
+  });
+  return compiling;
+}
+
+/** Loads the module that `find` returns, unless it is loaded or loading already. */
+export function loadOnce(find: Find): Promise<void> {
   loading ??= load(find).catch((cause) => {
     loading = undefined;
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw coded("not-loaded", `everview's WebAssembly cannot be loaded: ${reason}`, cause);
+    throw cause.code ? cause : notLoaded(cause);
   });
   return loading;
 }
 
-async function load(find: () => Promise<Input> | Input): Promise<void> {
-  const instance = await instantiate(await find());
-  bindings.__wbg_set_wasm(instance.exports);
-  (instance.exports.__wbindgen_start as () => void)();
+function notLoaded(cause: unknown): Error {
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  return coded("not-loaded", `everview's WebAssembly cannot be loaded: ${reason}`, cause);
 }
 
-async function instantiate(input: Input): Promise<WebAssembly.Instance> {
+async function load(find: Find): Promise<void> {
   const imports = { "./everview_bg.js": bindings as unknown as WebAssembly.ModuleImports };
-  if (input instanceof WebAssembly.Module) {
-    return WebAssembly.instantiate(input, imports);
-  }
-  if (ArrayBuffer.isView(input) || input instanceof ArrayBuffer) {
-    return (await WebAssembly.instantiate(input, imports)).instance;
-  }
+  const { exports } = await WebAssembly.instantiate(await compileOnce(find), imports);
+  bindings.__wbg_set_wasm(exports);
+  (exports.__wbindgen_start as () => void)();
+}
+
+async function compile(find: Find): Promise<Module> {
+  const input = await find();
+  if (input instanceof WebAssembly.Module) return input;
+  if (ArrayBuffer.isView(input) || input instanceof ArrayBuffer) return WebAssembly.compile(input as BufferSource);
   const response = input instanceof Response ? input : await fetch(input);
   if (!response.ok) {
     throw new Error(`${response.url} answered ${response.status}`);
   }
-  // Compiling while it arrives is faster, but refused when the server names another type.
+  // Compiling during the download is faster, but fails if the server sends another content type.
   const isWasm = response.headers.get("Content-Type")?.startsWith("application/wasm");
-  const { instance } = isWasm
-    ? await WebAssembly.instantiateStreaming(response, imports)
-    : await WebAssembly.instantiate(await response.arrayBuffer(), imports);
-  return instance;
-}
-
-function coded(code: string, message: string, cause?: unknown): Error {
-  return Object.assign(new Error(message, { cause }), { code });
+  return isWasm ? WebAssembly.compileStreaming(response) : WebAssembly.compile(await response.arrayBuffer());
 }

@@ -1,8 +1,9 @@
-// The package as somebody has it who installed it: CONSUMER is a project that did nothing else.
+// Tests the package as users have it: CONSUMER is a project that has only installed it.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 
@@ -24,7 +25,7 @@ before(async () => {
 
 after(() => browser?.close());
 
-/** What `exercise` comes to on a page of a site whose files are in `folder`. */
+/** Returns the result of `exercise` on a page of a site whose files are in `folder`. */
 async function resultOnPage(folder, path) {
   const page = await browser.newPage();
   const failures = [];
@@ -129,6 +130,17 @@ test("it works in a bundle, and comes to the same as in Node.js", async () => {
   await build({ root, build: { outDir, emptyOutDir: true }, logLevel: "warn" });
 
   assert.deepEqual(await resultOnPage(outDir, "/index.html"), resultInNode());
+});
+
+test("installed from the repository, it has the same entries", () => {
+  const installed = join(consumer, "from-repository/node_modules/everview");
+  cpSync(join(consumer, "node_modules/everview"), join(installed, "target/npm/everview"), { recursive: true });
+  cpSync(join(import.meta.dirname, "../../../../package.json"), join(installed, "package.json"));
+  const { exports } = JSON.parse(readFileSync(join(consumer, "node_modules/everview/package.json"), "utf8"));
+  const { resolve } = createRequire(join(installed, "../../index.js"));
+  for (const [path, target] of Object.entries(exports).filter(([path]) => path !== "./package.json")) {
+    assert.equal(resolve(join("everview", path)), join(installed, "target/npm/everview", target.default ?? target));
+  }
 });
 
 test("its types are declared", () => {

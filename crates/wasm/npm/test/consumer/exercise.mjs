@@ -1,4 +1,4 @@
-// The same use of the package for each way to load it.
+// Uses the package in the same way, however it was loaded.
 
 const definitions = `
   [views.orders]
@@ -19,7 +19,7 @@ const events = [
   { id: "4", type: "ItemAdded", subject: "o-2", data: { quantity: 3, cents: 99 } },
 ];
 
-/** What the package answers, as JSON. */
+/** Returns the results of the package, as JSON values. */
 export async function exercise({ Engine, Reader, init }, simulator) {
   const beforeInit = codeOf(() => new Engine());
   await init();
@@ -56,7 +56,7 @@ export async function exercise({ Engine, Reader, init }, simulator) {
   };
 }
 
-/** A client's views through a failover in a simulated cluster. */
+/** Follows a simulated cluster through a failover. */
 async function simulated({ Simulation, init, transcript }, engine) {
   await init();
   const scenario = "seed 7\norders 50 times as fast until 60 s\nuntil 8 s\n";
@@ -75,7 +75,7 @@ async function simulated({ Simulation, init, transcript }, engine) {
   return { leader, epoch, committed, from, to, phases, isSame, isFollowed, refused };
 }
 
-/** Two clients of a simulated cluster, the first of which is away for too long to be sent all it lacks. */
+/** Simulates two clients, the first of which is cut off for too long to catch up by events. */
 function restored({ Simulation }, newEngine, definitions) {
   const cuts = ["A", "B", "C"].map((node) => `at 1 s cut ${node} client for 4 s\n`).join("");
   const work = "orders 50 times as fast until 300 s\n";
@@ -91,7 +91,7 @@ function restored({ Simulation }, newEngine, definitions) {
   return { kinds, isSame, refused: codeOf(() => simulation.define("[views")) };
 }
 
-/** Does to an engine what a client's follower says, and gives what kinds of changes there were. */
+/** Applies the changes of a client's follower to an engine and returns their kinds. */
 function follow(engine, simulation, client) {
   const kinds = new Set();
   for (const { kind, position, line, snapshot } of simulation.drainChanges(client)) {
@@ -104,7 +104,7 @@ function follow(engine, simulation, client) {
   return kinds;
 }
 
-/** Why a cell is what it is, and where something is so, changes or happens. */
+/** Asks why a cell has its value, and searches for a condition, a change and an event. */
 function searched(engine) {
   engine.seek(engine.head);
   const { rest, contributions } = engine.why("revenue", ["süd"], "cents");
@@ -117,7 +117,7 @@ function searched(engine) {
   };
 }
 
-/** What becomes of a view whose rows are made by a function. */
+/** Returns the rows of a view that is folded by a function, and of one derived from it. */
 function projected(engine, bytes) {
   engine.register("regions", {
     key: ["region"],
@@ -146,7 +146,7 @@ function revenue(engine) {
   return engine.rows("revenue").rows;
 }
 
-/** The code of the error that is thrown. */
+/** Returns the code of the error that `call` throws. */
 function codeOf(call) {
   try {
     call();

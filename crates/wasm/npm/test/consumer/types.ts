@@ -1,13 +1,13 @@
 // Compiled, never run: a program that uses the declared types.
 
-import { type Decider, type Input, type Projector, Engine, Reader, guessMapping, init } from "everview";
+import { type Decider, type Input, type Live, type Projector, Engine, Reader, connect, guessMapping, init } from "everview";
 import { Simulation } from "everview/simulator";
 
 const input: Input = new URL("https://example.com/everview_bg.wasm");
 const done: Promise<void> = init(input);
 
 const engine = new Engine("[views]");
-const reader = new Reader({ name: "/orders", format: "csv", mapping: { type: "kind" } });
+const reader = new Reader({ name: "/orders", format: "csv", mapping: { type: "kind" }, timeFormat: "day-first" });
 engine.readChunk(reader, new Uint8Array());
 const mapping = guessMapping(new Uint8Array());
 const type: string | undefined = mapping?.type;
@@ -20,6 +20,8 @@ const happened: number | undefined = engine.nextEvent("type = 'Paid'", engine.he
 const full: string | undefined = engine.memory().full;
 const code: string | undefined = engine.failure?.code;
 const columns: string[] = engine.rows("orders").columns;
+const notices: string[] = engine.notices();
+engine.orderByTime();
 
 const orders: Projector = {
   key: ["customer"],
@@ -44,6 +46,11 @@ engine.registerDecider(seats);
 const outcome = engine.dispatch({ type: "TakeSeat", stream: "1a", data: "{}", key: "k" }, Date.now());
 const reason: string | undefined = outcome.status === "rejected" ? outcome.reason : undefined;
 
+const live: Live = await connect("http://localhost:4300", { views: "[views]" });
+const end: () => void = live.watch(({ status, since }) => status === "live" || since?.toFixed());
+const sent = live.send({ type: "TakeSeat", stream: "1a", data: "{}", key: "k" }).then(({ status }) => status);
+const same: Engine = live;
+
 const change = new Simulation("until 1 s").drainChanges()[0];
 const line: string | undefined = change?.kind === "event" ? change.line : undefined;
 if (change?.kind === "resume") engine.resume(change.snapshot);
@@ -57,4 +64,6 @@ engine.limitMemory(1e6, { read: async () => 1, write: async () => 1 });
 // @ts-expect-error: a position is a number
 engine.seek("1");
 
-export { behind, changed, clause, code, columns, done, found, full, happened, line, progress, reason, type };
+export {
+  behind, changed, clause, code, columns, done, end, found, full, happened, line, notices, progress, reason, same, sent, type,
+};

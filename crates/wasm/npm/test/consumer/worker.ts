@@ -1,4 +1,4 @@
-// Compiled, never run: a worker, whose file is given to an engine as it is.
+// Compiled, never run: in a worker, a file handle is passed to an engine as it is.
 
 import { type ColdFile, type Engine } from "everview";
 

@@ -1,4 +1,4 @@
-// An engine in a worker, which spills to a file of the browser's own.
+// Runs an engine in a worker that spills to a file of the browser's private file system.
 
 import { Engine, init } from "/node_modules/everview/index.js";
 

@@ -1,0 +1,271 @@
+import type { Expected } from "./ahead.js";
+import { coded } from "./border.js";
+import { type Views, definitionsOf } from "./definitions.js";
+import { type EventInput, newId } from "./events.js";
+import type { Cell, Decider, Outcome, ReadOptions } from "./exports.js";
+import type { Added, News } from "./host.js";
+import { partsOf } from "./input.js";
+import { Listeners } from "./listeners.js";
+import { type LiveQuery, LiveRows } from "./live.js";
+import type { Connection } from "./messages.js";
+import type { PageWorker } from "./platform.js";
+import { applied } from "./rows.js";
+import { type Running, start } from "./start.js";
+import { Warnings } from "./warnings.js";
+
+export interface OpenOptions {
+  /**
+   * The views: an object, or the text of a definitions file (TOML or JSON). By default, those of the Everview server
+   * that is followed.
+   */
+  views?: string | Views | undefined;
+  /** The rules that commands are decided by, as on the server. The engine then runs beside them, not in a worker. */
+  deciders?: readonly Decider[] | undefined;
+  /**
+   * False to run the engine beside your code. By default, it runs in a worker where there is one. A page whose policy
+   * refuses workers from a `blob:` can start one from the file `everview/worker.js`, and pass it.
+   */
+  worker?: boolean | PageWorker | undefined;
+}
+
+/** Which rows of a view are wanted. */
+export interface RowQuery<Row = Record<string, Cell>> {
+  view: string;
+  /** The condition that rows must meet: an SQL expression over the view's columns. */
+  where?: string | undefined;
+  /** The columns to sort by, such as `total DESC, region`. */
+  orderBy?: string | undefined;
+  /** The most rows. */
+  limit?: number | undefined;
+  /** The columns with times that become `Date` objects. */
+  dates?: readonly (keyof Row & string)[] | undefined;
+}
+
+/** A command, as `post` gets it. */
+export interface SentCommand {
+  type: string;
+  stream: string;
+  data: unknown;
+  /** The idempotency key: the same for each attempt. */
+  key: string;
+}
+
+export interface SendOptions {
+  /** The events that the command will presumably cause. They show until those of the server arrive. */
+  expect?: Expected | readonly Expected[] | undefined;
+  key?: string | undefined;
+}
+
+/** Live tables over events, at any position of them. */
+export class Everview {
+  #engine!: Running;
+  #state: Omit<News, "queries"> = { position: 0, head: 0, connection: undefined };
+  #listeners = new Listeners();
+  #queries = new Map<number, LiveRows<any>>();
+  /** The last number of a query or an input. */
+  #last = 0;
+  /** Settles when an input that is read in parts is complete. */
+  #reading: Promise<unknown> | undefined;
+  /** The position that is sought at the moment. */
+  #target: number | undefined;
+  #seeking: Promise<void> | undefined;
+  #warnings = new Warnings(() => this.ignored());
+
+  private constructor() {}
+
+  /**
+   * Starts an engine with views.
+   *
+   * Throws `definitions-invalid`, `argument-invalid` and `not-loaded`.
+   */
+  static async open({ views, deciders = [], worker = true }: OpenOptions = {}): Promise<Everview> {
+    const definitions = definitionsOf(views);
+    const hasFunctions = definitions.projectors.length + deciders.length > 0;
+    const opened = new Everview();
+    opened.#engine = await start(!hasFunctions && worker, (news) => opened.#take(news));
+    try {
+      await opened.#engine.call("open", definitions, deciders);
+    } catch (error) {
+      opened.close();
+      throw error;
+    }
+    return opened;
+  }
+
+  /** The position that the rows show, or are about to show. */
+  get position(): number {
+    return Math.min(this.#target ?? this.#state.position, this.head);
+  }
+
+  /** The position of the last event. */
+  get head(): number {
+    return this.#state.head;
+  }
+
+  /** True while the rows follow new events. */
+  get isLive(): boolean {
+    return this.position === this.head;
+  }
+
+  /** The state of the connection that `follow` has made. */
+  get connection(): Connection | undefined {
+    return this.#state.connection;
+  }
+
+  /** Calls a function when `position`, `head` or `connection` has changed. Returns a function that ends this. */
+  readonly subscribe = (listener: () => void): (() => void) => this.#listeners.add(listener);
+
+  /**
+   * Adds events: objects, or the bytes of a file. Resolves when the views have them.
+   *
+   * Throws `argument-invalid`, `mapping-invalid` and, while an Everview server is followed, `add-refused`.
+   */
+  async add(
+    events: EventInput | readonly EventInput[] | Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>,
+    options?: ReadOptions,
+  ): Promise<Added> {
+    while (this.#reading) await this.#reading;
+    const number = (this.#last += 1);
+    const { first, rest, format } = partsOf(events);
+    const read = (part: string | Uint8Array, isLast: boolean) =>
+      this.#engine.call("read", number, part, isLast, { ...format, ...options });
+    if (!rest) return read(first, true);
+    const reading = (async () => {
+      for await (const part of rest) await read(part, false);
+      return read("", true);
+    })();
+    const end = () => (this.#reading = undefined);
+    this.#reading = reading.then(end, end);
+    return reading;
+  }
+
+  /** Returns the rows of a query, which follow the events until its `close` is called. */
+  live<Row extends object = Record<string, Cell>>({ dates = [], ...query }: RowQuery<Row>): LiveQuery<Row> {
+    const number = (this.#last += 1);
+    const live = new LiveRows<Row>(dates, () => {
+      if (this.#queries.delete(number)) void this.#engine.call("unwatch", number).catch(() => undefined);
+    });
+    this.#queries.set(number, live);
+    // Its errors come with its rows.
+    void this.#engine.call("watch", number, query).catch(() => undefined);
+    return live;
+  }
+
+  /**
+   * Returns the rows of a query once.
+   *
+   * Throws `view-unknown` and `query-invalid`.
+   */
+  async query<Row extends object = Record<string, Cell>>({ dates = [], ...asked }: RowQuery<Row>): Promise<Row[]> {
+    const { columns, rows } = await this.#engine.call("query", asked);
+    return applied([], { columns, places: new Int32Array(rows.length).fill(-1), added: rows }, new Set<string>(dates));
+  }
+
+  /**
+   * Shows all rows as they were at a position, or `"live"`: as they are now and will be. So does a position from
+   * `head` on. Resolves when the rows are there.
+   */
+  async seek(position: number | "live"): Promise<void> {
+    if (position !== "live" && !(position >= 0)) {
+      throw coded("argument-invalid", `expected a position or "live", found ${position}`);
+    }
+    this.#target = position === "live" || position >= this.head ? Infinity : position;
+    this.#seeking ??= this.#seek().finally(() => (this.#seeking = this.#target = undefined));
+    this.#listeners.call();
+    return this.#seeking;
+  }
+
+  /**
+   * Adds the events of a server as they happen, and reconnects by itself: the address of server-sent events, or of
+   * an Everview server. The log of an Everview server replaces events that were added before.
+   *
+   * Throws `server-unreachable` and `server-refused`.
+   */
+  follow(url: string | URL): Promise<void> {
+    return this.#engine.call("follow", new URL(url, globalThis.location?.href).href);
+  }
+
+  /**
+   * Sends a command, and shows its expected result at once: that of `expect`, or of the deciders. If `post` throws,
+   * or returns an HTTP answer that is an error, the result is taken back. Returns what `post` returns.
+   *
+   * Without `post`, the followed Everview server decides.
+   *
+   * Throws `command-rejected`, `server-refused`, `not-following`, and what `post` throws.
+   */
+  async send<Answer>(
+    type: string,
+    stream: string,
+    data: unknown,
+    options: SendOptions & { post: (command: SentCommand) => Promise<Answer> },
+  ): Promise<Answer>;
+  async send(type: string, stream: string, data?: unknown, options?: SendOptions): Promise<Outcome>;
+  async send(
+    type: string,
+    stream: string,
+    data: unknown = {},
+    { expect, key = newId(), post }: SendOptions & { post?: (command: SentCommand) => Promise<unknown> } = {},
+  ): Promise<unknown> {
+    const { call } = this.#engine;
+    const expected = expect && ([expect].flat() as Expected[]);
+    const command = { type, stream, data: JSON.stringify(data), key };
+    const rejected = (reason: string) => coded("command-rejected", reason);
+    if (!post) {
+      const outcome = await call("send", command, expected);
+      if (outcome.status === "rejected") throw rejected(outcome.reason);
+      return outcome;
+    }
+    const reason = await call("show", command, expected);
+    if (reason !== undefined) throw rejected(reason);
+    try {
+      const answer = await post({ type, stream, data, key });
+      if (answer instanceof Response && !answer.ok) {
+        throw coded("server-refused", `the server answers ${answer.status}`, answer);
+      }
+      await call("accept", key);
+      return answer;
+    } catch (error) {
+      await call("refuse", key).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /**
+   * Returns probable mistakes, a sentence each: refused records, event types that no view reads, and names in views
+   * that no event has. In development, the console shows each once.
+   */
+  ignored(): Promise<string[]> {
+    return this.#engine.call("ignored");
+  }
+
+  /** Ends the engine and its connection. Rows stay as they are. */
+  close(): void {
+    this.#warnings.end();
+    this.#engine.end(coded("closed", "this Everview was closed"));
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  async #seek(): Promise<void> {
+    let reached: number | undefined;
+    while (reached !== this.#target) {
+      reached = this.#target!;
+      await this.#engine.call("seek", reached);
+    }
+  }
+
+  #take({ queries, ...state }: News): void {
+    const before = this.#state;
+    const [one, other] = [before.connection, state.connection];
+    if (one?.status === other?.status && one?.problem === other?.problem) state.connection = one;
+    this.#state = state;
+    // All rows are of the same position before anybody sees them.
+    const changed = queries.map(([number, watch]) => this.#queries.get(number)?.take(watch));
+    if (before.head !== state.head) this.#warnings.expect();
+    const isSame = before.position === state.position && before.head === state.head && one === state.connection;
+    if (!isSame) this.#listeners.call();
+    changed.forEach((tell) => tell?.());
+  }
+}

@@ -1,0 +1,74 @@
+// The views of a program as objects.
+
+import { coded } from "./border.js";
+import type { Projector } from "./exports.js";
+
+/** The effect of an event on a row. Each value is an expression, such as `data.price * data.quantity`. */
+export interface Clause {
+  /** The condition for the clause to apply. */
+  when?: string | undefined;
+  set?: Readonly<Record<string, string>> | undefined;
+  add?: Readonly<Record<string, string>> | undefined;
+  max?: Readonly<Record<string, string>> | undefined;
+  min?: Readonly<Record<string, string>> | undefined;
+  append?: Readonly<Record<string, { value: string; limit: number }>> | undefined;
+  /** Removes the row. */
+  delete?: true | undefined;
+}
+
+interface Indexed {
+  /** Columns, or lists of them, by which queries find and sort rows fast. */
+  indexes?: readonly (string | readonly string[])[] | undefined;
+  unique?: readonly (string | readonly string[])[] | undefined;
+}
+
+/** A view whose rows are made by events. */
+export interface TableView extends Indexed {
+  /** The expressions that say which row an event is about, such as `subject`. */
+  key: string | readonly string[];
+  /** The clauses for each type of event; `"*"` is every type. */
+  on: Readonly<Record<string, Clause | readonly Clause[]>>;
+  /** The path of an array in the data. The clauses run for each element. */
+  each?: string | undefined;
+  columns?: Readonly<Record<string, Column>> | undefined;
+  /** The limits beyond which rows leave by themselves. */
+  retain?: { time?: string | undefined; rows?: number | undefined } | undefined;
+}
+
+/** The type of a column, and the value that it has before an event sets it. */
+export interface Column {
+  type?: "boolean" | "integer" | "decimal" | "text" | "time" | undefined;
+  default?: string | undefined;
+}
+
+/** A view that is a `SELECT` over other views. */
+export interface SqlView extends Indexed {
+  sql: string;
+}
+
+/** Views by their names. Functions can be views too: the engine then runs beside them, not in a worker. */
+export type Views = Readonly<Record<string, TableView | SqlView | Projector>>;
+
+/** Views as the engine takes them. */
+export interface Definitions {
+  /** The text of a definitions file; undefined for the views of the server that is followed. */
+  text: string | undefined;
+  projectors: readonly (readonly [name: string, projector: Projector])[];
+}
+
+/** Separates views that are functions from those that can be written down. */
+export function definitionsOf(views: string | Views | undefined): Definitions {
+  if (views === undefined || typeof views === "string") return { text: views, projectors: [] };
+  if (views === null || typeof views !== "object" || Array.isArray(views)) {
+    throw coded("argument-invalid", `expected an object or a string for \`views\`, found ${views && typeof views}`);
+  }
+  const all = Object.entries(views);
+  const projectors = all.filter((entry): entry is [string, Projector] => isProjector(entry[1]));
+  const written = all.filter(([, view]) => !isProjector(view));
+  return { text: JSON.stringify({ views: Object.fromEntries(written) }), projectors };
+}
+
+function isProjector(view: Views[string]): view is Projector {
+  const { project, on } = (view ?? {}) as { project?: unknown; on?: object };
+  return [project, ...Object.values(on ?? {})].some((handler) => typeof handler === "function");
+}

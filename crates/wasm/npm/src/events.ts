@@ -1,0 +1,70 @@
+// Events as programs write them, and as the engine reads them.
+
+import { coded } from "./border.js";
+import type { Message } from "./messages.js";
+
+/** An event. What is left out is filled in. */
+export interface EventInput {
+  /** Its type, such as `OrderPlaced`. */
+  type: string;
+  /** The stream that it belongs to, such as the id of an order. */
+  subject?: string | undefined;
+  data?: unknown;
+  /** Events with the same source and id are taken once. By default, each event is new. */
+  id?: string | undefined;
+  source?: string | undefined;
+  time?: string | Date | undefined;
+  /** Extension attributes of CloudEvents. */
+  [attribute: string]: unknown;
+}
+
+const session = Array.from(crypto.getRandomValues(new Uint32Array(3)), (part) => part.toString(36)).join("");
+let last = 0;
+
+/** Returns an id that no other event or command has. */
+export function newId(): string {
+  return `${session}-${(last += 1)}`;
+}
+
+/** Returns events as lines of JSON. */
+export function linesOf(events: readonly EventInput[]): string {
+  return events.map(lineOf).join("\n");
+}
+
+function lineOf(event: EventInput): string {
+  if (typeof event?.type !== "string") {
+    throw coded("argument-invalid", `expected a string for the \`type\` of an event, found ${typeof event?.type}`);
+  }
+  try {
+    // Copying the event to fill it in would take longer than writing it.
+    const id = event.id === undefined ? `"id":"${newId()}",` : "";
+    const source = event.source === undefined ? '"source":"/",' : "";
+    const version = event.specversion === undefined ? '"specversion":"1.0",' : "";
+    return `{${version}${id}${source}${JSON.stringify(event).slice(1)}`;
+  } catch (cause) {
+    throw coded("argument-invalid", `expected JSON values in \`${event.type}\`: ${(cause as Error).message}`, cause);
+  }
+}
+
+/**
+ * Returns the events of a message: its data if that is an event or a list of them, or else an event with this data
+ * whose type is the name of the message.
+ */
+export function eventsOf({ event, data, id }: Message): EventInput[] {
+  const value = parsed(data);
+  if (Array.isArray(value)) return value.filter(isEvent);
+  const isWhole = isEvent(value) && (event === "" || event === value.type || "specversion" in value);
+  return [{ id: id || undefined, ...(isWhole ? value : { type: event || "message", data: value }) }];
+}
+
+function isEvent(value: any): value is EventInput {
+  return typeof value?.type === "string";
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}

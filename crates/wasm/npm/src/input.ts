@@ -1,0 +1,41 @@
+import { type EventInput, linesOf } from "./events.js";
+import type { Format } from "./exports.js";
+
+/** The bytes of a file, whole or as they come. */
+export type Bytes = Uint8Array | ArrayBuffer | ReadableStream<Uint8Array>;
+
+/** The most events that are written as JSON at a time, so that the page can go on in between. */
+const AT_ONCE = 2_000;
+
+/** An input as one part, or as several that follow each other. */
+export interface Parts {
+  first: string | Uint8Array;
+  rest?: AsyncIterable<string | Uint8Array>;
+  format?: { format: Format };
+}
+
+/** Returns an input in parts that take little time each. */
+export function partsOf(input: EventInput | readonly EventInput[] | Bytes): Parts {
+  if (input instanceof ArrayBuffer) return { first: new Uint8Array(input) };
+  if (ArrayBuffer.isView(input)) return { first: input as Uint8Array };
+  if (input instanceof ReadableStream) return { first: "", rest: chunksOf(input) };
+  const events = isList(input) ? input : [input];
+  const format = { format: "ndjson" } as const;
+  if (events.length <= AT_ONCE) return { first: linesOf(events), format };
+  return { first: "", rest: slicesOf(events), format };
+}
+
+function isList(input: EventInput | readonly EventInput[]): input is readonly EventInput[] {
+  return Array.isArray(input);
+}
+
+async function* chunksOf(stream: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const reader = stream.getReader();
+  for (let read = await reader.read(); !read.done; read = await reader.read()) yield read.value;
+}
+
+async function* slicesOf(events: readonly EventInput[]): AsyncGenerator<string> {
+  for (let from = 0; from < events.length; from += AT_ONCE) {
+    yield `${linesOf(events.slice(from, from + AT_ONCE))}\n`;
+  }
+}

@@ -1,0 +1,115 @@
+// Calls the methods of an object at the other end of a port, such as one in a worker.
+
+import { coded } from "./border.js";
+
+/** One end of a connection, as a worker and its page have it. */
+export interface Port {
+  postMessage(message: unknown): void;
+  onmessage: ((event: MessageEvent) => void) | null;
+}
+
+/** The methods of an object, which answer later. */
+export type Remote<Target> = <Name extends keyof Target>(
+  name: Name,
+  ...values: Target[Name] extends (...values: infer Values) => unknown ? Values : never
+) => Promise<Target[Name] extends (...values: never[]) => infer Answer ? Awaited<Answer> : never>;
+
+type Answer = { call: number } & ({ value: unknown } | { code: string | undefined; message: string });
+
+/** The news of the object, with the answers to calls. The news comes first. */
+interface Message<News> {
+  news: News;
+  answers: Answer[];
+}
+
+/** Returns two ends that are connected. Messages arrive soon, as between a worker and its page. */
+export function connected(): [Port, Port] {
+  const ends: [Port, Port] = [endTo(() => ends[1]), endTo(() => ends[0])];
+  return ends;
+}
+
+function endTo(other: () => Port): Port {
+  return {
+    onmessage: null,
+    postMessage: (data) => queueMicrotask(() => other().onmessage?.({ data } as MessageEvent)),
+  };
+}
+
+/** The message of a page that has taken a message, and can take the next one. */
+const TAKEN = "taken";
+
+/**
+ * Carries out calls, and returns a function that ends this. `soon` calls a function when the calls that have arrived
+ * are done, so that their news is told once.
+ */
+export function serve<News>(
+  port: Port,
+  make: (changed: () => void) => { news(): News; close(): void },
+  soon: (run: () => void) => void,
+): () => void {
+  let answers: Answer[] = [];
+  let [isDue, isTaken, isEnded] = [false, true, false];
+  const tell = () => {
+    if (isEnded) return;
+    const message: Message<News> = { news: target.news(), answers };
+    [answers, isDue, isTaken] = [[], false, false];
+    port.postMessage(message);
+  };
+  const changed = () => {
+    // A page that is busy gets all news together afterwards.
+    if (isTaken && !isDue) soon(tell);
+    isDue = true;
+  };
+  const target = make(changed) as ReturnType<typeof make> & Record<string, (...values: unknown[]) => unknown>;
+  port.onmessage = async ({ data }) => {
+    if (data === TAKEN) {
+      isTaken = true;
+      if (isDue) soon(tell);
+      return;
+    }
+    const { call, name, values } = data;
+    try {
+      const value = await target[name](...values);
+      answers.push({ call, value });
+    } catch (error) {
+      const { code, message } = error as Error & { code?: string };
+      answers.push({ call, code, message });
+    }
+    changed();
+  };
+  return () => {
+    if (!isEnded) target.close();
+    isEnded = true;
+    port.onmessage = null;
+  };
+}
+
+/** Returns a function that calls the methods of an object, and one that ends this. */
+export function remote<Target, News>(port: Port, take: (news: News) => void): [Remote<Target>, (error: Error) => void] {
+  const waiting = new Map<number, { resolve(value: never): void; reject(error: Error): void }>();
+  let ended: Error | undefined;
+  let last = 0;
+  port.onmessage = ({ data: { news, answers } }: MessageEvent<Message<News>>) => {
+    if (ended) return;
+    take(news);
+    for (const answer of answers) {
+      const { resolve, reject } = waiting.get(answer.call)!;
+      waiting.delete(answer.call);
+      if ("value" in answer) resolve(answer.value as never);
+      else reject(coded(answer.code ?? "failed", answer.message));
+    }
+    port.postMessage(TAKEN);
+  };
+  const ask: Remote<Target> = (name, ...values) =>
+    new Promise((resolve, reject) => {
+      if (ended) throw ended;
+      port.postMessage({ call: (last += 1), name, values });
+      waiting.set(last, { resolve, reject });
+    });
+  const end = (error: Error) => {
+    ended ??= error;
+    waiting.forEach(({ reject }) => reject(error));
+    waiting.clear();
+  };
+  return [ask, end];
+}

@@ -1,0 +1,62 @@
+// Starts the engine of an `Everview`: in a worker, or where there is none, beside the page.
+
+import { coded } from "./border.js";
+import { Host, type News } from "./host.js";
+import { compileOnce, loadOnce } from "./load.js";
+import { type Port, type Remote, connected, remote, serve } from "./port.js";
+import { script } from "./script.js";
+import { unpack } from "./unpack.js";
+
+/** A running engine. */
+export interface Running {
+  call: Remote<Host>;
+  /** Ends it. Calls that are not answered throw the error. */
+  end(error: Error): void;
+}
+
+/** Starts an engine. `take` is called with what has changed. */
+export async function start(inWorker: boolean | Worker, take: (news: News) => void): Promise<Running> {
+  const worker = typeof inWorker === "object" ? await prepared(inWorker) : inWorker && (await startWorker());
+  if (!worker) {
+    await loadOnce(unpack);
+    const [port, other] = connected();
+    const close = serve(other, (changed) => new Host(changed), queueMicrotask);
+    return running(port, take, close);
+  }
+  const started = running(worker, take, () => worker.terminate());
+  worker.onerror = ({ message }) => started.end(coded("worker-failed", `the worker of everview ended: ${message}`));
+  return started;
+}
+
+function running(port: Port, take: (news: News) => void, close: () => void): Running {
+  const [call, stop] = remote<Host, News>(port, take);
+  const end = (error: Error) => {
+    stop(error);
+    close();
+  };
+  return { call, end };
+}
+
+/** Returns a worker that is ready, or undefined where there is none or the page's policy refuses it. */
+async function startWorker(): Promise<Worker | undefined> {
+  if (typeof Worker === "undefined" || typeof Blob === "undefined") return undefined;
+  const url = URL.createObjectURL(new Blob([script], { type: "text/javascript" }));
+  try {
+    return await prepared(new Worker(url, { name: "everview" }));
+  } catch {
+    return undefined;
+  } finally {
+    URL.revokeObjectURL(url);
+  }
+}
+
+/** Gives a worker the compiled module, and returns it when it is ready. */
+async function prepared(worker: Worker): Promise<Worker> {
+  const ready = new Promise((resolve, reject) => {
+    worker.onmessage = resolve;
+    worker.onerror = ({ message }) => reject(coded("worker-failed", `the worker of everview cannot start: ${message}`));
+  });
+  const module = compileOnce(unpack).then((compiled) => worker.postMessage(compiled));
+  await Promise.all([ready, module]);
+  return worker;
+}

@@ -1,0 +1,276 @@
+// Tests `Everview` in Node.js, where its engine runs beside the program. EVERVIEW is the command of the server.
+
+import assert from "node:assert/strict";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { test } from "node:test";
+import { pathToFileURL } from "node:url";
+
+import { Server, event } from "./server.mjs";
+
+const entry = join(process.env.CONSUMER, "node_modules/everview/everview.js");
+const { Engine, Everview, init } = await import(pathToFileURL(entry).href);
+
+const views = { orders: { key: "subject", on: { OrderPlaced: { set: { cents: "data.cents", placed: "time" } } } } };
+const placed = (subject, cents, more) => ({ type: "OrderPlaced", subject, data: { cents }, ...more });
+const cents = ({ rows }) => Object.fromEntries(rows.map((row) => [row.subject, row.cents]));
+
+async function opened(context, options = { views }) {
+  const shop = await Everview.open(options);
+  context.after(() => shop.close());
+  return shop;
+}
+
+/** Waits until a condition holds, which is checked whenever something has changed. */
+function until(changing, isReached) {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => reject(new Error(`it does not come to ${isReached}`)), 20_000);
+    const look = () => {
+      if (!isReached()) return;
+      clearTimeout(timer);
+      stop();
+      resolve();
+    };
+    const stop = changing.subscribe(look);
+    look();
+  });
+}
+
+test("rows are objects, and the same ones until something has changed", async (context) => {
+  const shop = await opened(context);
+  const top = shop.live({ view: "orders", orderBy: "cents DESC", limit: 2, dates: ["placed"] });
+  let calls = 0;
+  top.subscribe(() => (calls += 1));
+  assert.deepEqual([top.rows, top.isReady], [[], false]);
+
+  const time = new Date(1_000);
+  shop.add(placed("a", 3, { time }));
+  await shop.add([placed("b", 2), placed("c", 1)]);
+  assert.deepEqual(top.rows, [
+    { subject: "a", cents: 3, placed: time },
+    { subject: "b", cents: 2, placed: null },
+  ]);
+  assert.deepEqual([top.isReady, calls], [true, 1]);
+
+  const { rows } = top;
+  await shop.add(placed("c", 0));
+  assert.equal(top.rows, rows);
+  await shop.add(placed("b", 4));
+  assert.deepEqual([top.rows[0].subject, top.rows[1] === rows[0], calls], ["b", true, 2]);
+  assert.deepEqual(await shop.query({ view: "orders", where: "cents = 0" }), [
+    { subject: "c", cents: 0, placed: null },
+  ]);
+});
+
+test("a live query ends when it is closed", async (context) => {
+  const shop = await opened(context);
+  const live = shop.live({ view: "orders" });
+  live.subscribe(() => undefined)();
+  await shop.add(placed("a", 1));
+  live.close();
+  await shop.add(placed("b", 2));
+  assert.deepEqual(cents(live), { a: 1 });
+});
+
+test("a seek to the last position that was drawn stays live", async (context) => {
+  const shop = await opened(context);
+  const live = shop.live({ view: "orders" });
+  await shop.add([placed("a", 1), placed("a", 2)]);
+  const sought = shop.seek(1);
+  assert.deepEqual([shop.position, shop.isLive], [1, false]);
+  await sought;
+  await shop.add(placed("a", 3));
+  assert.deepEqual([cents(live), shop.position, shop.head], [{ a: 1 }, 1, 3]);
+
+  const drawn = shop.head;
+  const adding = shop.add(placed("a", 4));
+  await shop.seek(drawn);
+  await adding;
+  await shop.add(placed("a", 5));
+  assert.deepEqual([cents(live), shop.position, shop.isLive], [{ a: 5 }, 5, true]);
+});
+
+test("events need no id, and mistakes are told", async (context) => {
+  const shop = await opened(context);
+  const time = "2026-01-02T03:04:05Z";
+  const added = await shop.add([placed("a", 1, { time }), placed("a", 1, { time })]);
+  assert.deepEqual(added, { accepted: 2, duplicates: 0, refused: 0, refusals: [] });
+  assert.deepEqual(await shop.ignored(), []);
+
+  const misspelt = await opened(context, {
+    views: { orders: { key: "subject", on: { OrderPlacd: { set: { cents: "data.cents" } } } } },
+  });
+  await misspelt.add(placed("a", 1));
+  const told = (await misspelt.ignored()).join("\n");
+  assert.match(told, /no event has `OrderPlacd`; there is `OrderPlaced`/);
+  assert.match(told, /no view reads events of the type `OrderPlaced`/);
+});
+
+test("in development, the console shows mistakes once", async (context) => {
+  const { NODE_ENV } = process.env;
+  process.env.NODE_ENV = "development";
+  context.after(() => (process.env.NODE_ENV = NODE_ENV ?? ""));
+  const warn = context.mock.method(console, "warn", () => undefined);
+  const shop = await opened(context, { views: { orders: { key: "subject", on: { OrderPlacd: { set: {} } } } } });
+  context.mock.timers.enable({ apis: ["setTimeout"] });
+  for (let times = 0; times < 2; times += 1) {
+    await shop.add(placed("a", 1));
+    context.mock.timers.tick(1_000);
+    await shop.ignored();
+  }
+  assert.equal(warn.mock.callCount(), 1);
+  assert.match(warn.mock.calls[0].arguments[0], /OrderPlacd/);
+});
+
+test("large inputs are read in parts, and in the order in which they were added", async (context) => {
+  const shop = await opened(context);
+  const many = Array.from({ length: 5_000 }, (_, at) => placed(`o-${at % 10}`, at));
+  const lines = new Blob([
+    many.map((one, at) => JSON.stringify({ specversion: "1.0", id: `${at}`, source: "/s", ...one })).join("\n"),
+  ]);
+  const [first, second] = [shop.add(many), shop.add(lines.stream())];
+  await shop.add(placed("o-9", -1));
+  assert.deepEqual([(await first).accepted, (await second).accepted, shop.head], [5_000, 5_000, 10_001]);
+  assert.deepEqual(await shop.query({ view: "orders", where: "cents < 4990" }), [
+    { subject: "o-9", cents: -1, placed: null },
+  ]);
+});
+
+test("views can be functions, and text", async (context) => {
+  const customers = {
+    key: ["customer"],
+    columns: [],
+    on: { OrderPlaced: ({ subject }, rows) => rows.set([subject], {}) },
+  };
+  const total = { sql: "SELECT COUNT(*) AS customers FROM customers" };
+  const shop = await opened(context, { views: { customers, total } });
+  await shop.add(placed("ann", 1));
+  assert.deepEqual(await shop.query({ view: "total" }), [{ customers: 1 }]);
+  const written = await opened(context, { views: '[views.orders]\nkey = "subject"\non."*".set = { type = "type" }' });
+  await written.add(placed("a", 1));
+  assert.deepEqual(await written.query({ view: "orders" }), [{ subject: "a", type: "OrderPlaced" }]);
+});
+
+test("errors have codes, and those of a query are thrown where its rows are read", async (context) => {
+  const shop = await opened(context);
+  const wrong = shop.live({ view: "ordrs" });
+  await until(wrong, () => wrong.isReady);
+  assert.throws(() => wrong.rows, { code: "view-unknown" });
+  await assert.rejects(Everview.open({ views: { orders: { sql: "SELECT" } } }), { code: "definitions-invalid" });
+  for (const views of [null, 7, [], { orders: null }, { orders: 7 }]) {
+    await assert.rejects(Everview.open({ views }), { code: /argument-invalid|definitions-invalid/ });
+  }
+  for (const [call, code] of [
+    [() => shop.add({ subject: "a" }), "argument-invalid"],
+    [() => shop.add(null), "argument-invalid"],
+    [() => shop.add("OrderPlaced"), "argument-invalid"],
+    [() => shop.add(placed("a", 1n)), "argument-invalid"],
+    [() => shop.seek("now"), "argument-invalid"],
+    [() => shop.query({ view: "orders", where: "cent > 1" }), "query-invalid"],
+    [() => shop.send("PayOrder", "a"), "not-following"],
+  ]) {
+    await assert.rejects(call, { code });
+  }
+  shop.close();
+  shop.close();
+  await assert.rejects(shop.add(placed("a", 1)), { code: "closed" });
+});
+
+test("what a command will cause shows at once, until the server has decided", async (context) => {
+  const shop = await opened(context);
+  const live = shop.live({ view: "orders" });
+  await shop.add(placed("a", 1));
+  const expect = placed("a", 2);
+  let answer;
+  const post = (command) => new Promise((resolve, reject) => (answer = { command, resolve, reject }));
+  const begin = async () => {
+    const sent = shop.send("PlaceOrder", "a", { cents: 2 }, { post, expect });
+    await until(live, () => cents(live).a === 2);
+    return sent;
+  };
+
+  const refused = begin();
+  await until(live, () => answer !== undefined || cents(live).a === 2);
+  await shop.ignored();
+  answer.resolve(new Response("", { status: 409 }));
+  await assert.rejects(refused, { code: "server-refused" });
+  assert.deepEqual(cents(live), { a: 1 });
+
+  const accepted = begin();
+  await until(live, () => cents(live).a === 2);
+  await shop.ignored();
+  answer.resolve("done");
+  assert.equal(await accepted, "done");
+  assert.deepEqual([cents(live), answer.command.type, answer.command.data], [{ a: 2 }, "PlaceOrder", { cents: 2 }]);
+  await shop.add(placed("a", 3));
+  assert.deepEqual(cents(live), { a: 3 });
+});
+
+test("it follows the server-sent events of any server, and goes on after the last one", async (context) => {
+  const log = [placed("a", 1)];
+  const asked = [];
+  const answers = new Set();
+  const write = (answer, at) => answer.write(`id: ${at + 1}\nevent: OrderPlaced\ndata: ${JSON.stringify(log[at])}\n\n`);
+  const server = createServer((request, answer) => {
+    const after = Number(request.headers["last-event-id"] ?? 0);
+    asked.push(after);
+    answer.writeHead(200, { "content-type": "text/event-stream" }).flushHeaders();
+    log.forEach((_, at) => at >= after && write(answer, at));
+    answers.add(answer);
+  });
+  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const shop = await opened(context);
+  context.after(() => server.close());
+  context.after(() => server.closeAllConnections());
+  const live = shop.live({ view: "orders" });
+
+  await shop.follow(`http://127.0.0.1:${server.address().port}/events`);
+  await until(live, () => cents(live).a === 1);
+  assert.deepEqual(shop.connection, { status: "live", problem: undefined });
+  answers.forEach((answer) => answer.destroy());
+  await until(shop, () => shop.connection.status === "reconnecting");
+  log.push(placed("b", 2));
+  await until(live, () => cents(live).b === 2);
+  assert.deepEqual([asked, shop.head], [[0, 1], 2]);
+});
+
+test("without views, it has those of the server that it follows", async (context) => {
+  const server = await new Server("--example", "0.01").start();
+  context.after(() => server.end());
+  const shop = await opened(context, {});
+  await shop.follow(server.url);
+  assert.ok((await shop.query({ view: "orders" })).length > 0);
+});
+
+test("it follows an Everview server at its address and at that of its events, and sends it commands", async (context) => {
+  const server = await new Server("--example", "0.01").start();
+  context.after(() => server.end());
+  for (const [at, address] of [server.url, `${server.url}/events`].entries()) {
+    const shop = await opened(context);
+    const live = shop.live({ view: "orders" });
+    await shop.add(placed("before", 1));
+    await shop.follow(address);
+    assert.ok(!("before" in cents(live)));
+    const subject = `mine-${at}`;
+    await server.post(event(`e-${at}`, "OrderPlaced", `posted-${at}`, { customer: "ann", region: "north" }));
+    await until(live, () => `posted-${at}` in cents(live));
+    await shop.send("PlaceOrder", subject, { customer: "ann", region: "north" });
+    await until(live, () => subject in cents(live));
+    await assert.rejects(shop.send("PlaceOrder", subject, { customer: "ann", region: "north" }), {
+      code: "command-rejected",
+    });
+    await assert.rejects(shop.add(placed("a", 1)), { code: "add-refused" });
+  }
+});
+
+test("a limited query that is polled says nothing if its answer is the same", async () => {
+  await init();
+  const engine = new Engine(JSON.stringify({ views }));
+  const read = (id, cents) =>
+    engine.read(new TextEncoder().encode(JSON.stringify(event(id, "OrderPlaced", id, { cents }))));
+  read("a", 2);
+  const subscription = engine.subscribe({ view: "orders", orderBy: "cents DESC", limit: 1 });
+  assert.equal(engine.poll(subscription).deltas.length, 1);
+  read("b", 1);
+  assert.equal(engine.poll(subscription), undefined);
+});

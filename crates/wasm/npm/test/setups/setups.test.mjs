@@ -1,0 +1,255 @@
+// Tests the package in the tools that pages are built with, as they are without configuration.
+//
+// Runs in a copy of this folder. CONSUMER is a project that has installed the package.
+
+import assert from "node:assert/strict";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { extname, join } from "node:path";
+import { createInterface } from "node:readline";
+import { after, before, test } from "node:test";
+
+import { chromium } from "playwright-core";
+
+const here = import.meta.dirname;
+const types = { ".html": "text/html; charset=utf-8", ".js": "text/javascript", ".mjs": "text/javascript" };
+const expected = { now: [{ subject: "o-1", cents: 1000 }], before: [{ subject: "o-0", cents: 900 }], views: 1 };
+
+let browser;
+
+before(async () => {
+  const installed = join(here, "node_modules/everview");
+  rmSync(installed, { recursive: true, force: true });
+  cpSync(join(process.env.CONSUMER, "node_modules/everview"), installed, { recursive: true });
+  browser = await chromium.launch({
+    executablePath: process.env.CHROMIUM,
+    args: ["--no-sandbox", "--disable-gpu", "--disable-quic", "--disable-background-networking"],
+  });
+});
+
+after(() => browser?.close());
+
+/** Makes an empty project with the files of some folders, and returns its path. */
+function project(name, ...folders) {
+  const path = join(here, "projects", name);
+  rmSync(path, { recursive: true, force: true });
+  mkdirSync(path, { recursive: true });
+  writeFileSync(join(path, "package.json"), '{ "private": true, "type": "module" }');
+  folders.forEach((folder) => cpSync(join(here, folder), path, { recursive: true }));
+  return path;
+}
+
+/** Returns the result of a page, which must be without errors. */
+async function resultAt(url) {
+  const page = await browser.newPage();
+  const failures = [];
+  page.on("pageerror", ({ message }) => failures.push(message));
+  await page.goto(url, { waitUntil: "load" });
+  await page
+    .waitForFunction(() => globalThis.result, undefined, { timeout: 20_000 })
+    .catch(() => failures.push("no result"));
+  assert.deepEqual(failures, []);
+  const result = await page.evaluate(() => globalThis.result);
+  await page.close();
+  return result;
+}
+
+/** Returns the result of a page whose files any server has. */
+async function resultOf(folder, path = "/index.html", headers = {}) {
+  const server = createServer(({ url }, answer) => {
+    const file = join(folder, new URL(url, "http://localhost").pathname);
+    const isThere = existsSync(file) && extname(file) in types;
+    answer.writeHead(isThere ? 200 : 404, { "content-type": types[extname(file)] ?? "text/plain", ...headers });
+    answer.end(isThere ? readFileSync(file) : "");
+  });
+  await new Promise((resolve) => server.listen(0, "localhost", resolve));
+  try {
+    return await resultAt(`http://localhost:${server.address().port}${path}`);
+  } finally {
+    server.close();
+  }
+}
+
+for (const version of ["vite5", "vite7", "vite8"]) {
+  test(`${version}: development, on the page and in its worker`, async () => {
+    const { createServer: serve } = await import(version);
+    const server = await serve({
+      root: project(version, "app"),
+      logLevel: "warn",
+      server: { host: "localhost", port: 0 },
+    });
+    await server.listen();
+    try {
+      assert.deepEqual(await resultAt(server.resolvedUrls.local[0]), [expected, expected]);
+    } finally {
+      await server.close();
+    }
+  });
+
+  test(`${version}: build, on the page and in its worker`, async () => {
+    const { build } = await import(version);
+    const root = project(`${version}-build`, "app");
+    await build({ root, logLevel: "warn", build: { chunkSizeWarningLimit: 4_000 } });
+    assert.deepEqual(await resultOf(join(root, "dist")), [expected, expected]);
+  });
+}
+
+test("webpack 5, on the page and in its worker", async () => {
+  const { default: webpack } = await import("webpack");
+  const context = project("webpack", "app");
+  const stats = await new Promise((resolve, reject) => {
+    const output = { path: join(context, "dist") };
+    const options = { context, output, entry: "./main.js", mode: "production", performance: false };
+    webpack(options, (error, result) => (error ? reject(error) : resolve(result)));
+  });
+  const { errors, warnings } = stats.toJson({ all: false, errors: true, warnings: true });
+  assert.deepEqual([...errors, ...warnings], []);
+  writeFileSync(join(context, "dist/index.html"), '<!doctype html><script defer src="main.js"></script>');
+  assert.deepEqual(await resultOf(join(context, "dist")), [expected, expected]);
+});
+
+/** A page without a worker of its own. */
+const single = 'import { exercise } from "./exercise.js"; globalThis.result = exercise();';
+
+test("esbuild", async () => {
+  const { build } = await import("esbuild");
+  const folder = project("esbuild", "app");
+  writeFileSync(join(folder, "single.js"), single);
+  await build({
+    entryPoints: [join(folder, "single.js")],
+    bundle: true,
+    outfile: join(folder, "dist/main.js"),
+    logLevel: "warning",
+  });
+  writeFileSync(join(folder, "dist/index.html"), '<!doctype html><script src="main.js"></script>');
+  assert.deepEqual(await resultOf(join(folder, "dist")), expected);
+});
+
+test("React in strict mode, Vue and Svelte show the rows of live queries", async () => {
+  const { build } = await import("esbuild");
+  const folder = project("frameworks", "frameworks");
+  const options = { bundle: true, jsx: "automatic", outfile: join(folder, "dist/main.js"), logLevel: "warning" };
+  await build({
+    ...options,
+    entryPoints: [join(folder, "main.jsx")],
+    define: { "process.env.NODE_ENV": '"development"' },
+  });
+  const places = ["react", "vue", "svelte"].map((id) => `<div id="${id}"></div>`).join("");
+  writeFileSync(join(folder, "dist/index.html"), `<!doctype html>${places}<script src="main.js"></script>`);
+  assert.deepEqual(await resultOf(join(folder, "dist")), {
+    live: ["c 3,b 2 at 3 of 3, live", "a 1,b 2,c 3 at 3", "a 1,b 2,c 3"],
+    before: ["b 2,a 1 at 2 of 3", "b 2 at 2", "a 1,b 2"],
+  });
+});
+
+test("Rollup", async () => {
+  const [{ rollup }, { default: resolve }] = await Promise.all([
+    import("rollup"),
+    import("@rollup/plugin-node-resolve"),
+  ]);
+  const folder = project("rollup", "app");
+  writeFileSync(join(folder, "single.js"), single);
+  const bundle = await rollup({ input: join(folder, "single.js"), plugins: [resolve()] });
+  await bundle.write({ dir: join(folder, "dist"), format: "iife" });
+  writeFileSync(join(folder, "dist/index.html"), '<!doctype html><script src="single.js"></script>');
+  assert.deepEqual(await resultOf(join(folder, "dist")), expected);
+});
+
+/** Makes a site that has the files of the package as they are. */
+function site(name) {
+  const folder = project(name, "app");
+  cpSync(join(here, "node_modules/everview"), join(folder, "everview"), { recursive: true });
+  return folder;
+}
+
+test("the engine leaves the page free, also with a policy that refuses a worker from a blob", async () => {
+  const folder = site("worker");
+  const found = { byDefault: true, withoutWorker: false, withOwnWorker: true };
+  assert.deepEqual(await resultOf(folder, "/worker.html"), found);
+  const policy = { "content-security-policy": "script-src 'self' 'unsafe-inline' 'wasm-unsafe-eval'" };
+  assert.deepEqual(await resultOf(folder, "/worker.html", policy), { ...found, byDefault: false });
+});
+
+test("a static page, without a bundler", async () => {
+  const folder = site("static");
+  const map = '<script type="importmap">{ "imports": { "everview": "./everview/everview.js" } }</script>';
+  writeFileSync(join(folder, "single.html"), `<!doctype html>${map}<script type="module">${single}</script>`);
+  assert.deepEqual(await resultOf(folder, "/single.html"), expected);
+});
+
+test("Node.js", () => {
+  const folder = project("node", "app");
+  const script = 'import { exercise } from "./exercise.js"; console.log(JSON.stringify(await exercise()));';
+  const printed = execFileSync(process.execPath, ["--input-type=module", "--eval", script], {
+    cwd: folder,
+    encoding: "utf8",
+  });
+  assert.deepEqual(JSON.parse(printed), expected);
+});
+
+test("vitest", () => {
+  const cwd = project("vitest", "app", "vitest");
+  execFileSync(process.execPath, [join(here, "node_modules/vitest/vitest.mjs"), "run"], { cwd, stdio: "pipe" });
+});
+
+for (const bundler of ["turbopack", "webpack"]) {
+  test(`Next.js with ${bundler}, on the client and in a route handler`, async () => {
+    const cwd = project(`next-${bundler}`, "next");
+    cpSync(join(here, "app/exercise.js"), join(cwd, "exercise.js"));
+    const next = [join(here, "node_modules/next/dist/bin/next")];
+    const env = { ...process.env, NEXT_TELEMETRY_DISABLED: "1", NODE_ENV: "production" };
+    execFileSync(process.execPath, [...next, "build", `--${bundler}`], { cwd, env, stdio: "pipe" });
+    const server = spawn(process.execPath, [...next, "start", "--port", "0", "--hostname", "localhost"], { cwd, env });
+    try {
+      const url = await addressIn(server.stdout);
+      assert.deepEqual(await (await fetch(`${url}/api`)).json(), expected);
+      assert.deepEqual(await resultAt(url), expected);
+    } finally {
+      server.kill();
+    }
+  });
+}
+
+const resolutions = [
+  ["typescript5", "esnext", "node10"],
+  ["typescript5", "node16", "node16"],
+  ["typescript7", "nodenext", "nodenext"],
+  ["typescript7", "esnext", "bundler"],
+];
+
+/** Returns what a compiler finds wrong in a program, with its strictest settings. */
+function problemsIn(name, version, file, settings) {
+  const cwd = project(name, "types");
+  const strict = {
+    strict: true,
+    exactOptionalPropertyTypes: true,
+    noUncheckedIndexedAccess: true,
+    skipLibCheck: false,
+  };
+  const compilerOptions = { target: "es2022", types: [], noEmit: true, ...strict, ...settings };
+  writeFileSync(join(cwd, "tsconfig.json"), JSON.stringify({ compilerOptions, files: [file] }));
+  return spawnSync(process.execPath, [join(here, "node_modules", version, "bin/tsc")], { cwd, encoding: "utf8" })
+    .stdout;
+}
+
+for (const [version, module, moduleResolution] of resolutions) {
+  test(`${version}, strict, with the module resolution ${moduleResolution}`, () => {
+    assert.equal(problemsIn(`${version}-${moduleResolution}`, version, "app.ts", { module, moduleResolution }), "");
+  });
+}
+
+test("TypeScript without the types of browsers", () => {
+  // The types of Node.js themselves do not allow exact optional properties.
+  const settings = { module: "nodenext", lib: ["es2022"], types: ["node"], exactOptionalPropertyTypes: false };
+  assert.equal(problemsIn("typescript-node", "typescript7", "node.ts", settings), "");
+});
+
+/** Returns the address that a server prints. */
+async function addressIn(output) {
+  for await (const line of createInterface({ input: output })) {
+    const [address] = line.match(/http:\/\/localhost:\d+/) ?? [];
+    if (address) return address;
+  }
+  throw new Error("the server did not start");
+}

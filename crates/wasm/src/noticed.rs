@@ -1,0 +1,36 @@
+//! Notices about inputs, and sorting events by time.
+
+use wasm_bindgen::JsValue;
+use wasm_bindgen::prelude::wasm_bindgen;
+
+use crate::engine::Engine;
+use crate::error::{Code, with_code};
+
+#[wasm_bindgen]
+impl Engine {
+    /// Returns notices about the inputs, a sentence each: what was dropped or guessed, events that
+    /// are not in the order of their times, and names in views that match no event. `intake` has
+    /// the refused records.
+    pub fn notices(&mut self) -> Result<Vec<String>, JsValue> {
+        self.take(|engine| {
+            let noticed = engine.notices().iter().map(ToString::to_string);
+            let order = engine.log().out_of_order().map(|found| found.to_string());
+            let unmatched = engine.unmatched();
+            noticed.chain(order).chain(unmatched.iter().map(ToString::to_string)).collect()
+        })
+    }
+
+    /// Returns the types of events that no view reads, in the order of their first events.
+    #[wasm_bindgen(js_name = ignoredTypes)]
+    pub fn ignored_types(&mut self) -> Vec<String> {
+        self.engine().ignored_types().map(|(event_type, _)| event_type.to_owned()).collect()
+    }
+
+    /// Sorts the events by their times, for inputs that are newest first or shuffled.
+    ///
+    /// Throws `storage-failed`.
+    #[wasm_bindgen(js_name = orderByTime)]
+    pub fn order_by_time(&mut self) -> Result<(), JsValue> {
+        self.take(everview_core::Engine::order_by_time)?.map_err(with_code(Code::StorageFailed))
+    }
+}
