@@ -1,63 +1,61 @@
-// Lets the dashboard be opened without a network: the browser keeps the files that it is made of.
+// Opens the dashboard without a network: the browser keeps the page and the files that it names.
 //
-// What the network answers always comes first, so nobody sees an old dashboard while there is one.
-// Only the page and its own files are kept; what somebody opens from an address is none of this.
+// The page comes from the network if there is one, so nobody sees an old dashboard. The names of
+// its files, and of the worker's, contain their hashes, so a kept file is never outdated. Data that
+// is opened from an address is not kept.
 
 const KEPT = "everview-dashboard";
 
-/** Files that no page names: the worker starts from the first. */
-const WORKER = ["everview-worker_loader.js", "everview-worker.js", "everview-worker_bg.wasm"];
-
-/** As many files as two versions of the dashboard have: older ones go. */
-const MOST = 40;
-
 self.addEventListener("install", (event) => {
   self.skipWaiting();
-  event.waitUntil(keepAll());
+  event.waitUntil(fetch(self.registration.scope, { cache: "no-cache" }).then(keep));
 });
 
 self.addEventListener("activate", (event) => event.waitUntil(self.clients.claim()));
 
 self.addEventListener("fetch", (event) => {
-  const { request } = event;
-  if (request.method === "GET" && (request.mode === "navigate" || isPart(new URL(request.url)))) {
-    event.respondWith(newest(request));
+  const { method, mode, url } = event.request;
+  if (method === "GET" && mode === "navigate") {
+    event.respondWith(newestPage(event));
+  } else if (method === "GET" && isPart(url)) {
+    event.respondWith(caches.match(url).then((part) => part ?? fetch(event.request)));
   }
 });
 
-/** Keeps the page and all that it names, before any of it is asked for again. */
-async function keepAll() {
-  const page = await fetch(self.registration.scope);
-  const names = (await page.clone().text()).match(/[\w.-]+\.(?:css|js|wasm)\b/g) ?? [];
-  const kept = await caches.open(KEPT);
-  await kept.put(self.registration.scope, page);
-  await kept.addAll([...new Set([...names, ...WORKER])].map((name) => self.registration.scope + name));
+function isPart(url) {
+  return url.startsWith(self.registration.scope) && /\.(css|js|wasm)$/.test(url);
 }
 
-function isPart({ href, pathname }) {
-  const name = href.startsWith(self.registration.scope) && pathname.split("/").pop();
-  return href === self.registration.scope + name && /\.(css|js|wasm)$/.test(name);
-}
-
-async function newest(request) {
-  // Every place of the dashboard is the same page.
-  const key = request.mode === "navigate" ? self.registration.scope : request.url;
-  const kept = await caches.open(KEPT);
+async function newestPage(event) {
   try {
-    const answer = await fetch(request);
-    if (answer.ok) await keep(kept, key, answer.clone());
-    return answer;
+    // The HTTP cache may have an older page, so it is bypassed.
+    const page = await fetch(event.request, { cache: "no-cache" });
+    if (page.ok) event.waitUntil(keep(page.clone()));
+    return page;
   } catch (error) {
-    const answer = await kept.match(key);
-    if (answer) return answer;
+    // Every address of the dashboard is the same page.
+    const page = await caches.match(self.registration.scope);
+    if (page) return page;
     throw error;
   }
 }
 
-async function keep(kept, key, answer) {
-  await kept.delete(key);
-  await kept.put(key, answer);
-  // In the order in which they were kept.
-  const keys = await kept.keys();
-  await Promise.all(keys.slice(0, Math.max(0, keys.length - MOST)).map((old) => kept.delete(old)));
+/** Keeps a page and its files, and deletes files that neither it nor the page before it needs. */
+async function keep(page) {
+  const kept = await caches.open(KEPT);
+  const before = await kept.match(self.registration.scope);
+  const parts = await partsOf(page);
+  await Promise.all(parts.map(async (part) => (await kept.match(part)) ?? kept.add(part)));
+  await kept.put(self.registration.scope, page);
+  const needed = [self.registration.scope, ...parts, ...(before ? await partsOf(before) : [])];
+  const others = (await kept.keys()).filter(({ url }) => !needed.includes(url));
+  await Promise.all(others.map((other) => kept.delete(other)));
+}
+
+/** Returns the addresses of the files that a page names, and of those that its worker loads. */
+async function partsOf(page) {
+  const names = (await page.clone().text()).match(/[\w./-]+\.(?:css|js|wasm)\b/g) ?? [];
+  const worker = names.filter((name) => name.endsWith("_loader.js"));
+  const more = worker.flatMap((name) => [".js", "_bg.wasm"].map((end) => name.replace("_loader.js", end)));
+  return [...new Set([...names, ...more])].map((name) => new URL(name, self.registration.scope).href);
 }

@@ -1,15 +1,15 @@
-import { expect, test, type Page } from "@playwright/test";
-import { go, goToView, press, timeBar, visit } from "./dashboard.js";
+import { expect, type Page } from "@playwright/test";
+import { go, goToView, press, test, timeBar, visit, where } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => visit(page));
 
-/** Goes to a part of the page of the cluster. */
+/** Opens a tab of the cluster page. */
 async function part(page: Page, name: string): Promise<void> {
   await page.getByRole("group", { name: "Parts of the cluster" }).getByRole("link", { name }).click();
-  await expect(page.locator(".tab[aria-current]")).toHaveText(name);
+  await expect(page.locator(".section[aria-current]")).toHaveText(name);
 }
 
-/** The rows of the table of nodes: name, zone, role, epoch. */
+/** Returns the name, role and epoch of each node in the table. */
 async function nodes(page: Page): Promise<{ name: string; role: string; epoch: number }[]> {
   const rows = await page.locator("#nodes tbody tr").all();
   return Promise.all(
@@ -24,71 +24,70 @@ test("a killed leader is followed by another one at a higher epoch, and the dige
   page,
 }) => {
   await go(page, "Cluster");
-  await expect(page.locator("#digest-check")).toContainText("equal ✓");
+  await expect(page.locator("#digest-check")).toContainText("All views are correct");
   await part(page, "Nodes");
-  const before = (await nodes(page)).find((node) => node.role.includes("leader"));
+  const before = (await nodes(page)).find((node) => node.role.includes("leads"));
   if (!before) throw new Error("a leader");
   await part(page, "Map");
   await page.getByRole("button", { name: `Kill ${before.name}` }).click();
   await part(page, "Failovers");
-  const row = page.locator("#failovers tbody tr").first();
-  await expect(row).toContainText(/detect .* elect .* fence .* catch up .* reroute/, { timeout: 20_000 });
+  const story = page.locator("#incident-story");
+  await expect(story).toHaveText(new RegExp(`^${before.name} was killed\\. [A-C] led after \\d\\.\\d s\\. Nothing was lost\\.$`), { timeout: 20_000 });
+  await expect(page.locator(".incident-signs")).toContainText(/0 writes lost.*All views are correct/);
   await part(page, "Nodes");
   const now = await nodes(page);
-  const leader = now.find((node) => node.role.includes("leader"));
+  const leader = now.find((node) => node.role.includes("leads"));
   expect(leader?.name).not.toBe(before.name);
   expect(leader?.epoch).toBeGreaterThan(before.epoch);
-  expect(now.find((node) => node.name === before.name)?.role).toContain("down");
+  expect(now.find((node) => node.name === before.name)?.role).toContain("is off");
   expect(now).toHaveLength(3);
-  const position = page.locator(".time-bar-position strong");
-  const there = await position.textContent();
-  await expect(position).not.toHaveText(there ?? "");
+  const there = await timeBar(page).getAttribute("aria-valuenow");
+  await expect(timeBar(page)).not.toHaveAttribute("aria-valuenow", there ?? "");
   await part(page, "Map");
-  await expect(page.locator("#digest-check")).toContainText("equal ✓");
+  await expect(page.locator("#digest-check")).toContainText("All views are correct");
 
   await page.getByRole("button", { name: `Bring back ${before.name}` }).click();
-  await expect(page.locator(".zone", { hasText: `${before.name} ` }).first()).toContainText("standby");
-  await expect(page.locator("#digest-check")).toContainText("equal ✓");
+  await expect(page.locator("#machines tr", { hasText: `${before.name} ` }).first()).toContainText("follows");
+  await expect(page.locator("#digest-check")).toContainText("All views are correct");
 });
 
-test("without a majority nobody leads, which is said, and it mends", async ({ page }) => {
+test("without a majority nobody leads, until a node is back", async ({ page }) => {
   await go(page, "Cluster");
   await page.getByRole("button", { name: "Kill A" }).click();
   await page.getByRole("button", { name: "Kill B" }).click();
-  await expect(page.locator(".cluster-summary")).toContainText("Nobody leads", { timeout: 20_000 });
-  await expect(page.locator(".header-leader")).toContainText("no leader");
-  await expect(page.locator(".header-mode")).toContainText("STALE for");
+  await expect(page.locator(".answer")).toHaveText("Nobody leads. 1 of 3 run, 2 are needed. Reading goes on.", { timeout: 20_000 });
+  await expect(where(page)).toContainText(/\d s old/);
   await page.getByRole("button", { name: "Bring back A" }).click();
-  await expect(page.locator(".cluster-summary")).toContainText(/leads in epoch/, { timeout: 20_000 });
-  await expect(page.locator(".header-mode")).toHaveText(/LIVE/);
-  await expect(page.locator("#digest-check")).toContainText("equal ✓");
+  await expect(page.locator(".answer")).toContainText(/B is off\. [AC] leads/, { timeout: 20_000 });
+  await expect(where(page)).toHaveText(/Live/);
+  await expect(page.locator("#digest-check")).toContainText("All views are correct");
 });
 
-test("what nodes believe is shown beside each other, also when they are wrong", async ({ page }) => {
+test("the beliefs of all nodes are shown, also wrong ones", async ({ page }) => {
   await go(page, "Cluster");
-  await part(page, "Beliefs");
+  const leader = await page.locator(".answer").textContent();
+  await part(page, "Who believes what");
   const rows = page.locator("#beliefs tbody tr");
   await expect(rows).toHaveCount(4);
-  const leader = await page.locator(".header-leader").textContent();
   const name = leader?.match(/([A-C]) leads/)?.[1] ?? "";
   const others = ["A", "B", "C"].filter((node) => node !== name);
   const column = ["A", "B", "C"].indexOf(name);
   const belief = (observer: string) => rows.filter({ has: page.locator("th", { hasText: observer }) }).locator("td").nth(column);
   for (const observer of [name, ...others, "client"]) await expect(belief(observer)).toContainText(/leader e\d+/);
-  // A leader that nobody reaches believes in itself, and the others do not.
-  await go(page, "Chaos");
+  // A frozen leader still believes in itself, but the others do not.
+  await go(page, "Faults");
   await page.getByLabel("Fault", { exact: true }).selectOption("freeze");
   await page.getByLabel("For how many seconds").fill("20");
   await expect(page.locator("#fault-line")).toHaveText("freeze leader for 20 s");
   await page.getByRole("button", { name: "Inject", exact: true }).click();
   await go(page, "Cluster");
-  await part(page, "Beliefs");
+  await part(page, "Who believes what");
   await expect(belief(others[0] ?? "")).toContainText("suspected", { timeout: 20_000 });
-  await expect(rows.filter({ hasText: "stands still" })).toContainText(/leader e\d+itself/);
+  await expect(rows.filter({ hasText: "frozen" })).toContainText(/leader e\d+itself/);
 });
 
 test("commands are decided, and one that is refused leaves the form as it was", async ({ page }) => {
-  await go(page, "Commands");
+  await go(page, "Send a command");
   await page.getByLabel("Order", { exact: true }).fill("mine");
   await page.getByRole("button", { name: "Send PlaceOrder" }).click();
   const results = page.getByRole("region", { name: "Commands sent" }).locator("tbody tr");
@@ -107,32 +106,32 @@ test("commands are decided, and one that is refused leaves the form as it was", 
   await expect(results.first()).toContainText(/accepted, #/);
   await goToView(page, "orders");
   await page.getByLabel("Text in a row").fill("mine");
-  await expect(page.locator(".grid-row")).toHaveText([/^mineadanorthplaced.*31350$/]);
+  await expect(page.locator(".grid-row")).toHaveText([/^mineadanorth.*1,350$/]);
 });
 
 test("a command with a key that was used is done once", async ({ page }) => {
-  await go(page, "Commands");
+  await go(page, "Send a command");
   const results = page.getByRole("region", { name: "Commands sent" }).locator("tbody tr");
-  for (const expected of [/accepted, #/, /done before, #/]) {
+  for (const expected of [/accepted, #/, /already done, #/]) {
     await page.getByLabel("Idempotency key").fill("the-same-key");
     await page.getByRole("button", { name: "Send PlaceOrder" }).click();
     await expect(results.first()).toContainText(expected);
   }
 });
 
-test("a worker that stops is said, with a way on", async ({ page }) => {
+test("a worker that stops is reported, with a button to reload", async ({ page }) => {
   await page.route("**/everview-worker.js", (route) => route.abort());
   await page.reload();
   await expect(page.getByRole("alert").filter({ hasText: "The engine has stopped" })).toBeVisible();
   await expect(page.getByRole("button", { name: "Reload at this place" })).toBeVisible();
 });
 
-test("two regions that are parted both write, agree afterwards, and what was overruled comes back", async ({ page }) => {
+test("two regions that are cut off both write, agree afterwards, and an overruled value can be restored", async ({ page }) => {
   await go(page, "Cluster");
   await part(page, "Conflicts");
   await expect(page.locator(".zone")).toHaveCount(3);
-  await page.getByRole("button", { name: "Part A from the others for 10 s" }).click();
-  await expect(page.locator("#regions-agree")).toContainText("not come everywhere");
+  await page.getByRole("button", { name: "Cut A off from the others for 10 s" }).click();
+  await expect(page.locator("#regions-agree")).toContainText("not arrived everywhere");
   const write = async (region: string, value: string): Promise<void> => {
     await page.getByLabel("In", { exact: true }).selectOption(region);
     await page.getByLabel("Row", { exact: true }).fill("mine");
@@ -149,18 +148,19 @@ test("two regions that are parted both write, agree afterwards, and what was ove
   await expect(note).toHaveText("blue");
   await conflict.getByRole("button", { name: "Restore red of region 1 as a new event" }).press("Enter");
   await expect(note).toHaveText("red");
-  await expect(conflict).toContainText("Written over since, knowing of all");
+  await expect(conflict).toContainText("Overwritten since by");
 
   await page.getByLabel("Field", { exact: true }).selectOption("price");
   await write("A", "dear");
   await expect(page.getByRole("alert").filter({ hasText: "found `dear`" })).toBeVisible();
 });
 
-test("a study is run with progress, can be given up, and tells which designs keep the promise", async ({ page }) => {
+test("a study shows its progress, and which designs reach the objective", async ({ page }) => {
   await visit(page, "#/cluster/study");
   await page.getByRole("button", { name: "Run 100 years of each design" }).click();
   await expect(page.locator("#study-progress")).toContainText("of 400 years");
-  await expect(page.locator("#study-progress")).toContainText("400 of 400 years, over", { timeout: 80_000 });
+  await expect(page.locator("#study-progress")).toBeHidden({ timeout: 80_000 });
+  await expect(page.locator("#verdict")).toContainText("Multi-region is enough for 99.99 %");
   const table = page.locator("#study");
   await expect(table.locator("thead th")).toHaveText(["design", "active-passive", "active-passive, asynchronous", "active-active", "multi-region"]);
   const verdicts = table.locator("tbody tr").first();
@@ -170,21 +170,22 @@ test("a study is run with progress, can be given up, and tells which designs kee
   await expect(table.locator("tr", { hasText: "conflicts, median" })).toBeVisible();
 });
 
-test("a study that was given up keeps what it found", async ({ page }) => {
+test("a cancelled study keeps its results", async ({ page }) => {
   await visit(page, "#/cluster/study");
   await page.getByRole("button", { name: "Run 100 years of each design" }).click();
-  // It may be over before somebody can press.
+  await expect(page.locator("#study")).toBeVisible({ timeout: 60_000 });
+  // The study may end before the button is pressed.
   const cancel = page.getByRole("button", { name: "Cancel" });
   await cancel.click({ timeout: 5_000 }).catch(() => undefined);
-  await expect(page.locator("#study-progress")).toContainText(/given up|over/);
+  await expect(page.locator("#study-progress")).toBeHidden();
   await expect(page.locator("#study tbody tr").first()).toContainText("keeps 99.99 %");
 });
 
 test("servers share the work, and one is killed, drained and weighed by hand", async ({ page }) => {
-  await go(page, "Chaos");
+  await go(page, "Faults");
   const script = "# Servers\nseed 7\nservers 1.1 1.2 1.3\norders 40 times as fast\nuntil 60 s\n";
   await page.getByLabel("Script of the scenario").fill(script);
-  await page.getByRole("button", { name: "Play from its start" }).click();
+  await page.getByRole("button", { name: "Play from the start" }).click();
   await go(page, "Cluster");
   await expect(page.getByRole("button", { name: "Kill S1" })).toBeVisible();
   await expect(page.getByRole("button", { name: "Kill A" })).toBeVisible();
@@ -206,48 +207,55 @@ test("servers share the work, and one is killed, drained and weighed by hand", a
 
 test("the past of the cluster is as it was, down to moments at which nobody led", async ({ page }) => {
   await go(page, "Cluster");
-  const before = (await page.locator(".cluster-summary").textContent())?.match(/^([A-C]) leads in epoch (\d+)/);
-  await page.getByRole("button", { name: `Kill ${before?.[1]}` }).click();
-  await expect(page.locator(".cluster-summary")).toContainText(`leads in epoch ${Number(before?.[2]) + 1}`, { timeout: 30_000 });
+  const answer = page.locator(".answer");
+  const [, before = ""] = (await answer.textContent())?.match(/([A-C]) leads/) ?? [];
+  await page.getByRole("button", { name: `Kill ${before}` }).click();
+  await expect(answer).toContainText(new RegExp(`^${before} is off\\. [A-C] leads`), { timeout: 30_000 });
   const bands = page.locator("#leader-lane .lane-term");
   await expect.poll(() => bands.count()).toBeGreaterThanOrEqual(3);
   await expect(page.locator("#leader-lane .lane-nobody").last()).toHaveAttribute("title", /^nobody led/);
   await expect(page.locator(".past")).toHaveCount(0);
 
   await part(page, "Failovers");
-  await expect(page.locator("#failovers tbody tr").first()).toContainText("reroute", { timeout: 20_000 });
-  await page.locator("#failovers tbody tr").first().getByRole("button").click();
+  await expect(page.locator("#incident-story")).toContainText("led after", { timeout: 20_000 });
+  await page.locator(".stop", { hasText: "During" }).getByRole("button", { name: "Go there" }).click();
   await expect(page.locator("#past-words")).toContainText("The past: the cluster as it was when this page had #");
+  await expect(page.locator(".lane-area .moment")).toHaveText("You are here");
   await part(page, "Map");
-  const slider = page.locator(".past input[type=range]");
-  await slider.focus();
-  // From the moment of the kill to the next event somebody is missed, and at first nobody leads.
-  for (let step = 0; step < 4; step += 1) await page.keyboard.press("ArrowRight");
-  await expect(page.locator(".cluster-summary")).toContainText("Nobody leads");
-  await expect(page.locator(".zone-down")).toHaveCount(1);
-  await expect(page.getByRole("button", { name: `Bring back ${before?.[1]}` })).toBeDisabled();
+  await expect(answer).toContainText("Nobody leads");
+  await expect(page.locator(".map-off")).toHaveCount(1);
+  await expect(page.getByRole("button", { name: `Bring back ${before}` })).toBeDisabled();
 
   await press(page, "Home");
   for (let step = 0; step < 30; step += 1) await page.keyboard.press(".");
   await expect(page.locator("#past-words")).toContainText(/had #3\d,/);
-  await expect(page.locator(".cluster-summary")).toContainText(`${before?.[1]} leads in epoch ${before?.[2]}`);
-  await expect(page.locator(".zone-down")).toHaveCount(0);
-  await expect(timeBar(page)).toHaveAttribute("aria-valuetext", new RegExp(`leader ${before?.[1]}$`));
-  await expect(page.locator(".header-leader")).toContainText(`${before?.[1]} leads, epoch ${before?.[2]}`);
+  await expect(answer).toContainText(`${before} leads`);
+  await expect(page.locator(".map-off")).toHaveCount(0);
+  await expect(timeBar(page)).toHaveAttribute("aria-valuetext", new RegExp(`leader ${before}$`));
 
-  // Playing stops where the leader was lost, if that is wished for; markers lead there too.
-  await page.getByTitle("Bookmarks and breakpoints").click();
-  await page.getByLabel("Playing stops at ⚡ faults and lost leaders").check();
-  await page.getByTitle("Bookmarks and breakpoints").click();
+  // Playing stops at the event before the leader was lost, if that is turned on. Markers lead there
+  // too.
+  await page.getByTitle("Marked moments").click();
+  await page.getByLabel("faults and lost leaders").check();
+  await page.getByTitle("Marked moments").click();
   await page.getByLabel("Speed").selectOption("count:10000");
   await page.getByRole("button", { name: "Play" }).click();
   await expect(page.locator("#time-said")).toHaveText(/^Stopped at #[\d,]+: ⚡ /);
-  await expect(page.locator(".header-mode")).toContainText("REPLAY");
   const place = await timeBar(page).getAttribute("aria-valuenow");
   await press(page, "Home");
   await page.keyboard.press("]");
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", place ?? "");
-  await page.getByRole("button", { name: "To the head", exact: true }).click();
+  await page.getByRole("button", { name: "To the latest", exact: true }).click();
   await expect(page.locator(".past")).toHaveCount(0);
-  await expect(page.locator(".zone-down")).toHaveCount(1);
+  await expect(page.locator(".map-off")).toHaveCount(1);
+});
+
+test("a failover is still there after a reload, and for whoever gets the link", async ({ page }) => {
+  await page.getByRole("button", { name: /^Switch off [A-C]$/ }).click();
+  const story = page.locator("#incident-story");
+  await expect(story).toContainText("Nothing was lost.", { timeout: 20_000 });
+  const told = await story.textContent();
+  await expect(page).toHaveURL(/src=sim:42%3B\d+:kill/);
+  await page.reload();
+  await expect(story).toHaveText(told ?? "", { timeout: 30_000 });
 });

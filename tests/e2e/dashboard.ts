@@ -1,52 +1,88 @@
-// What the specs share: how somebody comes to a page and what they bring.
+// Functions that all specs share.
 
-import { expect, type Page } from "@playwright/test";
+import { test as base, expect, type Page } from "@playwright/test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** Opens the dashboard at a place and waits until something is open in it. */
+/**
+ * A test that also fails if the page or its worker reports an error. If a test causes errors on
+ * purpose, it names them: `test.use({ expectedErrors: /…/ })`.
+ */
+export const test = base.extend<{ expectedErrors: RegExp; errors: void }>({
+  // The page itself reports failed requests.
+  expectedErrors: [/^Failed to load resource/, { option: true }],
+  errors: [
+    async ({ context, expectedErrors }, use) => {
+      const errors: string[] = [];
+      context.on("weberror", (error) => errors.push(String(error.error())));
+      context.on("console", (message) => {
+        if (message.type() === "error") errors.push(message.text());
+      });
+      await use();
+      expect(errors.filter((error) => !expectedErrors.test(error))).toEqual([]);
+    },
+    { auto: true },
+  ],
+});
+
+/** Opens the dashboard at a place, and waits until a session is open. */
 export async function visit(page: Page, place = "#/"): Promise<void> {
   await page.goto(`/${place}`);
   await expect(page.locator(".page")).toBeVisible({ timeout: 30_000 });
+  await expect(source(page)).not.toHaveText("…", { timeout: 30_000 });
 }
 
-/** The bytes of a fixture. */
+/** Returns the bytes of a fixture. */
 export function fixture(name: string): Buffer {
   return readFileSync(join(import.meta.dirname, "fixtures", name));
 }
 
-/** Picks a file in the dialog for opening. */
+/** Chooses a file in the dialog for opening. */
 export async function pick(page: Page, name: string, bytes: Buffer): Promise<void> {
   await page.getByTitle("Open a file, an address or the simulation").click();
   const buffer = { name, mimeType: "application/octet-stream", buffer: bytes };
   await page.locator("#file-input").setInputFiles(buffer);
 }
 
-/** Picks a fixture and waits until it is open. */
+/** Opens a fixture, and waits until that is done. */
 export async function open(page: Page, name: string): Promise<void> {
   await pick(page, name, fixture(name));
-  await expect(source(page)).toHaveText(`FILE ${name}`);
+  await expect(source(page)).toHaveText(name);
 }
 
-/** What is open, as the header says it. */
+/** Returns the name of the open source in the header. */
 export function source(page: Page) {
-  return page.locator(".header-source-name");
+  return page.locator(".source-name");
 }
 
-/** Goes to a page by the rail. */
+/** Opens a page by the navigation, or by a search if it is not there. */
 export async function go(page: Page, name: string): Promise<void> {
-  await page.getByRole("navigation").getByRole("link", { name, exact: true }).click();
-  await expect(page.getByRole("navigation").locator("[aria-current]")).toContainText(name);
+  const link = page.getByRole("navigation").getByRole("link", { name, exact: true });
+  if (await link.count()) {
+    await link.click();
+    await expect(page.getByRole("navigation").locator("[aria-current]")).toContainText(name);
+    return;
+  }
+  await page.keyboard.press("Control+k");
+  const find = page.getByRole("dialog", { name: "Find" });
+  await find.getByRole("searchbox").fill(name);
+  await find.getByRole("link", { name: `${name} page`, exact: true }).click();
+  await expect(find).toBeHidden();
 }
 
-/** Goes to a view by the list of views. */
+/** Returns what the time bar says about the playhead: live, an event, or that nobody leads. */
+export function where(page: Page) {
+  return page.locator("#time-where");
+}
+
+/** Opens a view by the list of views. */
 export async function goToView(page: Page, name: string): Promise<void> {
   await go(page, "Views");
   await page.getByRole("main").getByRole("link", { name, exact: true }).click();
   await expect(page.locator("#view-digest")).toBeVisible();
 }
 
-/** Defines a view `shares` over orders that divides by zero at #3, and so sets that event aside. */
+/** Defines a view `shares` over orders. It divides by zero at #3, so it sets that event aside. */
 export async function defineShares(page: Page): Promise<void> {
   await page.goto("/#/definitions");
   const editor = page.getByLabel("Definitions of the views, in TOML");
@@ -58,24 +94,24 @@ export async function defineShares(page: Page): Promise<void> {
   await expect(page.locator(".definitions-result")).toContainText("applied to every event");
 }
 
-/** The texts of the cells on the screen, row by row. */
+/** Returns the texts of the visible cells, row by row. */
 export async function cells(page: Page): Promise<string[][]> {
   const rows = await page.locator(".grid-row").all();
   return Promise.all(rows.map((row) => row.locator("td").allTextContents()));
 }
 
-/** The slider of the time bar. */
+/** Returns the slider of the time bar. */
 export function timeBar(page: Page) {
   return page.getByRole("slider", { name: "Position in the log" });
 }
 
-/** Presses a key where no control has the focus. */
+/** Presses a key while no control has the focus. */
 export async function press(page: Page, key: string): Promise<void> {
   await page.locator("main").focus();
   await page.keyboard.press(key);
 }
 
-/** The records of NDJSON with so many events, each as small as can be. */
+/** Returns a number of small events as NDJSON. */
 export function manyEvents(events: number): Buffer {
   const lines = Array.from(
     { length: events },

@@ -1,7 +1,7 @@
-import { expect, test, type Page } from "@playwright/test";
-import { go, goToView, manyEvents, open, pick, source, visit } from "./dashboard.js";
+import { expect, type Page } from "@playwright/test";
+import { go, goToView, manyEvents, open, pick, source, test, visit } from "./dashboard.js";
 
-/** A view that takes its time over each event. */
+/** Returns the definition of a view that is slow to fold. */
 const slow = (columns: number) => {
   const value = "length(replace(replace(subject || source || type, 's', 'xy'), 'y', 'zzz'))";
   const set = Array.from({ length: columns }, (_, at) => `c${at} = "${value} + ${at}"`);
@@ -12,11 +12,11 @@ const editor = (page: Page) => page.getByLabel("Definitions of the views, in TOM
 const result = (page: Page) => page.locator(".definitions-result");
 const building = (page: Page) => page.getByRole("group", { name: "Building the views" });
 
-/** Opens many events and begins to build a view that takes long over them. */
+/** Opens many events, and begins to build a slow view. */
 async function buildForLong(page: Page): Promise<void> {
   await visit(page);
   await pick(page, "many.ndjson", manyEvents(100_000));
-  await expect(source(page)).toHaveText("FILE many.ndjson");
+  await expect(source(page)).toHaveText("many.ndjson");
   await expect(page.getByRole("group", { name: "Opening a file" })).toHaveCount(0);
   await go(page, "Views");
   await page.getByRole("link", { name: "Edit the definitions" }).click();
@@ -26,9 +26,9 @@ async function buildForLong(page: Page): Promise<void> {
   await expect(building(page)).toBeVisible();
 }
 
-test("while views are built it is shown how far, and the ones before answer", async ({ page }) => {
+test("while views are built, the progress and the previous views are shown", async ({ page }) => {
   await buildForLong(page);
-  await expect(result(page)).toContainText("the views before are shown until it is done");
+  await expect(result(page)).toContainText("the previous views are shown until it is done");
   await expect(building(page)).toContainText(/^[\d,]+ of 100,000 events/);
   const bar = building(page).getByRole("progressbar", { name: "Built so far" });
   await expect.poll(async () => Number(await bar.getAttribute("value"))).toBeGreaterThan(0);
@@ -38,24 +38,24 @@ test("while views are built it is shown how far, and the ones before answer", as
   await expect(page.getByRole("main").getByRole("link", { name: "slow", exact: true })).toHaveCount(0);
 });
 
-test("views that are being built can be given up", async ({ page }) => {
+test("building views can be cancelled", async ({ page }) => {
   await buildForLong(page);
   await building(page).getByRole("button", { name: "Cancel" }).click();
   await expect(building(page)).toHaveCount(0);
-  await expect(result(page)).toContainText("given up; the views are as they were");
+  await expect(result(page)).toContainText("cancelled; the views have not changed");
   await expect(editor(page), "what was written stays").toHaveValue(/^\[views\.slow\]/);
-  await page.getByRole("button", { name: "Back to what is applied" }).click();
+  await page.getByRole("button", { name: "Discard changes" }).click();
   await expect(editor(page)).not.toHaveValue(/slow/);
   await go(page, "Views");
   await expect(page.getByRole("main").getByRole("link", { name: "slow", exact: true })).toHaveCount(0);
 });
 
-test("one can go back to the views before, and back again", async ({ page }) => {
+test("the previous views can be restored, and the later ones again", async ({ page }) => {
   await visit(page);
   await open(page, "orders.ndjson");
   await page.goto("/#/definitions");
   await expect(editor(page)).toHaveValue(/views\.orders/);
-  const back = page.getByRole("button", { name: "Go back to the views before" });
+  const back = page.getByRole("button", { name: "Restore the previous views" });
   await expect(back).toHaveCount(0);
   await editor(page).fill('[views.pieces]\nkey = "data.sku"\n[views.pieces.on.ItemAdded]\nadd = { pieces = "data.quantity" }\n');
   await page.getByRole("button", { name: "Apply" }).click();

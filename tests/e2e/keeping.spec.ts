@@ -1,9 +1,9 @@
 import { AxeBuilder } from "@axe-core/playwright";
-import { expect, test, type Page } from "@playwright/test";
+import { expect, type Page } from "@playwright/test";
 import { gzipSync } from "node:zlib";
-import { cells, fixture, go, goToView, manyEvents, open, pick, press, source, timeBar, visit } from "./dashboard.js";
+import { cells, fixture, go, goToView, manyEvents, open, pick, press, source, test, timeBar, visit } from "./dashboard.js";
 
-const badge = (page: Page) => page.getByRole("main").getByText("kept: there again after a reload");
+const badge = (page: Page) => page.getByRole("main").getByText("kept: still there after a reload");
 
 /** Opens a fixture and waits until the browser keeps it. */
 async function kept(page: Page, name: string): Promise<void> {
@@ -13,7 +13,7 @@ async function kept(page: Page, name: string): Promise<void> {
   await expect(page).toHaveURL(/src=file:/);
 }
 
-/** Changes the kept files of the browser. */
+/** Damages the files that the browser keeps. */
 async function tamper(page: Page, file: "about" | "events"): Promise<void> {
   await page.evaluate(async (name) => {
     const root = await navigator.storage.getDirectory();
@@ -26,7 +26,7 @@ async function tamper(page: Page, file: "about" | "events"): Promise<void> {
   }, file);
 }
 
-/** Runs something in the worker before its own script does. */
+/** Runs a script in the worker before the worker's own. */
 async function inWorker(page: Page, script: string): Promise<void> {
   await page.route("**/everview-worker_loader.js", async (route) => {
     const response = await route.fetch();
@@ -34,7 +34,7 @@ async function inWorker(page: Page, script: string): Promise<void> {
   });
 }
 
-test("a file is there again after a reload, at the same position", async ({ page }) => {
+test("a file is still there after a reload, at the same position", async ({ page }) => {
   await kept(page, "orders.ndjson");
   await goToView(page, "orders");
   await press(page, "Home");
@@ -43,13 +43,13 @@ test("a file is there again after a reload, at the same position", async ({ page
   await expect(page).toHaveURL(/at=3/);
   const digest = await page.locator("#view-digest").textContent();
   await page.reload();
-  await expect(source(page)).toHaveText("FILE orders.ndjson");
+  await expect(source(page)).toHaveText("orders.ndjson");
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "3");
-  await expect(page.locator(".page-summary")).toContainText("as of #3");
+  await expect(page.locator(".view-facts")).toContainText("as of event #3");
   await expect(page.locator("#view-digest")).toHaveText(digest ?? "");
 });
 
-test("definitions that were changed are there again too", async ({ page }) => {
+test("changed definitions are still there after a reload", async ({ page }) => {
   await kept(page, "orders.ndjson");
   await go(page, "Views");
   await page.getByRole("link", { name: "Edit the definitions" }).click();
@@ -59,22 +59,22 @@ test("definitions that were changed are there again too", async ({ page }) => {
   await go(page, "Settings");
   await expect(badge(page)).toBeVisible();
   await page.reload();
-  await expect(source(page)).toHaveText("FILE orders.ndjson");
+  await expect(source(page)).toHaveText("orders.ndjson");
   await go(page, "Views");
   await expect(page.getByRole("main").getByRole("link", { name: "kinds" })).toBeVisible();
 });
 
-test("what is kept is listed, opened and deleted", async ({ page }) => {
+test("kept sessions are listed, opened and deleted", async ({ page }) => {
   await kept(page, "orders.ndjson");
   await pick(page, "markup.ndjson", fixture("markup.ndjson"));
-  await expect(source(page)).toHaveText("FILE markup.ndjson");
+  await expect(source(page)).toHaveText("markup.ndjson");
   await go(page, "Settings");
   const list = page.getByRole("region", { name: "Kept sessions" });
   await expect(list.getByRole("row")).toHaveCount(3);
   expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
   await list.getByRole("link", { name: "orders.ndjson" }).focus();
   await page.keyboard.press("Enter");
-  await expect(source(page)).toHaveText("FILE orders.ndjson");
+  await expect(source(page)).toHaveText("orders.ndjson");
   await go(page, "Settings");
   await list.getByRole("button", { name: "Delete orders.ndjson" }).click();
   await expect(list.getByRole("row")).toHaveCount(2);
@@ -82,7 +82,7 @@ test("what is kept is listed, opened and deleted", async ({ page }) => {
   await expect(page).toHaveURL(/src=file:orders/);
   await page.reload();
   await expect(page.getByRole("alert")).toContainText("this browser keeps no session of that name");
-  await expect(source(page)).toHaveText("SIM seed 42");
+  await expect(source(page)).toHaveText("A made-up shop");
 });
 
 for (const file of ["about", "events"] as const) {
@@ -91,14 +91,14 @@ for (const file of ["about", "events"] as const) {
     await tamper(page, file);
     await page.reload();
     await expect(page.getByRole("alert")).toContainText("orders.ndjson could not be opened: th");
-    await expect(source(page)).toHaveText("SIM seed 42");
-    await expect(page.locator("h1")).toHaveText("Overview");
+    await expect(source(page)).toHaveText("A made-up shop");
+    await expect(page.locator("h1")).toContainText("Go back to any moment.");
     await open(page, "orders.ndjson");
     await expect(badge(page)).toBeVisible();
   });
 }
 
-test("what is damaged takes no room for ever", async ({ page }) => {
+test("a damaged session is deleted", async ({ page }) => {
   await kept(page, "orders.ndjson");
   await tamper(page, "about");
   await open(page, "markup.ndjson");
@@ -114,7 +114,7 @@ test("what is damaged takes no room for ever", async ({ page }) => {
   expect(folders).toBe(1);
 });
 
-test("without a store all works, and the page says that nothing is kept", async ({ page }) => {
+test("without storage everything works, and the page says that nothing is kept", async ({ page }) => {
   await inWorker(page, 'Object.defineProperty(navigator, "storage", { value: undefined });');
   await visit(page);
   await open(page, "orders.ndjson");
@@ -123,22 +123,22 @@ test("without a store all works, and the page says that nothing is kept", async 
   await expect(page.getByText("Nothing is kept: this browser keeps no files here")).toBeVisible();
 });
 
-test("a million events are there again", async ({ page }) => {
+test("a million events are still there after a reload", async ({ page }) => {
   test.setTimeout(150_000);
   await visit(page);
   await pick(page, "million.ndjson.gz", gzipSync(manyEvents(1_000_000), { level: 1 }));
-  await expect(source(page)).toHaveText("FILE million.ndjson.gz", { timeout: 90_000 });
+  await expect(source(page)).toHaveText("million.ndjson.gz", { timeout: 90_000 });
   await go(page, "Settings");
   await expect(badge(page)).toBeVisible();
   await page.reload();
-  await expect(source(page)).toHaveText("FILE million.ndjson.gz");
+  await expect(source(page)).toHaveText("million.ndjson.gz");
   await expect(timeBar(page)).toHaveAttribute("aria-valuemax", "1000000");
 });
 
-test("the memory is told, and a budget is kept to", async ({ page }) => {
+test("the memory is shown, and kept within its budget", async ({ page }) => {
   await visit(page);
   await pick(page, "many.ndjson", manyEvents(100_000));
-  await expect(source(page)).toHaveText("FILE many.ndjson");
+  await expect(source(page)).toHaveText("many.ndjson");
   await go(page, "Settings");
   await expect(page.locator("#memory-total")).toHaveText(/MB/);
   await expect(page.getByText("within the budget")).toBeVisible();
@@ -146,14 +146,14 @@ test("the memory is told, and a budget is kept to", async ({ page }) => {
   await expect(parts).toContainText(/rows at [2-9] checkpoints/);
   await page.getByLabel("Budget in MB").fill("1");
   await page.keyboard.press("Enter");
-  await expect(page.getByText("over the budget, and nothing is left to give up")).toBeVisible();
+  await expect(page.getByText("over the budget, with nothing left to free")).toBeVisible();
   await expect(parts).toContainText(/rows at [01] checkpoints?/);
   await page.reload();
   await go(page, "Settings");
   await expect(page.getByLabel("Budget in MB")).toHaveValue("1");
 });
 
-/** Sets a budget that is too small for many events, and waits until some of them are on disk. */
+/** Sets a budget that is too small for the events, and waits until some are on disk. */
 async function spill(page: Page): Promise<void> {
   await go(page, "Settings");
   await expect(page.locator("#memory-total")).toHaveText(/MB/);
@@ -163,21 +163,21 @@ async function spill(page: Page): Promise<void> {
   await expect(page.locator("#memory-spilled")).toHaveText(/^[1-9]\d*\.\d MB$/);
 }
 
-/** What a view shows at the third event. */
+/** Returns the digest and the rows of a view at the third event. */
 async function atThird(page: Page): Promise<[string | null, string[][]]> {
   await goToView(page, "streams");
   await press(page, "Home");
   for (const _ of [1, 2, 3]) await page.keyboard.press(".");
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "3");
-  await expect(page.locator(".page-summary")).toContainText("as of #3");
+  await expect(page.locator(".view-facts")).toContainText("as of event #3");
   await expect(page.locator(".grid-row")).toHaveCount(3);
   return [await page.locator("#view-digest").textContent(), await cells(page)];
 }
 
-test("what the budget has no room for lies in the browser's files, and nothing else changes", async ({ page }) => {
+test("events beyond the budget are moved to disk, and nothing else changes", async ({ page }) => {
   await visit(page);
   await pick(page, "many.ndjson", manyEvents(100_000));
-  await expect(source(page)).toHaveText("FILE many.ndjson");
+  await expect(source(page)).toHaveText("many.ndjson");
   const shown = await atThird(page);
   await press(page, "End");
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "100000");
@@ -187,16 +187,16 @@ test("what the budget has no room for lies in the browser's files, and nothing e
   await go(page, "Settings");
   await expect(badge(page)).toBeVisible();
   await page.reload();
-  await expect(source(page)).toHaveText("FILE many.ndjson");
+  await expect(source(page)).toHaveText("many.ndjson");
   await expect(page.locator("#memory-spilled")).toHaveText(/^[1-9]\d*\.\d MB$/);
   expect(await atThird(page)).toEqual(shown);
 });
 
-test("what cannot be read back is said, and what is shown is not changed by it", async ({ page }) => {
+test("unreadable data on disk is reported, and the shown rows stay", async ({ page }) => {
   await inWorker(page, 'FileSystemSyncAccessHandle.prototype.read = () => { throw new Error("the disk is gone"); };');
   await visit(page);
   await pick(page, "many.ndjson", manyEvents(100_000));
-  await expect(source(page)).toHaveText("FILE many.ndjson");
+  await expect(source(page)).toHaveText("many.ndjson");
   await spill(page);
   await goToView(page, "streams");
   const digest = await page.locator("#view-digest").textContent();

@@ -1,11 +1,11 @@
 import { AxeBuilder } from "@axe-core/playwright";
-import { expect, test } from "@playwright/test";
-import { open, visit } from "./dashboard.js";
+import { expect } from "@playwright/test";
+import { open, test, visit } from "./dashboard.js";
 
 const servers = encodeURIComponent("# Servers\nseed 7\nservers 1.1 1.2 1.3\norders 40 times as fast\nat 1 s kill S1\nat 2 s drain S2\nuntil 60 s\n");
 const regions = encodeURIComponent("# Regions\nseed 7\nplaces 1.1 2.2 3.3\nedits every 200 ms in 4 rows until 60 s\nat 1 s partition A for 40 s\nat 2 s kill C\nuntil 60 s\n");
 const regional = ["#/", "#/cluster", "#/cluster/nodes", "#/cluster/beliefs", "#/cluster/conflicts", "#/chaos"].map((place) => `${place}?src=script:${regions}`);
-const places = [...regional, "#/", "#/streams", "#/streams?event=5", "#/views", "#/views/orders", "#/definitions", "#/commands", "#/cluster", "#/cluster/nodes", "#/cluster/beliefs", "#/cluster/failovers", "#/cluster/conflicts", "#/cluster/study", "#/cluster/sla", `#/cluster/balancer?src=script:${servers}`, `#/cluster?src=script:${servers}`, "#/chaos", "#/settings"];
+const places = [...regional, "#/", "#/streams", "#/streams?event=5", "#/views", "#/views/orders", "#/definitions", "#/build", "#/commands", "#/cluster", "#/cluster/nodes", "#/cluster/beliefs", "#/cluster/failovers", "#/cluster/conflicts", "#/cluster/study", "#/cluster/sla", `#/cluster/balancer?src=script:${servers}`, `#/cluster?src=script:${servers}`, "#/chaos", "#/settings"];
 const sizes = { wide: { width: 1280, height: 800 }, narrow: { width: 390, height: 844 } };
 
 for (const colorScheme of ["light", "dark"] as const) {
@@ -33,7 +33,7 @@ test("the colours can be chosen, and stay chosen", async ({ page }) => {
   await page.getByRole("button", { name: "Colours: as the system" }).click();
   await expect(page.locator("html")).toHaveAttribute("data-theme", "dark");
   const background = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
-  expect(await background()).toBe("rgb(15, 20, 27)");
+  expect(await background()).toBe("rgb(19, 22, 25)");
   await page.reload();
   await expect(page.locator("html")).toHaveAttribute("data-theme", "dark");
   await page.getByRole("button", { name: "Colours: dark" }).click();
@@ -60,9 +60,13 @@ test("everything is reached with the keyboard alone", async ({ page }) => {
   await page.keyboard.press("Enter");
   await expect(page.locator("main")).toBeFocused();
   await page.keyboard.press("Tab");
-  await expect(page.getByRole("link", { name: "Events", exact: true })).toBeFocused();
+  await expect(page.locator("main :focus")).toHaveCount(1);
+  await page.keyboard.press("Control+k");
+  await page.keyboard.type("events");
+  await page.keyboard.press("ArrowDown");
+  await expect(page.getByRole("link", { name: "Events page" })).toBeFocused();
   await page.keyboard.press("Enter");
-  await expect(page.getByRole("heading", { name: "Streams" })).toBeVisible();
+  await expect(page.getByRole("heading", { name: "Events", exact: true })).toBeVisible();
   await page.keyboard.press("/");
   await expect(page.getByLabel("Text in the event")).toBeFocused();
 });

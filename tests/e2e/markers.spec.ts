@@ -1,6 +1,6 @@
 import { AxeBuilder } from "@axe-core/playwright";
-import { expect, test, type Page } from "@playwright/test";
-import { defineShares, goToView, manyEvents, open, pick, press, timeBar, visit } from "./dashboard.js";
+import { expect, type Page } from "@playwright/test";
+import { defineShares, goToView, manyEvents, open, pick, press, test, timeBar, visit } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => {
   await visit(page);
@@ -12,27 +12,27 @@ const now = (page: Page, position: number) =>
 
 const condition = (page: Page) => page.getByLabel("Condition over the columns of a row");
 
-test("the first and the last position at which something is so are found", async ({ page }) => {
+test("the first and the last position that meet a condition are found", async ({ page }) => {
   await goToView(page, "orders");
-  await page.getByText("Find a position", { exact: true }).click();
+  await page.getByText("Find a moment", { exact: true }).click();
   await condition(page).fill("status = 'paid'");
   await condition(page).press("Enter");
   await now(page, 5);
   await expect(page.locator("#time-said")).toHaveText("Found the first position at which it holds at #5.");
   await press(page, "End");
   await now(page, 10);
-  await page.getByRole("button", { name: "Run back to last" }).click();
+  await page.getByRole("button", { name: "When last" }).click();
   await now(page, 9);
   await condition(page).fill("price > 1");
-  await page.getByRole("button", { name: "First position" }).click();
+  await page.getByRole("button", { name: "When first" }).click();
   await expect(page.locator("#time-said")).toContainText("✕ Not understood: where: no column `price`");
   await condition(page).fill("total_cents < 0");
-  await page.getByRole("button", { name: "First position" }).click();
+  await page.getByRole("button", { name: "When first" }).click();
   await expect(page.locator("#time-said")).toContainText("There is no such position");
   await now(page, 9);
 });
 
-test("playing stops where a breakpoint comes to hold, and markers are passed by keys", async ({ page }) => {
+test("playing stops at breakpoints, and keys go to markers", async ({ page }) => {
   await goToView(page, "orders");
   await page.locator(".grid-row", { hasText: "order-2" }).locator("td").nth(3).click();
   await page.keyboard.press("Escape");
@@ -40,7 +40,7 @@ test("playing stops where a breakpoint comes to hold, and markers are passed by 
   await expect(condition(page)).toBeFocused();
   await expect(condition(page)).toHaveValue(`"subject" = 'order-2' AND "status" = 'cancelled'`);
   await condition(page).fill("status = 'paid'");
-  await page.getByRole("button", { name: "◆ Stop there" }).click();
+  await page.getByRole("button", { name: "Stop there" }).click();
   await expect(page.locator(".track-breakpoint")).toHaveCount(2);
   await expect(page).toHaveURL(/break=orders:status%20%3D%20%27paid%27/);
 
@@ -77,14 +77,14 @@ test("playing stops where a breakpoint comes to hold, and markers are passed by 
   await expect(page).not.toHaveURL(/break|bookmark/);
 });
 
-test("a link holds what is marked", async ({ page }) => {
+test("a link contains bookmarks and breakpoints", async ({ page }) => {
   await page.goto("about:blank");
   await visit(page, "#/views/orders?src=sim:7&at=50&bookmark=40:before&break=orders:nothing%20%3E%201");
   await expect(page.locator(".track-bookmark")).toHaveCount(1);
   await press(page, "[");
   await now(page, 40);
   await page.locator(".markers summary").click();
-  await expect(page.getByRole("group", { name: "Markers" })).toContainText("✕ stops nothing: where: no column `nothing`");
+  await expect(page.getByRole("group", { name: "Markers" })).toContainText("stops nothing: where: no column `nothing`");
 });
 
 test("play follows the recorded time, and idle time is short", async ({ page }) => {
@@ -104,13 +104,13 @@ test("play follows the recorded time, and idle time is short", async ({ page }) 
   await now(page, 1);
 });
 
-test("a long search tells how far it is and can be stopped", async ({ page }) => {
+test("a long search shows its progress and can be stopped", async ({ page }) => {
   await pick(page, "many.ndjson", manyEvents(300_000));
-  await expect(page.locator(".header-source-name")).toHaveText("many.ndjson".replace(/^/, "FILE "));
+  await expect(page.locator(".source-name")).toHaveText("many.ndjson");
   await goToView(page, "streams");
-  await page.getByText("Find a position", { exact: true }).click();
+  await page.getByText("Find a moment", { exact: true }).click();
   await condition(page).fill("events < 0");
-  // A search that is over soon is stopped by the page itself, as soon as it says how far it is.
+  // The test stops the search from within the page, since it may end quickly.
   const told = page.evaluate(() => new Promise<string>((resolve) => {
     const observer = new MutationObserver(() => {
       const said = document.querySelector("#time-said")?.textContent ?? "";
@@ -134,16 +134,19 @@ for (const viewport of [{ width: 1280, height: 800 }, { width: 390, height: 844 
     await page.setViewportSize(viewport);
     await page.goto("about:blank");
     await visit(page, "#/views/orders?src=sim:7&at=50&a=10&b=60&bookmark=40:before&break=orders:items%20%3E%203");
-    await page.getByText("Find a position", { exact: true }).click();
-    await page.locator(".markers summary").click();
-    await expect(page.getByLabel("Name of the bookmark at #40")).toBeVisible();
+    await page.getByText("Find a moment", { exact: true }).click();
+    // A phone has no room for the menus of the time bar.
+    if (viewport.width > 767) {
+      await page.locator(".markers summary").click();
+      await expect(page.getByLabel("Name of the bookmark at #40")).toBeVisible();
+    }
     const { violations } = await new AxeBuilder({ page }).analyze();
     expect(violations.map(({ id, nodes }) => `${id}: ${nodes.map((node) => node.html).join(" ")}`)).toEqual([]);
     expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(viewport.width);
   });
 }
 
-test("playing stops at an event that a view set aside, if that is wished for, and keys lead there", async ({ page }) => {
+test("playing can stop at events that a view set aside, and keys go to them", async ({ page }) => {
   await defineShares(page);
   await expect(page.locator(".track-mark")).toHaveText("✕");
   await press(page, "[");
@@ -153,14 +156,14 @@ test("playing stops at an event that a view set aside, if that is wished for, an
   await press(page, " ");
   await now(page, 10);
   await page.locator(".markers summary").click();
-  await page.getByLabel("Playing stops at ✕ events that views set aside").check();
+  await page.getByLabel("events that a view could not use").check();
   await press(page, "Home");
   await press(page, " ");
-  await expect(page.locator("#time-said")).toHaveText("Stopped at #3: ✕ a view set the event aside.");
+  await expect(page.locator("#time-said")).toHaveText("Stopped at #3: a view could not use the event.");
   await now(page, 3);
   await press(page, " ");
   await now(page, 10);
   await page.reload();
   await page.locator(".markers summary").click();
-  await expect(page.getByLabel("Playing stops at ✕ events that views set aside")).toBeChecked();
+  await expect(page.getByLabel("events that a view could not use")).toBeChecked();
 });

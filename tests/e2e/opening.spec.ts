@@ -1,19 +1,18 @@
 import { AxeBuilder } from "@axe-core/playwright";
-import { expect, test, type Page } from "@playwright/test";
+import { expect, type Page } from "@playwright/test";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { gzipSync } from "node:zlib";
-import { cells, fixture, go, goToView, manyEvents, open, pick, press, source, timeBar, visit } from "./dashboard.js";
+import { cells, fixture, go, goToView, manyEvents, open, pick, press, source, test, timeBar, visit, where } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => visit(page));
 
-test("the page opens with a simulated shop that goes on by itself", async ({ page }) => {
-  await expect(source(page)).toHaveText("SIM seed 42");
-  await expect(page.locator(".header-mode")).toHaveText(/LIVE/);
-  const position = page.locator(".time-bar-position strong");
-  const before = await position.textContent();
-  await expect(position).not.toHaveText(before ?? "");
+test("the page opens with a simulated shop that is running", async ({ page }) => {
+  await expect(source(page)).toHaveText("A made-up shop");
+  await expect(where(page)).toHaveText(/Live/);
+  const before = await timeBar(page).getAttribute("aria-valuenow");
+  await expect(timeBar(page)).not.toHaveAttribute("aria-valuenow", before ?? "");
 });
 
 test("a file of orders opens with the views of orders", async ({ page }) => {
@@ -27,8 +26,8 @@ test("a file of orders opens with the views of orders", async ({ page }) => {
 
 test("a gzipped file is unpacked", async ({ page }) => {
   await pick(page, "orders.ndjson.gz", gzipSync(fixture("orders.ndjson")));
-  await expect(source(page)).toHaveText("FILE orders.ndjson.gz");
-  await go(page, "Streams");
+  await expect(source(page)).toHaveText("orders.ndjson.gz");
+  await go(page, "Events");
   await expect(page.locator(".page-summary")).toContainText("10 events in 3 streams");
 });
 
@@ -40,10 +39,10 @@ test("a file that is dropped on the page is opened", async ({ page }) => {
     return data;
   }, text);
   await page.dispatchEvent("main", "dragover", { dataTransfer: files });
-  await expect(page.getByText("Drop the file to open it")).toBeVisible();
+  await expect(page.getByText("Drop it to open it")).toBeVisible();
   await page.dispatchEvent("main", "drop", { dataTransfer: files });
-  await expect(source(page)).toHaveText("FILE dropped.ndjson");
-  await expect(page.getByText("Drop the file to open it")).toBeHidden();
+  await expect(source(page)).toHaveText("dropped.ndjson");
+  await expect(page.getByText("Drop it to open it")).toBeHidden();
 });
 
 test("an address is opened, and its link leads to the same moment", async ({ page }) => {
@@ -52,23 +51,23 @@ test("an address is opened, and its link leads to the same moment", async ({ pag
   );
   await page.goto("about:blank");
   await visit(page, "#/views/orders?src=/shop/orders.ndjson&at=3");
-  await expect(source(page)).toHaveText("FILE orders.ndjson");
-  await expect(page.locator(".page-summary")).toContainText("2 rows · as of #3");
+  await expect(source(page)).toHaveText("orders.ndjson");
+  await expect(page.locator(".view-facts")).toContainText("2 rows as of event #3");
 });
 
-test("an address that answers nothing useful is said, and what was open stays", async ({ page }) => {
+test("an address that cannot be opened is reported, and the open session stays", async ({ page }) => {
   await page.route("**/missing.ndjson", (route) => route.fulfill({ status: 404, body: "" }));
   await page.getByTitle("Open a file, an address or the simulation").click();
   await page.getByLabel("Address of a file").fill("/missing.ndjson");
   await page.getByRole("button", { name: "Open", exact: true }).click();
   await expect(page.getByRole("alert")).toContainText("missing.ndjson could not be opened");
   await expect(page.getByRole("alert")).toContainText("404");
-  await expect(source(page)).toHaveText("SIM seed 42");
+  await expect(source(page)).toHaveText("A made-up shop");
 });
 
-test("a table asks what is what, and is read as it was corrected", async ({ page }) => {
+test("a table asks for its fields, and is read with the corrections", async ({ page }) => {
   await pick(page, "permits.csv", fixture("permits.csv"));
-  const dialog = page.getByRole("dialog", { name: "What is what in this file?" });
+  const dialog = page.getByRole("dialog", { name: "Which field is which?" });
   await expect(dialog).toBeVisible();
   await expect(dialog.getByRole("cell", { name: "Kim, A." })).toBeVisible();
   await expect(dialog.getByLabel(/^Type/)).toHaveValue("activity");
@@ -76,23 +75,51 @@ test("a table asks what is what, and is read as it was corrected", async ({ page
   await expect(dialog.getByLabel(/^Time/)).toHaveValue("timestamp");
   await dialog.getByLabel(/^Stream/).selectOption("clerk");
   await dialog.getByRole("button", { name: "Read the file like this" }).click();
-  await expect(source(page)).toHaveText("FILE permits.csv");
+  await expect(source(page)).toHaveText("permits.csv");
   await goToView(page, "streams");
   const keys = async () => (await cells(page)).map((row) => row[0]);
   await expect.poll(keys).toEqual(["Kim, A.", "Lee"]);
 });
 
-test("the question about a table can be declined", async ({ page }) => {
+test("a file with ambiguous dates asks for their order", async ({ page }) => {
+  const rows = "kind,who,at\nPlaced,o-1,01/02/2026\nPaid,o-1,03/02/2026\n";
+  await pick(page, "days.csv", Buffer.from(rows));
+  const dialog = page.getByRole("dialog", { name: "Which field is which?" });
+  await dialog.getByLabel(/^Stream/).selectOption("who");
+  await dialog.getByLabel(/^Time/).selectOption("at");
+  await dialog.getByRole("button", { name: "Read the file like this" }).click();
+  await expect(dialog).toContainText("such as 01/02/2026");
+  await dialog.getByLabel("Dates begin with").selectOption("the month");
+  await dialog.getByRole("button", { name: "Read the file like this" }).click();
+  await expect(source(page)).toHaveText("days.csv");
+  await go(page, "Events");
+  await expect(page.locator(".grid-row").last()).toContainText("2026-03-02");
+});
+
+test("events that are newest first are reported and can be sorted", async ({ page }) => {
+  const lines = fixture("orders.ndjson").toString().trim().split("\n").reverse();
+  await pick(page, "newest.ndjson", Buffer.from(lines.join("\n")));
+  await expect(source(page)).toHaveText("newest.ndjson");
+  await page.getByRole("button", { name: "The times run backwards" }).click();
+  const dialog = page.getByRole("dialog", { name: "Notices" });
+  await expect(dialog).toContainText("earlier than the one before");
+  await dialog.getByRole("button", { name: "Sort by time" }).click();
+  await expect(dialog).toBeHidden();
+  await goToView(page, "revenue_by_region");
+  await expect(page.locator(".grid-row")).toHaveText([/^north1900$/]);
+});
+
+test("the question about a table can be cancelled", async ({ page }) => {
   await pick(page, "permits.csv", fixture("permits.csv"));
-  const dialog = page.getByRole("dialog", { name: "What is what in this file?" });
+  const dialog = page.getByRole("dialog", { name: "Which field is which?" });
   await expect(dialog).toBeVisible();
   await page.keyboard.press("Escape");
   await expect(dialog).toBeHidden();
   await expect(page.getByRole("group", { name: "Opening a file" })).toBeHidden();
-  await expect(source(page)).toHaveText("SIM seed 42");
+  await expect(source(page)).toHaveText("A made-up shop");
 });
 
-test("opening can be cancelled, and what was open stays", async ({ page }) => {
+test("opening can be cancelled, and the open session stays", async ({ page }) => {
   await open(page, "orders.ndjson");
   let finish = (): void => {};
   const held = new Promise<void>((resolve) => (finish = resolve));
@@ -108,12 +135,12 @@ test("opening can be cancelled, and what was open stays", async ({ page }) => {
   await progress.getByRole("button", { name: "Cancel" }).click();
   await expect(progress).toBeHidden();
   finish();
-  await go(page, "Streams");
+  await go(page, "Events");
   await expect(page.locator(".page-summary")).toContainText("10 events");
-  await expect(source(page)).toHaveText("FILE orders.ndjson");
+  await expect(source(page)).toHaveText("orders.ndjson");
 });
 
-/** Opens an address that sends these events and does not end, and returns the answer to send more. */
+/** Opens an address that sends these events and does not end. Returns the response, to send more. */
 async function openEndless(page: Page, name: string, events: Buffer): Promise<ServerResponse> {
   const server = createServer();
   const asked = once(server, "request") as Promise<[IncomingMessage, ServerResponse]>;
@@ -129,14 +156,14 @@ async function openEndless(page: Page, name: string, events: Buffer): Promise<Se
   return response;
 }
 
-test("what has come of an endless stream is shown, and goes on until it is stopped", async ({ page }) => {
+test("the events of an endless stream are shown as they arrive, until it is stopped", async ({ page }) => {
   const events = (from: number, to: number): string =>
     manyEvents(to).toString().split("\n").slice(from).join("\n");
   const stream = await openEndless(page, "live.ndjson", manyEvents(10));
   const progress = page.getByRole("group", { name: "Opening a file" });
-  await progress.getByRole("button", { name: "Show what has come" }).press("Enter");
-  await expect(source(page)).toHaveText("FILE live.ndjson");
-  await go(page, "Streams");
+  await progress.getByRole("button", { name: "Show the events so far" }).press("Enter");
+  await expect(source(page)).toHaveText("live.ndjson");
+  await go(page, "Events");
   const summary = page.locator(".page-summary");
   await expect(summary).toContainText("10 events");
   expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
@@ -151,33 +178,33 @@ test("what has come of an endless stream is shown, and goes on until it is stopp
   await progress.getByRole("button", { name: "Stop" }).click();
   await closed;
   await expect(progress).toBeHidden();
-  await expect(source(page)).toHaveText("FILE live.ndjson");
+  await expect(source(page)).toHaveText("live.ndjson");
 });
 
-test("what was shown of a stream stays when that breaks off", async ({ page }) => {
+test("the events of a stream stay when it breaks off", async ({ page }) => {
   const stream = await openEndless(page, "cut.ndjson", manyEvents(10));
-  await page.getByRole("button", { name: "Show what has come" }).click();
-  await expect(source(page)).toHaveText("FILE cut.ndjson");
+  await page.getByRole("button", { name: "Show the events so far" }).click();
+  await expect(source(page)).toHaveText("cut.ndjson");
   stream.destroy();
   await expect(page.getByRole("alert")).toContainText("cut.ndjson was not read to its end");
-  await go(page, "Streams");
+  await go(page, "Events");
   await expect(page.locator(".page-summary")).toContainText("10 events");
 });
 
-test("a large file shows how far it is, and Cancel is heard in the middle of it", async ({ page }) => {
+test("a large file shows its progress, and can be cancelled", async ({ page }) => {
   await pick(page, "large.ndjson.gz", gzipSync(manyEvents(600_000), { level: 1 }));
   const progress = page.getByRole("group", { name: "Opening a file" });
   await expect(progress).toContainText(/[1-9][\d,]* events · [1-9][\d,]* events\/s/);
   await progress.getByRole("button", { name: "Cancel" }).click();
   await expect(progress).toBeHidden();
-  await expect(source(page)).toHaveText("SIM seed 42");
+  await expect(source(page)).toHaveText("A made-up shop");
 });
 
 test("a million events are listed to the last one", async ({ page }) => {
   test.setTimeout(120_000);
   await pick(page, "million.ndjson.gz", gzipSync(manyEvents(1_000_000), { level: 1 }));
-  await expect(source(page)).toHaveText("FILE million.ndjson.gz", { timeout: 90_000 });
-  await go(page, "Streams");
+  await expect(source(page)).toHaveText("million.ndjson.gz", { timeout: 90_000 });
+  await go(page, "Events");
   const grid = page.getByRole("grid", { name: "Events" });
   await expect(grid.getByRole("row", { name: "#1,000,000" })).toBeVisible();
   await grid.focus();

@@ -1,35 +1,32 @@
-// The page itself: it opens, and it is never blank.
+// The page loads, and always shows something.
 
-import { expect, test } from "@playwright/test";
-import { visit } from "./dashboard.js";
+import { expect } from "@playwright/test";
+import { test, visit } from "./dashboard.js";
 
-test("it opens with live views and without an error", async ({ page }) => {
-  const errors: string[] = [];
-  page.on("pageerror", (error) => errors.push(error.message));
-
+test("it opens with live views", async ({ page }) => {
   await page.goto("/");
 
-  await expect(page.getByRole("heading", { level: 1, name: "Overview" })).toBeVisible();
-  await expect(page.getByRole("link", { name: "top_customers" })).toBeVisible();
-  expect(errors).toEqual([]);
+  await expect(page.getByRole("heading", { level: 1, name: /^Go back to any moment/ })).toBeVisible();
+  await expect(page.getByRole("region", { name: "Views" })).toContainText("north");
 });
 
 test.describe("before its program runs", () => {
   test.use({ javaScriptEnabled: false });
 
-  test("it says what it is and that it loads", async ({ page }) => {
+  test("the page shows its name while it loads", async ({ page }) => {
     await page.goto("/");
 
-    await expect(page.getByRole("heading", { level: 1, name: "Everview" })).toBeVisible();
+    await expect(page.getByRole("heading", { level: 1, name: /^Go back to any moment/ })).toBeVisible();
     await expect(page.getByText("Loading…")).toBeVisible();
   });
 });
 
-test("a link is followed though the address bar was about to be written", async ({ page }) => {
+test("a link is followed even if the page is about to write its address", async ({ page }) => {
   await page.addInitScript(() => {
     const later = window.setTimeout.bind(window);
     const held: (() => void)[] = [];
-    // The page's own lag is held until the test lets it end, in the same breath as the link.
+    // The page writes its address after this delay. The test ends the delay right after it follows
+    // a link.
     const lag = 250;
     window.setTimeout = ((act: () => void, ms: number) =>
       ms === lag ? held.push(act) : later(act, ms)) as typeof window.setTimeout;
@@ -47,6 +44,6 @@ test("a link is followed though the address bar was about to be written", async 
     return (window as unknown as { endLag: () => number }).endLag();
   });
   expect(written).toBe(1);
-  await expect(page.getByRole("heading", { level: 1 })).toHaveText("Streams");
+  await expect(page.getByRole("heading", { level: 1 })).toHaveText("Events");
   await expect(page).toHaveURL(/#\/streams$/);
 });

@@ -8,7 +8,7 @@ export default defineConfig({
   fullyParallel: true,
   workers: 2,
   reporter: "list",
-  // Conditions, not speeds, decide: two slow cores share two browsers and what else runs there.
+  // The limits are generous, because two slow cores run two browsers and other programs.
   timeout: 90_000,
   expect: { timeout: 20_000 },
   use: {
@@ -26,7 +26,7 @@ export default defineConfig({
         "--disable-sync",
       ],
     },
-    // What specs answer in the place of the network shall not come out of a store.
+    // A service worker would answer from its cache, and bypass the responses that specs provide.
     serviceWorkers: "block",
     trace: "retain-on-failure",
   },

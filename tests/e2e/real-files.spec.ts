@@ -1,11 +1,10 @@
-// The files that the project is tried on by hand. They are not in the repository: where they are
-// absent, these tests say that they are skipped.
+// Opens real event logs. They are not in the repository. If one is missing, its test is skipped.
 
-import { expect, test } from "@playwright/test";
+import { expect } from "@playwright/test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { go, pick, source, visit } from "./dashboard.js";
+import { go, pick, source, test, visit } from "./dashboard.js";
 
 const folder = process.env.EVERVIEW_DATA ?? join(import.meta.dirname, "../../../shared/data");
 
@@ -22,8 +21,8 @@ for (const name of ["receipt.cloudevents.ndjson.gz", "orders.cloudevents.ndjson.
 
     await visit(page);
     await pick(page, name, bytes);
-    await expect(source(page)).toHaveText(`FILE ${name}`);
-    await go(page, "Streams");
+    await expect(source(page)).toHaveText(name);
+    await go(page, "Events");
     const grouped = (count: number) => count.toLocaleString("en-US");
     await expect(page.locator(".page-summary")).toContainText(
       `${grouped(events.length)} events in ${grouped(streams)} streams`,

@@ -1,36 +1,36 @@
 import { AxeBuilder } from "@axe-core/playwright";
-import { expect, test, type Page } from "@playwright/test";
-import { goToView, open, press, timeBar, visit } from "./dashboard.js";
+import { expect, type Page } from "@playwright/test";
+import { goToView, open, press, test, timeBar, visit } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => {
   await visit(page);
   await open(page, "orders.ndjson");
 });
 
-/** A cell of the grid by its row's first text and its column's title. */
+/** Returns a cell, by the first text of its row and the title of its column. */
 function cell(page: Page, row: string, column: number) {
   return page.locator(".grid-row", { hasText: row }).locator("td").nth(column);
 }
 
 const drawer = (page: Page) => page.getByRole("complementary", { name: "Row" });
 
-test("a cell tells which events made it, and each leads to its moment", async ({ page }) => {
+test("a cell lists the events that made it, with links to their positions", async ({ page }) => {
   await goToView(page, "orders");
   await cell(page, "order-1", 3).click();
-  await expect(drawer(page).getByRole("heading", { level: 2 })).toHaveText("orders order-1");
+  await expect(drawer(page).getByRole("heading", { level: 2 })).toHaveText("orders / order-1");
   await expect(page.locator("#why-value")).toHaveText("shipped");
   const causes = page.locator("#why-causes li");
   await expect(causes).toHaveCount(3);
-  await expect(causes.nth(0)).toContainText(/#6OrderShippedpaid ▸ shipped2026-01-05 09:30:00\.000 UTCon\.OrderShipped\.set\.status/);
+  await expect(causes.nth(0)).toHaveText("09:30order-1paid ▸ shipped");
+  await expect(causes.nth(0)).toHaveAttribute("title", /^#6 · 2026-01-05 09:30:00\.000 UTC · OrderShipped · paid ▸ shipped · on\.OrderShipped\.set\.status/);
   await expect(causes.nth(2)).toContainText("– ▸ placed");
   await expect(page).toHaveURL(/sel=row:order-1&cell=status&tab=why/);
 
-  await causes.nth(1).getByRole("button", { name: "#5" }).click();
+  await causes.nth(1).getByTitle("Go to this moment").click();
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "5");
   await expect(page.locator("#why-value")).toHaveText("paid");
-  await expect(drawer(page)).toContainText("as of #5");
 
-  await causes.nth(0).getByRole("button", { name: "OrderPaid" }).click();
+  await causes.nth(0).getByTitle("Show the event: OrderPaid").click();
   await expect(page.getByRole("complementary", { name: "Event" })).toContainText("amount_cents");
   await page.keyboard.press("Escape");
   await expect(page.locator("#why-value")).toHaveText("paid");
@@ -38,17 +38,17 @@ test("a cell tells which events made it, and each leads to its moment", async ({
   await expect(drawer(page)).toHaveCount(0);
 });
 
-test("a cell is chosen and asked about with the keyboard alone", async ({ page }) => {
+test("a cell is explained with the keyboard alone", async ({ page }) => {
   await goToView(page, "orders");
   await expect(page.locator(".grid-row")).toHaveCount(3);
   await page.getByRole("grid", { name: "Rows" }).focus();
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("ArrowDown");
   for (let column = 0; column < 6; column += 1) await page.keyboard.press("ArrowRight");
-  await expect(page.locator("td[aria-selected=true]")).toHaveText("1200");
+  await expect(page.locator("td[aria-selected=true]")).toHaveText("1,200");
   await page.keyboard.press("w");
   await expect(page.locator("#drawer")).toBeFocused();
-  await expect(page.locator("#why-value")).toHaveText("1200");
+  await expect(page.locator("#why-value")).toHaveText("1,200");
   await page.getByLabel("Cell", { exact: true }).selectOption("region");
   await expect(page.locator("#why-value")).toHaveText("south");
   await expect(page).toHaveURL(/sel=row:order-2&cell=region&tab=why/);
@@ -64,11 +64,11 @@ test("a cell is chosen and asked about with the keyboard alone", async ({ page }
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "4");
 });
 
-test("who asks for the change before three times at once gets to the third", async ({ page }) => {
+test("three quick presses go three changes back", async ({ page }) => {
   await goToView(page, "orders");
   await cell(page, "order-2", 0).click();
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "10");
-  // Within one task, so that no answer comes between them.
+  // All three presses are in one task, so no answer arrives between them.
   await page.evaluate(() => {
     const press = () => document.body.dispatchEvent(new KeyboardEvent("keydown", { key: "N", shiftKey: true, bubbles: true }));
     [press, press, press].forEach((ask) => ask());
@@ -76,19 +76,19 @@ test("who asks for the change before three times at once gets to the third", asy
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "3");
 });
 
-test("a sum tells the rows it rests on, which lead on to their events", async ({ page }) => {
+test("a sum lists its source rows, with links to their events", async ({ page }) => {
   await goToView(page, "revenue_by_region");
   await cell(page, "north", 2).click();
   await expect(page.locator("#why-value")).toHaveText("900");
-  await expect(page.locator("#why-contributions li")).toHaveText([/^900orders order-1/]);
+  await expect(page.locator("#why-contributions li")).toHaveText([/^orders order-1 900$/]);
   await page.locator("#why-contributions").getByRole("link", { name: "orders order-1" }).click();
-  await expect(page.getByRole("heading", { level: 1 })).toContainText("orders");
-  await expect(drawer(page).getByRole("heading", { level: 2 })).toHaveText("orders order-1");
+  await expect(page.getByRole("heading", { level: 1 })).toHaveText("Views / Orders");
+  await expect(drawer(page).getByRole("heading", { level: 2 })).toHaveText("orders / order-1");
   await expect(page.locator("#why-value")).toHaveText("900");
   await expect(page.locator("td[aria-selected=true]")).toHaveText("900");
 });
 
-test("a row tells what became of it, also in a derived view", async ({ page }) => {
+test("a row has a history, also in a derived view", async ({ page }) => {
   await goToView(page, "orders");
   await cell(page, "order-2", 0).click();
   await drawer(page).getByRole("button", { name: "History" }).click();
@@ -111,7 +111,7 @@ test("a row tells what became of it, also in a derived view", async ({ page }) =
   await expect(page).toHaveURL(/tab=history/);
 });
 
-test("a link leads to the cell, and a row that is not there yet is said not to be", async ({ page }) => {
+test("a link leads to a cell, and a missing row is reported", async ({ page }) => {
   await page.goto("about:blank");
   await visit(page, "#/views/orders?src=sim:7&sel=row:no-such&tab=why");
   await expect(drawer(page)).toContainText("has no such row at");
@@ -120,7 +120,7 @@ test("a link leads to the cell, and a row that is not there yet is said not to b
 
 for (const colorScheme of ["light", "dark"] as const) {
   for (const viewport of [{ width: 1280, height: 800 }, { width: 390, height: 844 }]) {
-    test(`what is told of a row is accessible and fits: ${colorScheme}, ${viewport.width}`, async ({ page }) => {
+    test(`the drawer of a row is accessible and fits: ${colorScheme}, ${viewport.width}`, async ({ page }) => {
       await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
       await page.setViewportSize(viewport);
       await goToView(page, "revenue_by_region");

@@ -1,11 +1,11 @@
-import { expect, test } from "@playwright/test";
-import { cells, go, open, press, visit } from "./dashboard.js";
+import { expect } from "@playwright/test";
+import { cells, go, open, press, test, timeBar, visit } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => visit(page));
 
 test("the list is narrowed by type, by text and by stream", async ({ page }) => {
   await open(page, "orders.ndjson");
-  await go(page, "Streams");
+  await go(page, "Events");
   const positions = async () => (await cells(page)).map((row) => row[0]);
   await page.locator(".types summary").click();
   await page.getByLabel("OrderPaid").check();
@@ -27,7 +27,7 @@ test("the list is narrowed by type, by text and by stream", async ({ page }) => 
 
 test("an empty list says why and offers a way out", async ({ page }) => {
   await open(page, "orders.ndjson");
-  await go(page, "Streams");
+  await go(page, "Events");
   await page.getByLabel("Text in the event").fill("nowhere");
   await expect(page.locator(".grid-frame .empty")).toContainText("0 of 10 events match the filter.");
   await page.getByRole("button", { name: "Show every event" }).click();
@@ -35,9 +35,9 @@ test("an empty list says why and offers a way out", async ({ page }) => {
   await expect(page.getByLabel("Text in the event")).toHaveValue("");
 });
 
-test("an event is shown as a tree and as raw text, and its neighbours are a press away", async ({ page }) => {
+test("an event is shown as a tree and as raw text, with buttons for its neighbours", async ({ page }) => {
   await open(page, "orders.ndjson");
-  await go(page, "Streams");
+  await go(page, "Events");
   await expect(page.locator(".grid-row", { hasText: "#2" })).toBeVisible();
   await page.getByRole("grid", { name: "Events" }).focus();
   await page.keyboard.press("ArrowDown");
@@ -45,18 +45,18 @@ test("an event is shown as a tree and as raw text, and its neighbours are a pres
   await page.keyboard.press("Enter");
   const drawer = page.getByRole("complementary", { name: "Event" });
   await expect(drawer.locator(".json-tree")).toHaveText(/sku: tea\s*quantity: 2\s*price_cents: 450/);
-  await drawer.getByRole("button", { name: "after" }).click();
+  await drawer.getByRole("button", { name: "Event after" }).click();
   await expect(drawer.locator(".json-tree")).toContainText("customer: bo");
   await drawer.getByRole("button", { name: "Raw" }).click();
   await expect(drawer.locator("pre")).toContainText('"sequence": "3"');
   await drawer.getByRole("button", { name: "Go to this moment" }).click();
-  await expect(page.locator(".time-bar-position strong")).toHaveText("#3");
+  await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "3");
   await press(page, "Escape");
   await expect(drawer).toBeHidden();
 });
 
-test("new events do not move whoever reads, and a pill tells of them", async ({ page }) => {
-  await go(page, "Streams");
+test("new events do not move the list, and a button counts them", async ({ page }) => {
+  await go(page, "Events");
   const grid = page.getByRole("grid", { name: "Events" });
   await expect(grid.getByRole("row").nth(1)).toContainText("#");
   await grid.focus();

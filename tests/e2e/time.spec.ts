@@ -1,5 +1,5 @@
-import { expect, test } from "@playwright/test";
-import { cells, go, goToView, open, press, timeBar, visit } from "./dashboard.js";
+import { expect } from "@playwright/test";
+import { cells, go, goToView, open, press, test, timeBar, visit, where } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => {
   await visit(page);
@@ -18,14 +18,14 @@ test("the time bar takes the views to any position and back to the same digest",
   await page.mouse.move(line.x + line.width * 0.4, line.y + 10, { steps: 5 });
   await page.mouse.up();
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "4");
-  await expect(page.locator(".page-summary")).toContainText("2 rows · as of #4");
+  await expect(page.locator(".view-facts")).toContainText("2 rows as of event #4");
   expect(await digest.getAttribute("title")).not.toBe(before);
-  await expect(page.locator(".header-mode")).toHaveText(/REPLAY −6/);
-  await page.getByRole("button", { name: "Last event" }).click();
+  await expect(where(page)).toContainText("event 4 of 10");
+  await page.getByRole("button", { name: "Go to the end" }).click();
   await expect(digest).toHaveAttribute("title", before ?? "");
 });
 
-test("the slider says in words what it is at", async ({ page }) => {
+test("the slider describes its position in words", async ({ page }) => {
   await press(page, "Home");
   await expect(timeBar(page)).toHaveAttribute("aria-valuetext", "Event 0 of 10");
   await press(page, "ArrowRight");
@@ -35,26 +35,28 @@ test("the slider says in words what it is at", async ({ page }) => {
 test.describe("away from Greenwich", () => {
   test.use({ timezoneId: "Asia/Kathmandu" });
 
-  test("times are shown in UTC or as the clock has it, and say which", async ({ page }) => {
+  test("times are shown in UTC or in local time, with the zone", async ({ page }) => {
     const [utc, local] = ["2026-01-05 10:00:00.000 UTC", "2026-01-05 15:45:00.000 +05:45"];
-    await go(page, "Streams");
+    await go(page, "Events");
     await page.getByRole("gridcell", { name: "#8", exact: true }).click();
     const drawer = page.getByRole("complementary", { name: "Event" });
     await drawer.getByRole("button", { name: "Go to this moment" }).click();
     const row = page.locator(".grid-row", { hasText: "#8" });
-    const bar = page.locator(".time-bar-time");
-    for (const place of [bar, row]) await expect(place).toContainText(utc);
+    await expect(where(page)).toHaveAttribute("title", new RegExp(`^${utc}`));
+    await expect(row).toContainText(utc);
     await expect(drawer).not.toContainText("local time");
 
     await press(page, "z");
-    for (const place of [bar, row, drawer]) await expect(place).toContainText(local);
+    for (const place of [row, drawer]) await expect(place).toContainText(local);
+    await expect(page.locator(".moment-flag")).toContainText("Mon 5 Jan 2026, 15:45:00");
     await expect(drawer).toContainText("2026-01-05T10:00:00.000Z");
     await expect(timeBar(page)).toHaveAttribute("aria-valuetext", /15:45:00\.000 \+05:45/);
 
     await page.reload();
-    await expect(bar).toContainText("+05:45");
+    await expect(where(page)).toHaveAttribute("title", /\+05:45/);
+    await page.getByTitle("Scale of the time bar").click();
     await page.getByRole("button", { name: "Times: local" }).click();
-    await expect(bar).toContainText("UTC");
+    await expect(where(page)).toHaveAttribute("title", /UTC/);
     await expect(page.getByRole("button", { name: "Times: UTC" })).toHaveText("UTC");
   });
 });
@@ -75,7 +77,7 @@ test("keys step, jump and play", async ({ page }) => {
   await expect(now).toHaveAttribute("aria-valuenow", "10");
 });
 
-test("two steps in one breath are two steps", async ({ page }) => {
+test("two quick steps are two steps", async ({ page }) => {
   await press(page, "Home");
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "0");
   await page.evaluate(() => {
@@ -86,13 +88,13 @@ test("two steps in one breath are two steps", async ({ page }) => {
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "2");
 });
 
-test("who goes to the head stays there, whatever was wished before", async ({ page }) => {
+test("going to the latest event overrides earlier seeks", async ({ page }) => {
   await timeBar(page).evaluate((line) => {
     for (const key of ["Home", "PageUp", "f"]) {
       line.dispatchEvent(new KeyboardEvent("keydown", { key, bubbles: true, cancelable: true }));
     }
   });
-  await expect(page.locator(".header-mode")).toContainText("REPLAY, at the end");
+  await expect(where(page)).toContainText("The last event");
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "10");
 });
 
@@ -106,7 +108,7 @@ test("playing goes on at its speed until it is paused", async ({ page }) => {
 });
 
 test("steps go to the next event that the filter lets through", async ({ page }) => {
-  await go(page, "Streams");
+  await go(page, "Events");
   await page.locator(".types summary").click();
   await page.getByLabel("OrderPaid").check();
   await press(page, "Home");
@@ -119,7 +121,7 @@ test("steps go to the next event that the filter lets through", async ({ page })
 });
 
 test("the event at the playhead is marked in the list", async ({ page }) => {
-  await go(page, "Streams");
+  await go(page, "Events");
   await press(page, "Home");
   await press(page, "ArrowRight");
   await press(page, "ArrowRight");
@@ -129,7 +131,7 @@ test("the event at the playhead is marked in the list", async ({ page }) => {
 test("a link to a moment of the simulation shows that moment", async ({ page }) => {
   await page.goto("about:blank");
   await visit(page, "#/views/orders?src=sim:7&at=50");
-  await expect(page.locator(".page-summary")).toContainText("as of #50");
+  await expect(page.locator(".view-facts")).toContainText("as of event #50");
   let rows: string[][] = [];
   await expect(async () => {
     rows = await cells(page);
@@ -138,32 +140,32 @@ test("a link to a moment of the simulation shows that moment", async ({ page }) 
   }).toPass();
   await page.goto("about:blank");
   await visit(page, "#/views/orders?src=sim:7&at=50");
-  await expect(page.locator(".page-summary")).toContainText("as of #50");
+  await expect(page.locator(".view-facts")).toContainText("as of event #50");
   await expect.poll(() => cells(page)).toEqual(rows);
 });
 
 test("files and the past take no commands, and say why", async ({ page }) => {
-  await go(page, "Commands");
+  await go(page, "Send a command");
   await expect(page.getByRole("button", { name: "Send PlaceOrder" })).toBeDisabled();
-  await expect(page.locator("form")).toContainText("Events from a file are what happened");
+  await expect(page.locator("form")).toContainText("A file takes no commands");
   await page.locator("form").getByRole("button", { name: "Open the simulation" }).click();
   await expect(page.getByRole("button", { name: "Send PlaceOrder" })).toBeEnabled();
   await press(page, "Home");
   await expect(page.getByRole("button", { name: "Send PlaceOrder" })).toBeDisabled();
   await expect(page.locator("form")).toContainText("You are looking at the past");
-  await page.locator("form").getByRole("button", { name: "To the head" }).click();
+  await page.locator("form").getByRole("button", { name: "To the latest" }).click();
   await expect(page.getByRole("button", { name: "Send PlaceOrder" })).toBeEnabled();
 });
 
 test("two marks show what differs in a view, by row and by cell", async ({ page }) => {
   await goToView(page, "orders");
-  await page.getByRole("button", { name: "Diff" }).click();
+  await page.getByRole("button", { name: "Compare" }).click();
   await expect(page.locator(".grid-frame")).toContainText("set mark A there");
   await press(page, "Home");
   for (let event = 0; event < 4; event += 1) await press(page, ".");
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "4");
   await press(page, "a");
-  await expect(page.getByRole("button", { name: "A #4" })).toBeVisible();
+  await expect(page).toHaveURL(/a=4/);
   await expect(page.locator(".grid-frame")).toContainText("No row differs");
   await press(page, "End");
   await expect(page.locator("#diff-summary")).toHaveText("from #4 to #10: + 1 added, ~ 2 changed, − 0 removed");
@@ -176,7 +178,7 @@ test("two marks show what differs in a view, by row and by cell", async ({ page 
   await expect.poll(async () => (await rows())[0]).toContain("placed ▸ shipped");
 
   await press(page, "Shift+A");
-  await expect(page.getByRole("button", { name: "B #10" })).toBeVisible();
+  await expect(page).toHaveURL(/b=10/);
   await press(page, "Home");
   await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "0");
   await expect(page.locator("#diff-summary")).toHaveText(/from #4 to #10/);
@@ -187,7 +189,7 @@ test("two marks show what differs in a view, by row and by cell", async ({ page 
   await expect(page.locator("#diff-summary")).toHaveCount(0);
 });
 
-test("what differs between two fixed positions stays while events arrive", async ({ page }) => {
+test("the difference between two fixed positions stays while events arrive", async ({ page }) => {
   await page.goto("about:blank");
   await visit(page, "#/views/orders?src=sim:7&a=10&b=60&show=diff");
   const summary = page.locator("#diff-summary");
@@ -202,5 +204,5 @@ test("what differs between two fixed positions stays while events arrive", async
   const before = await head();
   await expect.poll(head).toBeGreaterThan(before + 5);
   expect(await page.evaluate(() => (globalThis as unknown as { seen: number }).seen)).toBe(0);
-  await expect(page.getByRole("button", { name: "Diff" })).toHaveAttribute("aria-pressed", "true");
+  await expect(page.getByRole("button", { name: "Compare" })).toHaveAttribute("aria-pressed", "true");
 });

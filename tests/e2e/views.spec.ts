@@ -1,5 +1,5 @@
-import { expect, test } from "@playwright/test";
-import { cells, go, goToView, open, visit } from "./dashboard.js";
+import { expect } from "@playwright/test";
+import { cells, go, goToView, open, test, visit } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => {
   await visit(page);
@@ -23,12 +23,12 @@ test("rows are filtered by text", async ({ page }) => {
   await goToView(page, "orders");
   await page.getByLabel("Text in a row").fill("Cancelled");
   await expect(page.locator(".search")).toHaveText("1 of 3 rows match");
-  await expect(page.locator(".grid-row")).toHaveText([/^order-2bosouthcancelled/]);
+  await expect(page.locator(".grid-row")).toHaveText([/^order-2bosouth.*cancelled/]);
   await page.getByLabel("Text in a row").fill("nothing of the kind");
   await expect(page.locator(".grid-frame .empty")).toHaveText("None of its 3 rows has this text.");
 });
 
-test("a view is declared and at once computed over what is open", async ({ page }) => {
+test("a new view is computed over the open events", async ({ page }) => {
   await go(page, "Views");
   await page.getByRole("link", { name: "Edit the definitions" }).click();
   const editor = page.getByLabel("Definitions of the views, in TOML");
@@ -41,7 +41,7 @@ test("a view is declared and at once computed over what is open", async ({ page 
   await expect(page.locator(".grid-row")).toHaveText([/^cup1$/, /^tea12$/]);
 });
 
-test("a text that is no definition is told with its place, and the views stay", async ({ page }) => {
+test("an invalid definition is reported with its place, and the views stay", async ({ page }) => {
   await page.goto("/#/definitions");
   const editor = page.getByLabel("Definitions of the views, in TOML");
   await expect(editor).toHaveValue(/views\.orders/);
@@ -52,6 +52,6 @@ test("a text that is no definition is told with its place, and the views stay", 
   await expect(page.locator("tbody tr")).toHaveCount(6);
   await page.getByRole("link", { name: "Edit the definitions" }).click();
   await expect(editor).toHaveValue("[views.orders]\nkey = \n");
-  await page.getByRole("button", { name: "Back to what is applied" }).click();
+  await page.getByRole("button", { name: "Discard changes" }).click();
   await expect(editor).toHaveValue(/views\.revenue_by_region/);
 });

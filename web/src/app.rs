@@ -1,5 +1,6 @@
-//! The frame around the pages.
+//! The layout around the pages.
 
+mod connection;
 mod futures;
 mod keys;
 mod markers;
@@ -7,6 +8,9 @@ mod range;
 mod row;
 mod share;
 mod time;
+mod tour;
+
+use std::mem::Discriminant;
 
 use everview_protocol::session::{EventDetail, Reply, Request};
 use leptos::prelude::*;
@@ -14,15 +18,16 @@ use web_sys::DragEvent;
 
 use crate::component::crash::Crash;
 use crate::component::drawer::{Drawer, DrawerCalls};
-use crate::component::header::Header;
+use crate::component::find::FindDialog;
+use crate::component::header::{Header, HeaderCalls};
 use crate::component::help::Help;
 use crate::component::mapping::MappingDialog;
 use crate::component::notice::Notice;
 use crate::component::opener::Opener;
 use crate::component::progress::Progress;
-use crate::component::rail::Rail;
-use crate::dom::{focus, on_window};
+use crate::dom::{focus, focus_later, on_window};
 use crate::model::address::Page;
+use crate::page::build::BuildPage;
 use crate::page::chaos::{ChaosPage, Lab};
 use crate::page::cluster::ClusterPage;
 use crate::page::commands::CommandsPage;
@@ -35,10 +40,12 @@ use crate::page::views::ViewsPage;
 use crate::reactive::{When, part, react};
 use crate::store::Store;
 use crate::zone::Zone;
+use connection::ConnectionBar;
 use futures::WhatIfBar;
 use row::RowDrawer;
-use share::CapsuleBar;
-use time::Time;
+use share::{CapsuleBar, SharePanel};
+use time::{PositionSearch, Time};
+use tour::Tour;
 
 /// The dashboard.
 #[component]
@@ -49,19 +56,20 @@ pub(crate) fn App() -> impl IntoView {
     provide_context(Zone::load());
     let is_opener_open = RwSignal::new(false);
     let is_help_open = RwSignal::new(false);
-    keys::listen(store, is_help_open);
+    let is_finder_open = RwSignal::new(false);
+    keys::listen(store, is_help_open, is_finder_open);
+    let calls = HeaderCalls {
+        open: Callback::new(move |()| is_opener_open.set(true)),
+        find: Callback::new(move |()| is_finder_open.set(true)),
+        help: Callback::new(move |()| is_help_open.set(true)),
+    };
     let is_dropping = watch_drops(store);
     view! {
-        <div class="app" class:app-replays=move || store.session.with(Option::is_some) && !store.is_following() class:app-what-if=move || store.fork().is_some()>
+        <div class="app" class:app-what-if=move || store.fork().is_some()>
             <button type="button" class="skip" on:click=|_| focus("main")>"Skip to the page"</button>
-            <Header
-                session=store.session
-                cluster=store.shown_cluster()
-                playhead=store.playhead
-                on_open=move |()| is_opener_open.set(true)
-                on_help=move |()| is_help_open.set(true)
-            />
-            <Rail address=store.address />
+            <Header session=store.session address=store.address calls>
+                <SharePanel />
+            </Header>
             <main id="main" class="main" tabindex="-1">
                 <Progress
                     opening=store.opening
@@ -70,9 +78,12 @@ pub(crate) fn App() -> impl IntoView {
                 />
                 <Notice text=store.notice />
                 {part(move || store.crash.get().map(|message| view! { <Crash message=Signal::stored(message) /> }))}
+                <ConnectionBar />
                 <CapsuleBar />
+                <Tour />
                 <WhatIfBar />
                 <CurrentPage />
+                <PositionSearch />
             </main>
             <Beside />
             <Time />
@@ -81,6 +92,7 @@ pub(crate) fn App() -> impl IntoView {
             is_open=is_opener_open
             on_file=move |file| store.open_file(&file)
             on_url=move |url: String| store.open_url(&url)
+            on_connect=move |url: String| store.connect(&url)
             on_simulate=move |seed| store.simulate(seed)
         />
         <MappingDialog
@@ -88,22 +100,32 @@ pub(crate) fn App() -> impl IntoView {
             on_confirm=move |mapping| store.confirm_mapping(mapping)
             on_cancel=move |()| store.cancel_opening()
         />
+        <FindDialog is_open=is_finder_open />
         <Help is_open=is_help_open />
         <When is_true=move || is_dropping.get()>
-            <div class="drop" aria-hidden="true"><p>"Drop the file to open it"</p></div>
+            <div class="drop" aria-hidden="true"><p>"Drop it to open it"</p></div>
         </When>
     }
 }
 
-/// The page that the address names.
+/// The page in the address.
 #[component]
 fn CurrentPage() -> impl IntoView {
     let store = expect_context::<Store>();
     let page = Memo::new(move |_| store.address.with(|address| address.page.clone()));
     let is_open = Memo::new(move |_| store.session.with(Option::is_some));
+    // Otherwise the Tab key would have to pass the whole header again after each link.
+    Effect::new(move |before: Option<Discriminant<Page>>| {
+        let now = page.with(std::mem::discriminant);
+        if before.is_some_and(|before| before != now) {
+            focus_later("main");
+        }
+        now
+    });
     part(move || {
-        if !is_open.get() {
-            return view! { <p class="empty" role="status">"The engine starts…"</p> }.into_any();
+        // The first page says what Everview is while the engine starts.
+        if !is_open.get() && page.with(|page| *page != Page::Overview) {
+            return view! { <p class="empty" role="status">"Starting the engine…"</p> }.into_any();
         }
         match page.get() {
             Page::Overview => view! { <OverviewPage /> }.into_any(),
@@ -111,6 +133,7 @@ fn CurrentPage() -> impl IntoView {
             Page::Views => view! { <ViewsPage /> }.into_any(),
             Page::View(name) => view! { <ViewPage name /> }.into_any(),
             Page::Definitions => view! { <DefinitionsPage /> }.into_any(),
+            Page::Build => view! { <BuildPage /> }.into_any(),
             Page::Commands => view! { <CommandsPage /> }.into_any(),
             Page::Cluster(section) => view! { <ClusterPage section /> }.into_any(),
             Page::Chaos => view! { <ChaosPage /> }.into_any(),
@@ -119,7 +142,7 @@ fn CurrentPage() -> impl IntoView {
     })
 }
 
-/// What lies beside the page: an event, or what is told of a row.
+/// The drawer beside the page, with an event or a row.
 #[component]
 fn Beside() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -131,7 +154,7 @@ fn Beside() -> impl IntoView {
     }
 }
 
-/// The event that the address names, beside the page.
+/// The drawer of the event in the address.
 #[component]
 fn EventDrawer() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -145,8 +168,9 @@ fn EventDrawer() -> impl IntoView {
         match wanted.get() {
             None => event.set(None),
             Some(position) => store.ask(Request::Event { position }, move |reply| {
+                // The drawer may be closed by now.
                 if let Reply::Event(found) = reply
-                    && wanted.get_untracked() == Some(position)
+                    && wanted.try_get_untracked().flatten() == Some(position)
                 {
                     event.set(found);
                 }
@@ -175,7 +199,7 @@ fn EventDrawer() -> impl IntoView {
     })
 }
 
-/// Opens a file that is dropped anywhere. Returns whether one is held over the page.
+/// Opens a file that the user drops anywhere. Returns true while a file is over the page.
 fn watch_drops(store: Store) -> RwSignal<bool> {
     use wasm_bindgen::JsCast as _;
     let is_dropping = RwSignal::new(false);
@@ -200,7 +224,7 @@ fn watch_drops(store: Store) -> RwSignal<bool> {
     is_dropping
 }
 
-/// What a drawer shows in the moment in which it is closed.
+/// Returns an empty event, which the drawer shows while it closes.
 fn nothing() -> EventDetail {
     EventDetail {
         row: everview_protocol::session::EventRow {
@@ -210,6 +234,7 @@ fn nothing() -> EventDetail {
             event_type: String::new(),
             stream: String::new(),
             size: 0,
+            brief: String::new(),
         },
         id: String::new(),
         source: String::new(),

@@ -1,4 +1,4 @@
-//! The worker, as the page sees it.
+//! The page's end of the connection to the worker.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -9,78 +9,62 @@ use gloo::events::EventListener;
 use js_sys::Array;
 use serde::Serialize as _;
 use wasm_bindgen::prelude::*;
-use web_sys::{ErrorEvent, MessageEvent, Worker, WorkerOptions, WorkerType};
+use web_sys::{ErrorEvent, File, MessageEvent, Worker, WorkerOptions, WorkerType};
 
-/// The script that starts the worker, beside the page.
-const SCRIPT: &str = "./everview-worker_loader.js";
+use crate::dom::worker_script;
 
 type Waiting = BTreeMap<u32, Box<dyn FnOnce(Reply)>>;
 
-/// A worker and the questions it has not answered yet.
-#[derive(Clone)]
+/// A worker, and the requests that it has not answered yet.
 pub(crate) struct Backend {
-    inner: Rc<Inner>,
-}
-
-struct Inner {
     worker: Worker,
     asked: Cell<u32>,
     waiting: RefCell<Waiting>,
-    /// What was sent before the worker listened; nothing once it does.
+    /// The messages that wait until the worker listens; `None` once it does.
     unsent: RefCell<Option<Vec<Array>>>,
     listeners: RefCell<Vec<EventListener>>,
 }
 
 impl Backend {
-    /// Starts the worker. `react` is called with everything that it tells unasked.
+    /// Starts the worker. `react` is called with its news.
     ///
     /// # Errors
     ///
-    /// What the browser says when it cannot start one.
-    pub(crate) fn start(react: impl Fn(Update) + 'static) -> Result<Self, JsValue> {
+    /// Returns the browser's error if it cannot start a worker.
+    pub(crate) fn start(react: impl Fn(Update) + 'static) -> Result<Rc<Self>, JsValue> {
         let options = WorkerOptions::new();
         options.set_type(WorkerType::Module);
-        let worker = Worker::new_with_options(SCRIPT, &options)?;
-        let inner = Rc::new(Inner {
+        let worker = Worker::new_with_options(&worker_script(), &options)?;
+        let backend = Rc::new(Self {
             worker,
             asked: Cell::new(0),
             waiting: RefCell::default(),
             unsent: RefCell::new(Some(Vec::new())),
             listeners: RefCell::default(),
         });
-        listen(&inner, Rc::new(react));
-        Ok(Self { inner })
+        listen(&backend, Rc::new(react));
+        Ok(backend)
     }
 
-    /// Sends a request whose reply nobody waits for.
-    pub(crate) fn send(&self, request: Request) {
-        self.ask(request, |_| {});
-    }
-
-    /// Sends a request; `answer` is called with its reply.
-    pub(crate) fn ask(&self, request: Request, answer: impl FnOnce(Reply) + 'static) {
-        let id = self.inner.asked.get() + 1;
-        self.inner.asked.set(id);
-        self.inner.waiting.borrow_mut().insert(id, Box::new(answer));
+    /// Sends a request, with a file if it needs one, and calls `answer` with its reply.
+    pub(crate) fn ask(
+        &self,
+        request: Request,
+        file: Option<&File>,
+        answer: impl FnOnce(Reply) + 'static,
+    ) {
+        let id = self.asked.get() + 1;
+        self.asked.set(id);
+        self.waiting.borrow_mut().insert(id, Box::new(answer));
         if let Ok(message) = to_js(&Asked { id, request }) {
-            self.inner.post(Array::of1(&message));
+            self.post(file.map_or_else(|| Array::of1(&message), |file| Array::of2(&message, file)));
         }
     }
 
-    /// Opens a file of this computer.
-    pub(crate) fn open_file(&self, file: &web_sys::File) {
-        let request = Request::OpenFile { name: file.name() };
-        if let Ok(message) = to_js(&Asked { id: 0, request }) {
-            self.inner.post(Array::of2(&message, file));
-        }
-    }
-}
-
-impl Inner {
     fn post(&self, message: Array) {
         match &mut *self.unsent.borrow_mut() {
             Some(unsent) => unsent.push(message),
-            // Only data that cannot be copied is refused here, and there is none.
+            // This fails only for data that cannot be copied, which messages never contain.
             None => drop(self.worker.post_message(&message)),
         }
     }
@@ -102,26 +86,26 @@ impl Inner {
     }
 }
 
-fn listen(inner: &Rc<Inner>, react: Rc<dyn Fn(Update)>) {
-    let (hearer, reaction) = (Rc::downgrade(inner), Rc::clone(&react));
-    let message = EventListener::new(&inner.worker, "message", move |event| {
+fn listen(backend: &Rc<Backend>, react: Rc<dyn Fn(Update)>) {
+    let (hearer, reaction) = (Rc::downgrade(backend), Rc::clone(&react));
+    let message = EventListener::new(&backend.worker, "message", move |event| {
         let data = event.unchecked_ref::<MessageEvent>().data();
-        let (Some(inner), Ok(told)) = (hearer.upgrade(), serde_wasm_bindgen::from_value(data))
+        let (Some(backend), Ok(told)) = (hearer.upgrade(), serde_wasm_bindgen::from_value(data))
         else {
             return;
         };
-        inner.hear(told, &*reaction);
+        backend.hear(told, &*reaction);
     });
-    let error = EventListener::new(&inner.worker, "error", move |event| {
+    let error = EventListener::new(&backend.worker, "error", move |event| {
         let message = event.dyn_ref::<ErrorEvent>().map(ErrorEvent::message).unwrap_or_default();
         let message =
             if message.is_empty() { "its script could not be loaded".into() } else { message };
         react(Update::Crashed { message });
     });
-    inner.listeners.borrow_mut().extend([message, error]);
+    backend.listeners.borrow_mut().extend([message, error]);
 }
 
-/// Numbers beyond 2^53 cross as `BigInt`, so that none is changed.
+/// Numbers beyond 2^53 cross as `BigInt`, so that they stay exact.
 fn to_js(asked: &Asked) -> Result<JsValue, serde_wasm_bindgen::Error> {
     asked.serialize(
         &serde_wasm_bindgen::Serializer::new().serialize_large_number_types_as_bigints(true),

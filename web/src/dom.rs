@@ -1,4 +1,4 @@
-//! What the page needs of the browser beyond drawing.
+//! Browser functions for the page that Leptos does not have.
 
 use gloo::events::EventListener;
 use leptos::prelude::*;
@@ -27,7 +27,7 @@ pub(crate) fn on_resize(element: &web_sys::Element, react: impl Fn(f64, f64) + '
         let size = watched.get_bounding_client_rect();
         react(size.width(), size.height());
     });
-    // Every browser that runs WebAssembly has one; without it the first size stays.
+    // Every browser that runs WebAssembly has this class. Without it, the first size stays.
     let Ok(observer) = web_sys::ResizeObserver::new(closure.as_ref().unchecked_ref()) else {
         return;
     };
@@ -40,7 +40,7 @@ pub(crate) fn on_resize(element: &web_sys::Element, react: impl Fn(f64, f64) + '
     });
 }
 
-/// Whether a media query holds, now and later.
+/// Returns a signal that is true while a media query matches.
 pub(crate) fn media(query: &str) -> Signal<bool> {
     let Ok(Some(list)) = window().match_media(query) else { return Signal::derive(|| false) };
     let holds = RwSignal::new(list.matches());
@@ -51,26 +51,49 @@ pub(crate) fn media(query: &str) -> Signal<bool> {
     holds.into()
 }
 
-/// Milliseconds since the page was opened, with a fraction.
+/// Returns the address of the server that sent this page, if the page names one to follow.
+pub(crate) fn server_of_page() -> Option<String> {
+    let named = document().query_selector("meta[name='everview-server']").ok()??;
+    let base = window().location().href().ok()?;
+    let url = web_sys::Url::new_with_base(&named.get_attribute("content")?, &base).ok()?;
+    Some(url.href())
+}
+
+/// Returns the milliseconds since the page was opened.
 pub(crate) fn now_ms() -> f64 {
     window().performance().map_or_else(js_sys::Date::now, |performance| performance.now())
 }
 
-/// The element of an id, as something that takes the focus.
+/// Moves the focus to the element with an id.
 pub(crate) fn focus(id: &str) {
     let element = document().get_element_by_id(id);
     if let Some(element) = element.and_then(|found| found.dyn_into::<web_sys::HtmlElement>().ok()) {
-        // An element that cannot take the focus leaves it where it is.
+        // This has no effect on an element that cannot have the focus.
         let _ = element.focus();
     }
 }
 
-/// Gives the focus to the element of an id once what was changed is drawn.
+/// Moves the focus to the next link of a list, or to the previous one.
+pub(crate) fn focus_beside(list: &web_sys::Element, is_forward: bool) {
+    let active = document().active_element().filter(|active| list.contains(Some(active)));
+    let item = match active.and_then(|link| link.parent_element()) {
+        None => list.first_element_child(),
+        Some(item) if is_forward => item.next_element_sibling(),
+        Some(item) => item.previous_element_sibling(),
+    };
+    let link = item.and_then(|item| item.first_element_child());
+    if let Some(link) = link.and_then(|found| found.dyn_into::<web_sys::HtmlElement>().ok()) {
+        // This has no effect on an element that cannot have the focus.
+        let _ = link.focus();
+    }
+}
+
+/// Moves the focus to the element with an id after the next drawing.
 pub(crate) fn focus_later(id: &'static str) {
     request_animation_frame(move || focus(id));
 }
 
-/// Unfolds the element of an id once what was changed is drawn.
+/// Opens the details element with an id after the next drawing.
 pub(crate) fn unfold_later(id: &'static str) {
     request_animation_frame(move || {
         let element = document().get_element_by_id(id);
@@ -82,7 +105,7 @@ pub(crate) fn unfold_later(id: &'static str) {
     });
 }
 
-/// Brings the element of an id into sight with the least movement, once what was changed is drawn.
+/// Scrolls the element with an id into view with the least movement, after the next drawing.
 pub(crate) fn show_later(id: String) {
     request_animation_frame(move || {
         let options = web_sys::ScrollIntoViewOptions::new();
@@ -94,7 +117,7 @@ pub(crate) fn show_later(id: String) {
     });
 }
 
-/// Closes what was unfolded when something else is pressed.
+/// Closes an open details element when the user presses something else, or Escape.
 pub(crate) fn close_elsewhere(list: NodeRef<leptos::html::Details>) {
     on_window("pointerdown", move |event| {
         let Some(list) = list.get_untracked() else { return };
@@ -114,7 +137,7 @@ pub(crate) fn close_elsewhere(list: NodeRef<leptos::html::Details>) {
     });
 }
 
-/// Puts a text where it can be pasted from, and says when it is there.
+/// Copies a text to the clipboard, and sets `is_copied` once that is done.
 pub(crate) fn copy(text: &str, is_copied: RwSignal<bool>) {
     let copying = window().navigator().clipboard().write_text(text);
     wasm_bindgen_futures::spawn_local(async move {
@@ -123,13 +146,13 @@ pub(crate) fn copy(text: &str, is_copied: RwSignal<bool>) {
     });
 }
 
-/// Saves bytes as a file, as the browser saves what is downloaded.
+/// Saves bytes as a downloaded file.
 pub(crate) fn save(name: &str, bytes: &[u8]) {
     let parts = js_sys::Array::of1(&js_sys::Uint8Array::from(bytes));
     save_blob(name, web_sys::Blob::new_with_u8_array_sequence(&parts));
 }
 
-/// Saves texts as a file, one after the other.
+/// Saves texts, one after the other, as a downloaded file.
 pub(crate) fn save_texts(name: &str, texts: &[String]) {
     let parts: js_sys::Array = texts.iter().map(|text| JsValue::from_str(text)).collect();
     save_blob(name, web_sys::Blob::new_with_str_sequence(&parts));
@@ -139,7 +162,7 @@ fn save_blob(name: &str, blob: Result<web_sys::Blob, JsValue>) {
     let url = blob.and_then(|blob| web_sys::Url::create_object_url_with_blob(&blob));
     let link = document().create_element("a");
     if let (Ok(url), Ok(link)) = (url, link) {
-        // An element that was just made takes attributes.
+        // A new element accepts attributes.
         let _ = link.set_attribute("href", &url);
         let _ = link.set_attribute("download", name);
         link.unchecked_into::<web_sys::HtmlElement>().click();
@@ -147,16 +170,22 @@ fn save_blob(name: &str, blob: Result<web_sys::Blob, JsValue>) {
     }
 }
 
-/// Lets the browser keep what the page is made of, so that it opens without a network too.
+/// Returns the address of the script that starts the worker of the same build.
+pub(crate) fn worker_script() -> String {
+    let name = document().query_selector("meta[name=worker]").ok().flatten();
+    name.and_then(|name| name.get_attribute("content")).unwrap_or_default()
+}
+
+/// Keeps the page in the browser, so that it opens without a network.
 pub(crate) fn keep_page() {
     let navigator = window().navigator();
-    // It is not there on pages that somebody could have changed on their way.
+    // Browsers have no service workers on insecure pages.
     if js_sys::Reflect::has(&navigator, &"serviceWorker".into()) != Ok(true) {
         return;
     }
     let registered = navigator.service_worker().register("./offline.js");
     wasm_bindgen_futures::spawn_local(async move {
-        // A browser that refuses opens the page only with a network.
+        // If the browser refuses, the page opens only with a network.
         drop(wasm_bindgen_futures::JsFuture::from(registered).await);
     });
 }

@@ -1,8 +1,7 @@
-//! The Everview dashboard: a page that shows, and a worker that keeps the engine.
+//! The Everview dashboard: a page that shows, and a worker that runs the engine.
 //!
-//! [`show`] is the page, [`work`] the worker; each is the whole of a program of its own. They share
-//! nothing but the messages of [`everview_protocol::session`], so that the page never waits for the
-//! engine.
+//! [`show`] is the whole program of the page, and [`work`] that of the worker. They share only the
+//! messages of [`everview_protocol::session`], so the page never waits for the engine.
 
 #![expect(unreachable_pub, reason = "the macro of components makes them public")]
 
@@ -28,7 +27,7 @@ pub fn show() {
     leptos::mount::mount_to_body(app::App);
 }
 
-/// Answers the page that started this worker, until it is closed.
+/// Answers the page that started this worker, until the page is closed.
 pub fn work() {
     worker::start();
 }

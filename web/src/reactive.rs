@@ -1,14 +1,14 @@
 //! Closures that draw or react, each kind behind one type.
 //!
-//! Drawing code is compiled anew for every type of closure it is given, at some kilobytes each.
-//! Behind one type it is compiled once, which makes the page's program a seventh smaller.
+//! The compiler generates the drawing code again for every type of closure, some kilobytes each.
+//! With one type it does so once, which makes the page's program a seventh smaller.
 
 use std::sync::{Arc, Mutex};
 
 use leptos::prelude::*;
 use leptos::tachys::reactive_graph::SharedReactiveFunction;
 
-/// A part of the page that is drawn anew whenever what it depends on changes.
+/// Draws a part of the page, again whenever a signal changes that it reads.
 pub(crate) fn part<V, F>(draw: F) -> SharedReactiveFunction<AnyView>
 where
     V: IntoView + 'static,
@@ -17,7 +17,7 @@ where
     Arc::new(Mutex::new(move || draw().into_any()))
 }
 
-/// Acts now, and whenever what it depends on changes.
+/// Runs `act` now, and whenever a signal changes that it reads.
 pub(crate) fn react(act: impl Fn() + 'static) {
     fn keep(act: Box<dyn Fn()>) {
         Effect::new(move |_| act());
@@ -25,16 +25,15 @@ pub(crate) fn react(act: impl Fn() + 'static) {
     keep(Box::new(act));
 }
 
-/// What is there only while something is true.
+/// Shows its children while a condition is true.
 #[component]
 pub(crate) fn When(
-    /// Whether it is.
+    /// The condition.
     #[prop(into)]
     is_true: Signal<bool>,
-    /// What is there instead.
+    /// The content while it is false.
     #[prop(into, optional)]
     otherwise: ViewFn,
-    /// What is there.
     children: ChildrenFn,
 ) -> impl IntoView {
     let is_true = Memo::new(move |_| is_true.get());

@@ -1,4 +1,4 @@
-//! What the page knows: signals, and the calls to the worker that fill them.
+//! The state of the page: signals, and the requests to the worker that fill them.
 
 mod commands;
 mod definitions;
@@ -14,107 +14,118 @@ mod share;
 mod storage;
 mod timeline;
 
+use std::rc::Rc;
+
 use everview_protocol::session::{
-    ClusterState, ConflictsState, MappingQuestion, Moment, OpenedCapsule, OpeningState, Pace,
-    PastCluster, Reply, Request, SearchState, SessionState, Source, StudyState, Update,
+    ClusterState, ConflictsState, ConnectionState, MappingQuestion, Moment, OpenedCapsule,
+    OpeningState, Pace, PastCluster, Reply, Request, SearchState, SessionState, Source, StudyQuery,
+    StudyState, Update,
 };
 use leptos::prelude::*;
 
 use crate::backend::Backend;
+use crate::dom::server_of_page;
 use crate::model::address::{Address, SourceLink};
 use crate::model::line::Stretch;
 use crate::model::playback::FIRST_PACE;
 use crate::model::seek::SeekQueue;
+use crate::model::tour::Door;
 use crate::wish::Wish;
 
-pub(crate) use commands::{CommandKind, Draft, SentCommand, fresh_key};
+pub(crate) use commands::{CommandKind, Draft, SentCommand, fresh_key, number};
 pub(crate) use definitions::Applied;
 pub(crate) use find::{Finding, Outcome, Reach};
 pub(crate) use markers::{Stop, Watched, words};
 
-/// The seed of the cluster that is simulated when nothing else is asked for.
-const FIRST_SEED: u64 = 42;
+/// The seed of the cluster that is simulated if the address names no source.
+pub(crate) const FIRST_SEED: u64 = 42;
 
-/// Everything that more than one component shows or changes.
+/// The state that more than one component shows or changes.
 #[derive(Clone, Copy)]
 pub(crate) struct Store {
-    backend: StoredValue<Option<Backend>, LocalStorage>,
+    backend: StoredValue<Option<Rc<Backend>>, LocalStorage>,
     seeks: StoredValue<Seeks>,
-    /// What the page shows.
+    /// The page, its source and its settings, as the address bar names them.
     pub(crate) address: RwSignal<Address>,
-    /// What is open, once the worker has said so.
+    /// The open log, once the worker has sent it.
     pub(crate) session: RwSignal<Option<SessionState>>,
-    /// How far the list of events has come.
+    /// The progress of the search for the list of events.
     pub(crate) search: RwSignal<SearchState>,
     /// The file that is being opened.
     pub(crate) opening: RwSignal<Option<OpeningState>>,
     /// The file that waits for its mapping.
     pub(crate) mapping: RwSignal<Option<MappingQuestion>>,
-    /// What went wrong last, until it is dismissed.
+    /// The last problem, until the user dismisses it.
     pub(crate) notice: RwSignal<Option<String>>,
-    /// Why the worker is gone.
+    /// The reason why the worker has ended, if it has.
     pub(crate) crash: RwSignal<Option<String>>,
-    /// Where the playhead stands or is on its way to.
+    /// The position of the playhead, or the one to which it moves.
     pub(crate) playhead: RwSignal<u64>,
-    /// Whether the playhead moves by itself.
+    /// True while the log plays.
     pub(crate) is_playing: RwSignal<bool>,
     travel: StoredValue<Travel>,
     simulated: StoredValue<Simulated>,
     /// The commands that were sent, the latest first.
     pub(crate) sent: RwSignal<Vec<SentCommand>>,
-    /// The command that is being written.
+    /// The form for commands.
     pub(crate) draft: RwSignal<Draft>,
-    /// The definitions as they stand in the editor, once somebody has opened it.
+    /// The text of the editor for definitions, once it was opened.
     pub(crate) definitions: RwSignal<Option<String>>,
 }
 
-/// Searches through positions, and what is marked there.
+/// The state of the time bar, of playing, of searches for positions and of the tour.
 #[derive(Clone, Copy)]
 pub(crate) struct Travel {
-    /// What of the log the time bar shows; none is all of it.
+    /// The part of the log that the time bar shows; `None` is the whole log.
     pub(crate) shown: RwSignal<Option<Stretch>>,
-    /// When events happened, while the time bar follows the clock.
+    /// The times of some events.
     pub(crate) moments: RwSignal<Vec<Moment>>,
-    /// How a playing playhead moves.
+    /// The pace of playing.
     pub(crate) pace: RwSignal<Pace>,
-    /// The search for a position that is under way.
+    /// The current search for a position.
     pub(crate) finding: RwSignal<Option<Finding>>,
-    /// What the last search, stop or mark came to.
+    /// The message about the last search, stop or mark.
     pub(crate) outcome: RwSignal<Option<Outcome>>,
-    /// What playing may stop at, with where that is.
+    /// The reasons for playing to stop, with their positions.
     pub(crate) watched: RwSignal<Vec<Watched>>,
-    /// Whether playing goes from one mark to the other again and again.
+    /// True if playing repeats the events between the marks.
     pub(crate) loops: RwSignal<bool>,
-    /// Whether playing stops where something went wrong in the cluster.
+    /// True if playing stops at faults in the cluster.
     pub(crate) stops_at_faults: Wish,
-    /// Whether playing stops where a view sets an event aside.
+    /// True if playing stops at events that a view sets aside.
     pub(crate) stops_aside: Wish,
-    /// Whether playing stops where regions wrote without knowing of each other.
+    /// True if playing stops at conflicts between regions.
     pub(crate) stops_at_conflicts: Wish,
-    /// The condition that is being written in a view.
+    /// The text of the form for a condition.
     pub(crate) condition: RwSignal<String>,
-    /// Whether it can be seen.
+    /// True while that form is shown.
     pub(crate) is_finder_open: RwSignal<bool>,
-    /// The condition that holds for the chosen cell.
+    /// A condition that holds for the selected cell.
     pub(crate) cell_condition: RwSignal<Option<String>>,
-    /// What came of the capsule that was opened last, until it is dismissed.
+    /// The capsule that was opened last, until the user dismisses the message.
     pub(crate) capsule: RwSignal<Option<OpenedCapsule>>,
-    /// How many searches there were.
+    /// The number of searches so far.
     searches: StoredValue<u32>,
+    /// The way in which the user began, and the number of steps since.
+    pub(crate) tour: RwSignal<Option<(Door, usize)>>,
 }
 
-/// What is simulated.
+/// The state of the simulations, or of the server that is followed.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Simulated {
+    /// The connection to the server, while one is the source.
+    connection: RwSignal<Option<ConnectionState>>,
     /// The cluster, while it is the source.
     pub(crate) cluster: RwSignal<Option<ClusterState>>,
-    /// The cluster as it was, while somebody looks at the past of it.
+    /// The past cluster, while the page shows it.
     pub(crate) past: RwSignal<Option<PastCluster>>,
-    /// Which moment of an event's time somebody looks at: the event, and simulated milliseconds.
+    /// The event and the simulated milliseconds for which the page shows the past cluster.
     pub(crate) moment: RwSignal<Option<(u64, u64)>>,
-    /// What regions with a log each show.
+    /// The regions with a log each.
     pub(crate) regions: RwSignal<Option<ConflictsState>>,
-    /// The study that was begun last.
+    /// The settings for comparing designs.
+    pub(crate) wanted_study: RwSignal<StudyQuery>,
+    /// The last study.
     pub(crate) study: RwSignal<Option<StudyState>>,
 }
 
@@ -136,33 +147,34 @@ impl Travel {
             cell_condition: RwSignal::new(None),
             capsule: RwSignal::new(None),
             searches: StoredValue::new(0),
+            tour: RwSignal::new(None),
         }
     }
 }
 
-/// Whether something of a kind can be asked of the worker.
+/// The state of requests that are sent one at a time.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Turn {
-    /// Nothing is under way.
+    /// No request is under way.
     #[default]
     Free,
-    /// One request is.
+    /// One request is under way.
     Asked,
-    /// One is, and its answer will not be what is wanted by then.
+    /// One request is under way, and another follows it, since its reply will be outdated.
     AskAgain,
 }
 
-/// Where the playhead shall go.
+/// The positions to which the playhead is to move.
 struct Seeks {
     queue: SeekQueue,
-    /// The address that somebody came with, until what it names is open.
+    /// The address that the user opened, until its source is open.
     wanted: Option<Address>,
-    /// Whether the address bar is to lead back to where the playhead was.
+    /// True if the browser's Back is to return to the last position.
     is_jump: bool,
 }
 
 impl Store {
-    /// Starts the worker and opens what the address names.
+    /// Starts the worker, and opens the source that the address names.
     pub(crate) fn start() -> Self {
         let address = Address::from(navigation::hash().as_str());
         let store = Self {
@@ -203,31 +215,25 @@ impl Store {
         store
     }
 
-    /// Sends a request whose reply nobody waits for.
+    /// Sends a request, and ignores its reply.
     pub(crate) fn send(self, request: Request) {
-        self.backend.with_value(|backend| {
-            if let Some(backend) = backend {
-                backend.send(request);
-            }
-        });
+        self.ask(request, |_| {});
     }
 
-    /// Sends a request; `answer` is called with its reply.
+    /// Sends a request, and calls `answer` with its reply.
     pub(crate) fn ask(self, request: Request, answer: impl FnOnce(Reply) + 'static) {
-        self.backend.with_value(|backend| {
-            if let Some(backend) = backend {
-                backend.ask(request, answer);
-            }
-        });
+        if let Some(backend) = self.backend.get_value() {
+            backend.ask(request, None, answer);
+        }
     }
 
-    /// The position of the snapshot that the open log begins after; 0 where all events are there.
+    /// Returns the position of the snapshot from which the log goes on; 0 if it has all events.
     pub(crate) fn base(self) -> u64 {
         self.session.with(|session| session.as_ref().map_or(0, |session| session.base))
     }
 
-    /// Asks for what is wanted now, one request at a time: what becomes wanted while one is under way is
-    /// asked for once, after it.
+    /// Sends the request that `want` returns, unless the previous one is under way. In that case,
+    /// calls `want` again after its reply.
     pub(crate) fn ask_in_turn<W, A>(self, turn: StoredValue<Turn>, want: W)
     where
         W: Fn() -> (Request, A) + 'static,
@@ -246,40 +252,69 @@ impl Store {
         });
     }
 
-    /// The last position of the open log.
+    /// Returns the last position of the log.
     pub(crate) fn head(self) -> u64 {
         self.session.with(|session| session.as_ref().map_or(0, |session| session.head))
     }
 
-    /// Whether the playhead stays at the head.
+    /// Returns true if the playhead stays at the head.
     pub(crate) fn is_following(self) -> bool {
         self.session.with(|session| session.as_ref().is_none_or(|session| session.is_following))
     }
 
-    /// Whether the simulated cluster is the source, which alone accepts commands.
+    /// Returns true if the source adds events by itself and accepts commands.
+    pub(crate) fn goes_on(self) -> bool {
+        self.session.with(|session| session.as_ref().is_none_or(|session| session.source.goes_on()))
+    }
+
+    /// Returns true if a server is the source.
+    pub(crate) fn is_server(self) -> bool {
+        self.goes_on() && !self.is_simulation()
+    }
+
+    /// Returns true if a simulated cluster is the source.
     pub(crate) fn is_simulation(self) -> bool {
         self.session
             .with(|session| session.as_ref().is_none_or(|session| session.source.is_simulated()))
     }
 
-    /// Whether the source is regions with a log each, of which none leads.
+    /// Returns true if regions with a log each are the source.
     pub(crate) fn is_regional(self) -> bool {
         self.simulated()
             .cluster
             .with(|cluster| cluster.as_ref().is_some_and(|now| now.regions.is_some()))
     }
 
-    /// What is simulated.
+    /// Returns the connection to the server, while one is the source.
+    pub(crate) fn connection(self) -> RwSignal<Option<ConnectionState>> {
+        self.simulated().connection
+    }
+
+    /// Shows the steps after a way to begin.
+    pub(crate) fn begin_tour(self, door: Door) {
+        self.travel().tour.set(Some((door, 0)));
+    }
+
+    /// Begins to compare designs.
+    pub(crate) fn begin_study(self) {
+        self.ask(Request::StudyWith(self.simulated().wanted_study.get_untracked()), move |reply| {
+            if let Reply::Impossible(reason) = reply {
+                self.notice.set(Some(format!("The designs cannot be compared now: {reason}.")));
+            }
+        });
+    }
+
+    /// Returns the state of the simulations.
     pub(crate) fn simulated(self) -> Simulated {
         self.simulated.get_value()
     }
 
-    /// Searches through positions, and what is marked there.
+    /// Returns the state of the time bar, of playing and of searches.
     pub(crate) fn travel(self) -> Travel {
         self.travel.get_value()
     }
 
-    /// Something that is another whenever what a position stands for may be another.
+    /// Returns a value that changes whenever a position may mean another event.
     pub(crate) fn history(self) -> Memo<(u32, u32)> {
         Memo::new(move |_| {
             self.session.with(|session| {
@@ -288,7 +323,7 @@ impl Store {
         })
     }
 
-    /// A number that is another one whenever the rows of a list may be others.
+    /// Returns a value that changes whenever the rows of a list may have changed.
     pub(crate) fn version(self) -> Memo<(u32, u64)> {
         Memo::new(move |_| {
             self.session.with(|session| {
@@ -306,12 +341,21 @@ impl Store {
                 self.send(Request::Simulate { seed: FIRST_SEED });
                 self.open_url(&url);
             }
+            Some(SourceLink::Server(url)) => self.connect(&url),
             Some(SourceLink::Scenario(text)) => {
                 self.send(Request::Simulate { seed: FIRST_SEED });
                 self.play_scenario(text);
             }
             Some(SourceLink::Simulation(seed)) => self.begin_simulation(seed),
-            None => self.begin_simulation(FIRST_SEED),
+            Some(SourceLink::Played(seed, steps)) => {
+                let at = self.address.with_untracked(|address| address.at);
+                self.replay(seed, &steps, at);
+                self.restore_playhead();
+            }
+            None => match server_of_page() {
+                Some(url) => self.connect(&url),
+                None => self.begin_simulation(FIRST_SEED),
+            },
         }
     }
 
@@ -327,7 +371,8 @@ impl Store {
             Update::Search(search) => self.search.set(search),
             Update::Regions(regions) => self.simulated().regions.set(Some(regions)),
             Update::Study(study) => self.simulated().study.set(Some(study)),
-            Update::Cluster(cluster) => self.simulated().cluster.set(Some(*cluster)),
+            Update::Cluster(cluster) => self.hear_cluster(*cluster),
+            Update::Connection(connection) => self.hear_connection(*connection),
             Update::Opening(opening) => self.opening.set(opening),
             Update::Mapping(question) => self.mapping.set(Some(question)),
             Update::OpeningFailed { name, reason, is_shown: true } => {
@@ -338,6 +383,36 @@ impl Store {
             Update::OpeningFailed { name, reason, .. } => self.hear_failure(&name, &reason),
             Update::Capsule(capsule) => self.hear_capsule(capsule),
             Update::Crashed { message } => self.crash.set(Some(message)),
+        }
+    }
+
+    fn hear_cluster(self, cluster: ClusterState) {
+        // A link to a simulation has what was done to it, so it leads to the same failovers.
+        let seed = self.session.with_untracked(|open| match open.as_ref()?.source {
+            Source::Simulation { seed } => Some(seed),
+            _ => None,
+        });
+        let done = &cluster.chaos.done;
+        if let Some(seed) = seed.filter(|_| !done.is_empty()) {
+            let steps = done.iter().rev().map(|one| (one.step.at_ms, one.step.text.clone()));
+            let played = Some(SourceLink::Played(seed, steps.collect()));
+            let address = self.address.get_untracked();
+            if address.source != played {
+                self.address.set(Address { source: played, ..address });
+            }
+        }
+        self.simulated().cluster.set(Some(cluster));
+    }
+
+    fn hear_connection(self, connection: ConnectionState) {
+        let is_complete = connection.is_complete;
+        let was_complete = self
+            .connection()
+            .with_untracked(|before| before.as_ref().is_some_and(|before| before.is_complete));
+        self.connection().set(Some(connection));
+        if is_complete && !was_complete {
+            // Now the log has every event to which a link may lead.
+            self.restore_playhead();
         }
     }
 

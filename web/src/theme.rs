@@ -1,25 +1,25 @@
-//! Light, dark, or as the system has it.
+//! The colour theme: light, dark, or that of the system.
 
 use gloo::storage::{LocalStorage, Storage as _};
 use leptos::prelude::*;
 
 const KEY: &str = "everview-theme";
 
-/// The colours that somebody chose; the system's choice until then.
+/// The theme that the user chose, if they did.
 #[derive(Clone, Copy)]
 pub(crate) struct Theme {
     chosen: RwSignal<Option<bool>>,
 }
 
 impl Theme {
-    /// The choice of the last visit, kept in the document from now on.
+    /// Loads the choice of the last visit, and applies it to the document from now on.
     pub(crate) fn load() -> Self {
         let theme = Self { chosen: RwSignal::new(LocalStorage::get::<bool>(KEY).ok()) };
         Effect::new(move |_| theme.apply());
         theme
     }
 
-    /// The next of system, dark, light.
+    /// Switches from system to dark, to light and back.
     pub(crate) fn turn(self) {
         self.chosen.update(|chosen| {
             *chosen = match chosen {
@@ -30,21 +30,12 @@ impl Theme {
         });
     }
 
-    /// What it is called.
+    /// Returns its name.
     pub(crate) fn name(self) -> &'static str {
         match self.chosen.get() {
             None => "as the system",
             Some(true) => "dark",
             Some(false) => "light",
-        }
-    }
-
-    /// What stands for it.
-    pub(crate) fn glyph(self) -> &'static str {
-        match self.chosen.get() {
-            None => "◐",
-            Some(true) => "●",
-            Some(false) => "○",
         }
     }
 
@@ -58,7 +49,7 @@ impl Theme {
             }
         };
         debug_assert!(done.is_ok(), "the attribute's name is valid");
-        // A browser that keeps nothing asks again next time.
+        // If the browser stores nothing, the choice lasts until the page is closed.
         match chosen {
             None => LocalStorage::delete(KEY),
             Some(is_dark) => drop(LocalStorage::set(KEY, is_dark)),

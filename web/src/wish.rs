@@ -1,18 +1,18 @@
-//! What somebody wishes for.
+//! Options that the browser remembers.
 
 use gloo::storage::{LocalStorage, Storage as _};
 use leptos::prelude::*;
 
-/// Something that is done if somebody wishes it, and on a later visit too.
+/// An option that is on or off, and stays so on a later visit.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Wish {
-    /// Where it is kept.
+    /// The key in the browser's storage.
     key: &'static str,
     is_on: RwSignal<bool>,
 }
 
 impl Wish {
-    /// As somebody left it on an earlier visit; not wished for, if nobody did.
+    /// Loads the option, which is off unless the user turned it on.
     pub(crate) fn kept(key: &'static str) -> Self {
         Self { key, is_on: RwSignal::new(LocalStorage::get(key).unwrap_or(false)) }
     }
@@ -23,7 +23,7 @@ impl Wish {
 
     pub(crate) fn set(self, is_on: bool) {
         self.is_on.set(is_on);
-        // A browser that keeps nothing forgets it with the page.
+        // If the browser stores nothing, the option lasts until the page is closed.
         drop(LocalStorage::set(self.key, is_on));
     }
 }

@@ -1,14 +1,15 @@
 //! The engine behind the page, in a worker of its own.
 //!
-//! A [`session::Session`] is what is open; it is told what the page asks and says what the page
-//! shall know, and needs no browser for it. [`opening::Opening`] is a file on its way in. The
-//! [`shell`] moves messages and bytes, and never works for long without looking for messages: so
-//! Cancel and Stop are heard.
+//! A [`session::Session`] answers the requests of the page and sends it updates, without needing a
+//! browser. [`opening::Opening`] reads a file. The [`shell`] passes messages and bytes. It never
+//! works for long without checking for messages, so the user can always cancel.
 
 mod budget;
+mod chart;
 mod cluster;
 mod density;
 mod diff;
+mod example;
 mod export;
 mod find;
 mod futures;
@@ -20,6 +21,7 @@ mod opening;
 mod proposal;
 mod row;
 mod rows;
+mod saved;
 mod session;
 mod shell;
 mod study;

@@ -1,52 +1,65 @@
-//! Recorded times in UTC, or as the clock on the wall had it where the reader is.
+//! Recorded times, shown in UTC or in the user's local time.
 
 use leptos::prelude::*;
 
+use crate::model::date::Date;
 use crate::model::format;
 use crate::wish::Wish;
 
 const KEY: &str = "everview-local-time";
 
-/// The zone in which times are shown. Everything that shows one finds it in the context.
+/// The time zone for all times on the page, which components get from the context.
 #[derive(Clone, Copy)]
 pub(crate) struct Zone {
     is_local: Wish,
 }
 
 impl Zone {
-    /// The choice of the last visit; UTC without one.
+    /// Loads the choice of the last visit, which is UTC at first.
     pub(crate) fn load() -> Self {
         Self { is_local: Wish::kept(KEY) }
     }
 
-    /// That of the page.
+    /// Returns the time zone of the page.
     pub(crate) fn of_page() -> Self {
         expect_context()
     }
 
-    /// The other one.
+    /// Switches to the other time zone.
     pub(crate) fn turn(self) {
         self.is_local.set(!self.is_local.is_on().get_untracked());
     }
 
-    /// What it is called.
+    /// Returns its name.
     pub(crate) fn name(self) -> &'static str {
         if self.is_local.is_on().get() { "local" } else { "UTC" }
     }
 
-    /// A moment, with the zone that it is told in.
+    /// Returns a moment with its time zone.
     pub(crate) fn moment(self, milliseconds: i64) -> String {
         self.local(milliseconds).unwrap_or_else(|| format::moment(milliseconds, None))
     }
 
-    /// A moment as the clock on the wall had it, if times are shown so.
+    /// Returns the milliseconds by which the time zone is ahead of UTC at a moment.
+    pub(crate) fn ahead(self, milliseconds: i64) -> i64 {
+        let is_local = self.is_local.is_on().get();
+        let minutes = if is_local { offset(milliseconds) } else { None };
+        i64::from(minutes.unwrap_or_default()) * 60_000
+    }
+
+    /// Returns the date of a moment.
+    pub(crate) fn date(self, milliseconds: i64) -> Date {
+        Date::of(milliseconds.saturating_add(self.ahead(milliseconds)))
+    }
+
+    /// Returns a moment in local time, if times are shown so.
     pub(crate) fn local(self, milliseconds: i64) -> Option<String> {
         let offset = if self.is_local.is_on().get() { offset(milliseconds) } else { None };
         offset.map(|offset| format::moment(milliseconds, Some(offset)))
     }
 }
 
-/// By how many minutes the local time was ahead of UTC at a moment; none of one that no calendar has.
+/// Returns the minutes by which local time is ahead of UTC at a moment, if that is a valid date.
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_precision_loss,

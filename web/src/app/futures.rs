@@ -1,16 +1,16 @@
-//! The other futures of what is open: which one is looked at, and all of them as a tree.
+//! The forks of the open log: which one is shown, and all of them as a tree.
 
 use everview_protocol::session::ForkState;
 use leptos::html;
 use leptos::prelude::*;
 
-use crate::component::badge::{Badge, Tone};
+use crate::component::icon::Icon;
 use crate::dom::close_elsewhere;
 use crate::model::format::{fork_name, position};
 use crate::reactive::{When, part};
 use crate::store::Store;
 
-/// What is looked at when that is not the log itself, and the ways on from there.
+/// The name of the fork that is shown, and what can be done with it.
 #[component]
 pub(super) fn WhatIfBar() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -19,17 +19,17 @@ pub(super) fn WhatIfBar() -> impl IntoView {
         fork.get().map(|fork| {
             let number = fork.number;
             let parent = fork_name(fork.parent);
-            let words = format!("{}, parted from {parent} at {}", fork.name, position(fork.parting));
-            let mode = format!("WHAT-IF {}", fork_name(Some(number)));
+            let words = format!("{}, branched from {parent} at {}", fork.name, position(fork.parting));
+            let mode = format!("What if {}", fork_name(Some(number)));
             view! {
                 <div class="what-if-bar" role="group" aria-label="Another future">
-                    <Badge tone=Signal::stored(Tone::Warn) glyph=Signal::stored("⋔") word=Signal::stored(mode) />
+                    <strong>{mode}</strong>
                     <span class="what-if-words">{words}</span>
                     <button type="button" class="button button-strong" on:click=move |_| store.compare_futures()>
                         "Compare"
                     </button>
                     <button type="button" class="button" on:click=move |_| store.look_at(None)>
-                        "Keep, and back to the log"
+                        "Keep it and return to the log"
                     </button>
                     <button type="button" class="button" on:click=move |_| store.discard_future(number)>
                         "Discard"
@@ -41,7 +41,7 @@ pub(super) fn WhatIfBar() -> impl IntoView {
     view! { {part(bar)} }
 }
 
-/// A button that opens the tree of futures, once there are some.
+/// A button that opens the tree of forks, once there are some.
 #[component]
 pub(super) fn FuturePanel() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -65,8 +65,8 @@ pub(super) fn FuturePanel() -> impl IntoView {
     view! {
         <When is_true=move || forks.with(|forks| !forks.is_empty())>
             <details class="menu menu-up" node_ref=panel>
-                <summary class="button" title="Other futures">
-                    <span aria-hidden="true">{Signal::derive(move || format!("⋔ {}", forks.with(Vec::len)))}</span>
+                <summary class="button button-quiet" title="Other futures">
+                    <span aria-hidden="true">{Signal::derive(move || format!("{} what if", forks.with(Vec::len)))}</span>
                     <span class="visually-hidden">
                         {Signal::derive(move || format!("Other futures: {}", forks.with(Vec::len)))}
                     </span>
@@ -103,10 +103,10 @@ fn branches(
                     </button>
                     <span class="marker-words">
                         {fork.name.clone()}
-                        <small>{format!("parted at {}, ends at {}", position(fork.parting), position(fork.head))}</small>
+                        <small>{format!("branched at {}, ends at {}", position(fork.parting), position(fork.head))}</small>
                     </span>
                     <button type="button" class="icon" aria-label=label on:click=move |_| store.discard_future(number)>
-                        "✕"
+                        {Icon::Close.draw()}
                     </button>
                 </span>
                 {branches(forks, Some(number), current, store)}

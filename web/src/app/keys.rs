@@ -1,4 +1,4 @@
-//! The keys that work wherever somebody is on the page.
+//! The keys that work everywhere on the page.
 
 use leptos::prelude::*;
 use wasm_bindgen::JsCast as _;
@@ -13,18 +13,18 @@ use crate::model::playback::other_pace;
 use crate::store::Store;
 use crate::zone::Zone;
 
-/// Listens until the page is closed.
-pub(super) fn listen(store: Store, is_help_open: RwSignal<bool>) {
+/// Listens for keys until the page is closed.
+pub(super) fn listen(store: Store, is_help_open: RwSignal<bool>, is_finder_open: RwSignal<bool>) {
     let zone = Zone::of_page();
     on_window("keydown", move |event| {
         let key = event.unchecked_ref::<KeyboardEvent>();
-        // A dialog has keys of its own, and so has the browser.
-        if key.ctrl_key()
-            || key.meta_key()
-            || key.alt_key()
-            || event.default_prevented()
-            || is_under_dialog()
-        {
+        let is_command = key.ctrl_key() || key.meta_key();
+        if is_command && key.key() == "k" && !is_under_dialog() {
+            event.prevent_default();
+            return is_finder_open.set(true);
+        }
+        // Dialogs and the browser have keys of their own.
+        if is_command || key.alt_key() || event.default_prevented() || is_under_dialog() {
             return;
         }
         let is_shifted_arrow = key.shift_key() && key.key().starts_with("Arrow");
@@ -88,7 +88,7 @@ fn focus_now() -> Focus {
     }
 }
 
-/// Whether the arrows scroll it.
+/// Returns true if the arrow keys scroll an element.
 fn is_scrolled(element: &Element) -> bool {
     element.matches("[role=region]").unwrap_or(false)
 }

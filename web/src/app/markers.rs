@@ -3,15 +3,20 @@
 use leptos::html;
 use leptos::prelude::*;
 
+use super::range::Range;
+use crate::component::icon::Icon;
 use crate::dom::close_elsewhere;
-use crate::model::address::{Bookmark, Breakpoint};
+use crate::model::address::{Bookmark, Breakpoint, Mark};
 use crate::model::breakpoint::Scan;
 use crate::model::format::{counted, percent, position};
 use crate::reactive::{When, part};
 use crate::store::{Stop, Store, Watched, words};
 use crate::wish::Wish;
 
-/// A button that opens the list of what is marked.
+/// The id of the panel, by which it is opened.
+pub(super) const MARKERS: &str = "markers";
+
+/// A button that opens the list of marked moments.
 #[component]
 pub(super) fn MarkerPanel() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -22,10 +27,6 @@ pub(super) fn MarkerPanel() -> impl IntoView {
         bookmarks.with(|all| all.iter().map(|known| known.position).collect::<Vec<_>>())
     });
     let count = Memo::new(move |_| store.address.with(|address| address.breakpoints.len()));
-    let title = move || {
-        let breakpoints = count.get();
-        format!("☆ {} ◆ {breakpoints}", bookmarks.with(Vec::len))
-    };
     let label = move || {
         let breakpoints = counted(count.get() as u64, "breakpoint");
         format!("Markers: {}, {breakpoints}", counted(bookmarks.with(Vec::len) as u64, "bookmark"))
@@ -41,47 +42,72 @@ pub(super) fn MarkerPanel() -> impl IntoView {
         store.travel().watched.get().iter().filter_map(row).collect_view()
     };
     view! {
-        <details class="menu menu-up markers" node_ref=panel>
-            <summary class="button" title="Bookmarks and breakpoints">
-                <span aria-hidden="true">{Signal::derive(title)}</span>
+        <details class="menu menu-up markers" id=MARKERS node_ref=panel>
+            <summary class="icon" title="Marked moments">
+                {Icon::Flag.draw()}
                 <span class="visually-hidden">{Signal::derive(label)}</span>
             </summary>
             <div class="menu-list" role="group" aria-label="Markers">
+                <h2>"This moment"</h2>
                 <div class="row">
-                    <button type="button" class="button" title="[" on:click=move |_| store.to_marker(false)>"◀ marker"</button>
-                    <button type="button" class="button" title="]" on:click=move |_| store.to_marker(true)>"marker ▶"</button>
-                    <button type="button" class="button" title="b" on:click=move |_| store.toggle_bookmark()>"☆ Bookmark here"</button>
+                    <button type="button" class="button" title="b" on:click=move |_| store.toggle_bookmark()>"Bookmark"</button>
+                    <MarkButton mark=Mark::A />
+                    <MarkButton mark=Mark::B />
                 </div>
-                <WishBox wish=store.travel().stops_aside words="Playing stops at ✕ events that views set aside" />
-                <When is_true=move || store.is_simulation()>
-                    <WishBox wish=store.travel().stops_at_faults words="Playing stops at ⚡ faults and lost leaders" />
-                </When>
-                <When is_true=move || store.is_regional()>
-                    <WishBox wish=store.travel().stops_at_conflicts words="Playing stops at ≠ conflicts of regions" />
-                </When>
+                <Range on_done=move |()| {
+                    if let Some(panel) = panel.get_untracked() {
+                        panel.set_open(false);
+                    }
+                } />
                 <h2>"Bookmarks"</h2>
                 <When is_true=move || bookmarks.with(Vec::is_empty)>
-                    <p class="hint">"None. The key b sets one at the playhead."</p>
+                    <p class="hint">"None yet."</p>
                 </When>
                 <ul class="marker-list">{part(rows)}</ul>
-                <h2>"Breakpoints"</h2>
-                <When is_true=move || count.get() == 0>
-                    <p class="hint">"None. In a view, under “Find a position”, write a condition: playing stops where it comes to hold."</p>
+                <div class="row">
+                    <button type="button" class="button" title="Previous marker ([)" on:click=move |_| store.to_marker(false)>"◀ marker"</button>
+                    <button type="button" class="button" title="Next marker (])" on:click=move |_| store.to_marker(true)>"marker ▶"</button>
+                </div>
+                <h2>"Playing stops at"</h2>
+                <WishBox wish=store.travel().stops_aside words="events that a view could not use" />
+                <When is_true=move || store.is_simulation()>
+                    <WishBox wish=store.travel().stops_at_faults words="faults and lost leaders" />
+                </When>
+                <When is_true=move || store.is_regional()>
+                    <WishBox wish=store.travel().stops_at_conflicts words="conflicts between regions" />
                 </When>
                 <ul class="marker-list">{part(breakpoints)}</ul>
+                <When is_true=move || count.get() == 0>
+                    <p class="hint">"To stop where a condition becomes true, open a view and “Find a moment”."</p>
+                </When>
             </div>
         </details>
     }
 }
 
-/// Something that playing may stop at.
+/// A button that sets a mark at the playhead, or removes it from there.
 #[component]
-fn WishBox(
-    /// Whether it does.
-    wish: Wish,
-    /// What it says.
-    words: &'static str,
-) -> impl IntoView {
+fn MarkButton(mark: Mark) -> impl IntoView {
+    let store = expect_context::<Store>();
+    let (letter, title) = match mark {
+        Mark::A => ("A", "Set mark A at the playhead, or remove it from there (a)"),
+        Mark::B => ("B", "Set mark B at the playhead, or remove it from there (Shift + a)"),
+    };
+    let at = move || {
+        let at = store.address.with(|address| address.marks.get(mark));
+        at.map(|at| format!(" {}", position(at)))
+    };
+    view! {
+        <button type="button" class="button" title=title on:click=move |_| store.mark(mark)>
+            {letter}
+            {Signal::derive(at)}
+        </button>
+    }
+}
+
+/// A checkbox for something at which playing may stop.
+#[component]
+fn WishBox(wish: Wish, words: &'static str) -> impl IntoView {
     view! {
         <label class="row">
             <input
@@ -97,9 +123,9 @@ fn WishBox(
 /// A bookmark, with its name.
 #[component]
 fn BookmarkRow(
-    /// Where it is.
+    /// The position of the bookmark.
     at: u64,
-    /// All of them.
+    /// All bookmarks.
     bookmarks: Memo<Vec<Bookmark>>,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
@@ -133,7 +159,7 @@ fn BookmarkRow(
                 aria-label=format!("Remove the bookmark at {}", position(at))
                 on:click=move |_| store.address.update(|address| address.toggle_bookmark(at))
             >
-                "✕"
+                {Icon::Close.draw()}
             </button>
         </li>
     }
@@ -142,15 +168,12 @@ fn BookmarkRow(
 fn breakpoint(breakpoint: &Breakpoint, scan: &Scan, store: Store) -> impl IntoView + use<> {
     let (text, removed) = (words(breakpoint), breakpoint.clone());
     let state = match &scan.problem {
-        Some(problem) => format!("✕ stops nothing: {problem}"),
+        Some(problem) => format!("stops nothing: {problem}"),
         None if scan.reached < store.head() => {
             let share = percent(scan.reached, store.head());
-            format!(
-                "stops {} so far · {share} % looked at",
-                counted(scan.hits.len() as u64, "time")
-            )
+            format!("stops {} so far · {share} % searched", counted(scan.hits.len() as u64, "time"))
         }
-        None if scan.hits.is_empty() => "does not come to hold anywhere".into(),
+        None if scan.hits.is_empty() => "is never met".into(),
         None => format!("stops {}", counted(scan.hits.len() as u64, "time")),
     };
     let remove = move |_| {
@@ -161,7 +184,7 @@ fn breakpoint(breakpoint: &Breakpoint, scan: &Scan, store: Store) -> impl IntoVi
             <span aria-hidden="true">"◆"</span>
             <span class="marker-words"><code>{text.clone()}</code><small>{state}</small></span>
             <button type="button" class="icon" aria-label=format!("Remove the breakpoint {text}") on:click=remove>
-                "✕"
+                {Icon::Close.draw()}
             </button>
         </li>
     }

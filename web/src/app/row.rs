@@ -1,21 +1,22 @@
-//! A row of the view, beside the page: why its cells are what they are, and what became of it.
+//! The drawer of a row: why a cell has its value, and the history of the row.
 
 use everview_protocol::session::{HistoryPage, HistoryQuery, Reply, Request, WhyPage, WhyQuery};
 use leptos::prelude::*;
 
-use crate::component::history::History;
+use crate::component::history::RowHistory;
+use crate::component::icon::Icon;
 use crate::component::why::{Why, WhyCalls};
 use crate::model::address::{Page, Pane, Selected};
 use crate::reactive::{When, part, react};
 use crate::store::Store;
 
-/// How many changes of a row are asked for at once.
+/// The number of changes to a row that are loaded at once.
 const CHANGES: u32 = 50;
 
-/// A row, by its view and key.
+/// A row, as the name of its view and the text of its key.
 type RowName = (String, String);
 
-/// The row that the address names, with what is told of it.
+/// The drawer of the row that the address names.
 #[component]
 pub(super) fn RowDrawer() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -44,24 +45,14 @@ pub(super) fn RowDrawer() -> impl IntoView {
         <When is_true=is_open>
             <aside class="drawer" id="drawer" tabindex="-1" aria-label="Row">
                 <header class="drawer-head">
-                    <h2>
-                        <span class="drawer-position">{Signal::derive(move || name().0)}</span>
-                        " "
-                        {Signal::derive(move || row_words(&name().1))}
+                    <h2 class="drawer-about">
+                        {Signal::derive(move || format!("{} / {}", name().0, row_words(&name().1)))}
                     </h2>
                     <button type="button" class="icon" aria-label="Close" title="Close (Esc)" on:click=move |_| store.close()>
-                        "✕"
+                        {Icon::Close.draw()}
                     </button>
                 </header>
-                <div class="drawer-moves">
-                    <button type="button" class="button" title="Previous change of this row (Shift + n)" on:click=move |_| store.find_change(false)>
-                        "◀ change"
-                    </button>
-                    <button type="button" class="button" title="Next change of this row (n)" on:click=move |_| store.find_change(true)>
-                        "change ▶"
-                    </button>
-                </div>
-                <div class="tabs" role="group" aria-label="What is told of the row">
+                <div class="tabs" role="group" aria-label="About the row">
                     {tab("Why", Pane::Why)} {tab("History", Pane::History)}
                 </div>
                 <When is_true=move || pane.get() == Some(Pane::Why)>
@@ -75,12 +66,12 @@ pub(super) fn RowDrawer() -> impl IntoView {
     }
 }
 
-/// The only row of a view has nothing that names it.
+/// The only row of a view without a key has nothing that names it.
 fn row_words(key: &str) -> String {
     if key.is_empty() { "its only row".into() } else { key.into() }
 }
 
-/// Where the playhead stands in the worker, and what its position means.
+/// The version of the log and the position of the worker's playhead.
 fn moment(store: Store) -> Memo<((u32, u32), u64)> {
     let history = store.history();
     Memo::new(move |_| {
@@ -90,12 +81,9 @@ fn moment(store: Store) -> Memo<((u32, u32), u64)> {
     })
 }
 
-/// Why the chosen cell is what it is.
+/// The explanation of the chosen cell's value.
 #[component]
-fn WhyPane(
-    /// The row.
-    row: Memo<Option<RowName>>,
-) -> impl IntoView {
+fn WhyPane(row: Memo<Option<RowName>>) -> impl IntoView {
     let store = expect_context::<Store>();
     let known = RwSignal::new(None::<Result<WhyPage, String>>);
     let column = Memo::new(move |_| {
@@ -147,15 +135,12 @@ fn WhyPane(
 }
 
 fn nothing(reason: &str) -> impl IntoView + use<> {
-    view! { <p class="empty" role="status">{format!("Nothing to tell: {reason}.")}</p> }
+    view! { <p class="empty" role="status">{format!("Nothing to show: {reason}.")}</p> }
 }
 
-/// What became of the row.
+/// The history of the row.
 #[component]
-fn HistoryPane(
-    /// The row.
-    row: Memo<Option<RowName>>,
-) -> impl IntoView {
+fn HistoryPane(row: Memo<Option<RowName>>) -> impl IntoView {
     let store = expect_context::<Store>();
     let known = RwSignal::new(None::<HistoryPage>);
     let is_asked = RwSignal::new(false);
@@ -164,7 +149,7 @@ fn HistoryPane(
     react(move || {
         let now = moment.get();
         let Some(row) = row.get() else { return };
-        // While events arrive, what is under way is finished first: it would never be otherwise.
+        // While events arrive, a query that is under way is finished first, or none would ever be.
         let is_new = known.with_untracked(Option::is_none);
         if is_asked.get_untracked() && store.is_following() && !is_new {
             return;
@@ -172,7 +157,7 @@ fn HistoryPane(
         let number = run.get_value() + 1;
         run.set_value(number);
         is_asked.set(true);
-        look_back(Look {
+        find_changes(ChangeSearch {
             store,
             known,
             is_asked,
@@ -189,7 +174,7 @@ fn HistoryPane(
         let number = run.get_value() + 1;
         run.set_value(number);
         is_asked.set(true);
-        look_back(Look {
+        find_changes(ChangeSearch {
             store,
             known,
             is_asked,
@@ -208,29 +193,29 @@ fn HistoryPane(
         store.is_playing.set(false);
         store.jump(position);
     });
-    view! { <History known is_asked on_further=further on_stop=stop on_seek=seek /> }
+    view! { <RowHistory known is_asked on_further=further on_stop=stop on_seek=seek /> }
 }
 
-/// A look at the changes of a row, made in stretches.
-struct Look {
+/// A search for the changes of a row, made in stretches.
+struct ChangeSearch {
     store: Store,
     known: RwSignal<Option<HistoryPage>>,
     is_asked: RwSignal<bool>,
-    /// The number of the last look. An older one is given up.
+    /// The number of the latest search. An older one stops.
     run: StoredValue<u32>,
     number: u32,
     row: RowName,
-    /// How many changes it looks for.
+    /// The number of changes to find.
     wanted: u32,
     gathered: Option<HistoryPage>,
 }
 
-fn look_back(look: Look) {
-    let (view, key) = look.row.clone();
-    let before = look.gathered.as_ref().and_then(|page| page.next);
-    let query = HistoryQuery { view, key, before, count: look.wanted };
-    look.store.ask(Request::History(query), move |reply| {
-        let Look { known, is_asked, run, number, wanted, gathered, .. } = look;
+fn find_changes(search: ChangeSearch) {
+    let (view, key) = search.row.clone();
+    let before = search.gathered.as_ref().and_then(|page| page.next);
+    let query = HistoryQuery { view, key, before, count: search.wanted };
+    search.store.ask(Request::History(query), move |reply| {
+        let ChangeSearch { known, is_asked, run, number, wanted, gathered, .. } = search;
         if run.try_get_value() != Some(number) {
             return;
         }
@@ -253,6 +238,6 @@ fn look_back(look: Look) {
         if is_over {
             return is_asked.set(false);
         }
-        look_back(Look { wanted: left, gathered: Some(page), ..look });
+        find_changes(ChangeSearch { wanted: left, gathered: Some(page), ..search });
     });
 }

@@ -1,74 +1,102 @@
-//! Handing on what is open, and what came of what was handed on.
+//! Sharing what is open as a capsule, and the result of opening one.
 
 use everview_protocol::session::{Reply, Request, SharedCapsule, Verdict};
 use leptos::html;
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
+use crate::component::icon::Icon;
 use crate::dom::{close_elsewhere, copy, save};
+use crate::model::address::SourceLink;
 use crate::model::format::{bytes, counted, position, short_digest};
 use crate::model::share::link;
-use crate::reactive::part;
+use crate::reactive::{When, part};
 use crate::store::Store;
 
-/// A button that makes a capsule of what is open.
+/// A button that copies a link to this place, and makes a capsule with the events if wanted.
 #[component]
 pub(super) fn SharePanel() -> impl IntoView {
     let store = expect_context::<Store>();
     let panel = NodeRef::<html::Details>::new();
     close_elsewhere(panel);
     let made = RwSignal::new(None::<Result<SharedCapsule, String>>);
+    let is_made = RwSignal::new(false);
     let is_copied = RwSignal::new(false);
-    let ask = move |_| {
+    let copy_place = move |_| {
         if panel.get_untracked().is_some_and(|panel| panel.open()) {
             made.set(None);
+            is_made.set(false);
             is_copied.set(false);
-            store.ask(Request::Capsule(store.shared_place()), move |reply| match reply {
-                Reply::Capsule(capsule) => made.set(Some(Ok(capsule))),
-                Reply::Impossible(reason) => made.set(Some(Err(reason))),
-                _ => {}
-            });
+            let page = location().href().unwrap_or_default();
+            let page = page.split('#').next().unwrap_or_default();
+            copy(&format!("{page}{}", store.address.get_untracked()), is_copied);
+        }
+    };
+    let pack = move |_| {
+        is_made.set(true);
+        store.ask(Request::Capsule(store.shared_place()), move |reply| match reply {
+            Reply::Capsule(capsule) => made.set(Some(Ok(capsule))),
+            Reply::Impossible(reason) => made.set(Some(Err(reason))),
+            _ => {}
+        });
+    };
+    let words = move || {
+        let is_kept =
+            store.address.with(|address| matches!(address.source, Some(SourceLink::File(_))));
+        match (is_copied.get(), is_kept) {
+            (false, _) => "",
+            (true, false) => "Copied. The link leads to exactly this place.",
+            (true, true) => {
+                "Copied. The link leads to exactly this place, in this browser: the file is only here."
+            }
         }
     };
     let content = move || match made.get() {
-        None => view! { <p class="hint" role="status">"Making it…"</p> }.into_any(),
+        None => view! { <p class="hint" role="status">"Making the capsule…"</p> }.into_any(),
         Some(Err(reason)) => {
             view! { <p role="status">{format!("No capsule: {reason}.")}</p> }.into_any()
         }
-        Some(Ok(capsule)) => ways(capsule, is_copied).into_any(),
+        Some(Ok(capsule)) => ways(capsule).into_any(),
     };
     view! {
-        <details class="menu menu-up" node_ref=panel on:toggle=ask>
-            <summary class="button" title="Hand on what is open as a capsule">
-                "share"
+        <details class="menu menu-right" node_ref=panel on:toggle=copy_place>
+            <summary class="button button-quiet" title="Copy a link to exactly this place">
+                {Icon::Link.draw()}
+                <span class="button-word">"Copy link"</span>
             </summary>
             <div class="menu-list" role="group" aria-label="Share">
-                <h2>"A capsule"</h2>
+                <p role="status">{Signal::derive(words)}</p>
+                <h2>"For someone without the events"</h2>
                 <p class="hint">
-                    "What is open with its definitions, marks, bookmarks, breakpoints and other futures. Whoever opens it is told whether they see the same. Opening it sends nothing."
+                    "A capsule has the events, the views, marks and bookmarks. Opening it checks that the views are the same, and sends nothing."
                 </p>
-                {part(content)}
+                <When is_true=is_made otherwise=move || view! {
+                    <button type="button" class="button" on:click=pack>"Make a capsule"</button>
+                }>
+                    {part(content)}
+                </When>
             </div>
         </details>
     }
 }
 
-fn ways(capsule: SharedCapsule, is_copied: RwSignal<bool>) -> impl IntoView + use<> {
+fn ways(capsule: SharedCapsule) -> impl IntoView + use<> {
+    let is_copied = RwSignal::new(false);
     let base = window().location().href().unwrap_or_default();
     let link = capsule.has_events.then(|| link(&base, &capsule.bytes)).flatten();
     let words = format!("{}, {}", capsule.name, bytes(capsule.bytes.len() as u64));
     let events = if capsule.has_events {
-        "Its events are in it."
+        "The events are included."
     } else {
-        "It has too many events to hold them: it opens where the browser keeps the file of that name."
+        "There are too many events to include. The capsule opens only in a browser that keeps the file of that name."
     };
     let no_link = link.is_none().then(|| {
-        view! { <p class="hint">"It is too long for a link: save the file."</p> }
+        view! { <p class="hint">"The capsule is too long for a link. Save it as a file."</p> }
     });
     let copied = link.map(|link| {
         view! {
             <button type="button" class="button" on:click=move |_| copy(&link, is_copied)>
-                "Copy the link"
+                "Copy a link with the events"
             </button>
         }
     });
@@ -85,16 +113,15 @@ fn ways(capsule: SharedCapsule, is_copied: RwSignal<bool>) -> impl IntoView + us
     }
 }
 
-/// Whether what was opened from a capsule is what it was made of.
+/// Shows if the views of an opened capsule are the same as where it was made.
 #[component]
 pub(super) fn CapsuleBar() -> impl IntoView {
     let store = expect_context::<Store>();
     let bar = move || {
         store.travel().capsule.get().map(|capsule| {
-            let (tone, glyph, word, more) = match capsule.verdict {
+            let (tone, word, more) = match capsule.verdict {
                 Verdict::Reproduced { digest, positions } => (
                     Tone::Ok,
-                    "✓",
                     format!("reproduced, hash {}…", short_digest(&digest)),
                     format!("{}: the views were the same at {}.", capsule.name, counted(positions, "position")),
                 ),
@@ -104,12 +131,12 @@ pub(super) fn CapsuleBar() -> impl IntoView {
                     } else {
                         format!("diverged between events {} and {}", position(after + 1), position(at))
                     };
-                    (Tone::Crit, "✕", place, format!("{}: {reason}.", capsule.name))
+                    (Tone::Crit, place, format!("{}: {reason}.", capsule.name))
                 }
             };
             view! {
                 <div class="what-if-bar">
-                    <Badge tone=Signal::stored(tone) glyph=Signal::stored(glyph) word=Signal::stored(word) />
+                    <Badge tone=Signal::stored(tone) word=Signal::stored(word) />
                     <span class="what-if-words">{more}</span>
                     <button type="button" class="button" on:click=move |_| store.travel().capsule.set(None)>
                         "Dismiss"

@@ -1,32 +1,62 @@
-//! The time bar, with what is open.
+//! The time bar, connected to the store.
 
-use everview_protocol::session::{Reply, Request};
+use everview_protocol::session::{
+    ClusterState, Condition, ConnectionState, EventDetail, Reply, Request, TermState,
+};
 use leptos::prelude::*;
 
 use super::futures::FuturePanel;
-use super::markers::MarkerPanel;
-use super::range::{RANGE, RangePanel};
-use super::share::SharePanel;
-use crate::component::time_bar::{TimeBar, TimeBarCalls};
+use super::markers::{MARKERS, MarkerPanel};
+use crate::component::badge::Tone;
+use crate::component::icon::Icon;
+use crate::component::time_bar::{Lines, TimeBar, TimeBarCalls, Whereabouts};
 use crate::dom::unfold_later;
 use crate::model::axis::AxisKind;
+use crate::model::format::{counted, duration, fork_name, gap, grouped};
 use crate::model::line::Line;
 use crate::model::marker::drawn;
+use crate::model::term::term_at;
 use crate::model::track::Density;
 use crate::reactive::{When, part, react};
 use crate::store::{Finding, Outcome, Store, Turn};
+use crate::zone::Zone;
 
-/// Into how many stretches the line of the time bar is cut.
+/// The number of stretches into which the line of the time bar is divided.
 const STRETCHES: u32 = 250;
 
-/// The time bar, with the density of what is open.
+/// The time bar, with the density of the open log.
 #[component]
 pub(super) fn Time() -> impl IntoView {
     let store = expect_context::<Store>();
     let line = Memo::new(move |_| store.line());
     let whole = Memo::new(move |_| line.with(Line::whole));
-    let densities = [density(store, line), density(store, whole)];
-    let axis = Memo::new(move |_| store.address.with(|address| address.axis));
+    let marked = Memo::new(move |_| store.markers());
+    let markers = Memo::new(move |_| marked.with(|marked| line.with(|line| drawn(marked, line))));
+    let of_cluster = move || store.simulated().cluster;
+    let faults = Memo::new(move |_| {
+        of_cluster().with(|cluster| {
+            cluster.iter().flat_map(|cluster| cluster.chaos.faults()).cloned().collect::<Vec<_>>()
+        })
+    });
+    let terms = Memo::new(move |_| {
+        of_cluster()
+            .with(|cluster| cluster.as_ref().map_or_else(Vec::new, |cluster| cluster.terms.clone()))
+    });
+    let pointed = RwSignal::new(None);
+    let zone = Zone::of_page();
+    let lines = Lines {
+        line: line.into(),
+        axis: Signal::derive(move || store.address.with(|address| address.axis)),
+        density: density(store, line),
+        whole: density(store, whole),
+        moments: store.travel().moments.into(),
+        markers: markers.into(),
+        range: Signal::derive(move || store.address.with(|address| address.marks.range())),
+        faults: faults.into(),
+        terms: terms.into(),
+        pointed,
+        preview: preview(store, pointed),
+    };
     let calls = TimeBarCalls {
         seek: Callback::new(move |position| {
             store.is_playing.set(false);
@@ -40,52 +70,118 @@ pub(super) fn Time() -> impl IntoView {
         follow_axis: Callback::new(move |kind| store.address.update(|address| address.axis = kind)),
         mark_range: Callback::new(move |range| {
             store.mark_range(range);
-            unfold_later(RANGE);
+            unfold_later(MARKERS);
         }),
-        mark: Callback::new(move |mark| store.mark(mark)),
     };
-    let marked = Memo::new(move |_| store.markers());
-    let markers = Memo::new(move |_| marked.with(|marked| line.with(|line| drawn(marked, line))));
-    let faults = Memo::new(move |_| {
-        store.simulated().cluster.with(|cluster| {
-            cluster.iter().flat_map(|cluster| cluster.chaos.faults()).cloned().collect::<Vec<_>>()
-        })
-    });
-    let terms = Memo::new(move |_| {
-        store
-            .simulated()
-            .cluster
-            .with(|cluster| cluster.as_ref().map_or_else(Vec::new, |cluster| cluster.terms.clone()))
-    });
     view! {
         <TimeBar
             session=store.session
             playhead=store.playhead
-            marks=Signal::derive(move || store.address.with(|address| address.marks))
-            line
-            markers
-            faults
-            terms
+            whereabouts=Memo::new(move |_| whereabouts(store, terms, zone))
             is_playing=store.is_playing
             pace=store.travel().pace
-            densities
-            axis
-            range_panel=view! { <RangePanel /> }.into_any()
+            lines
             calls
         >
-            <Search />
-            <MarkerPanel />
             <FuturePanel />
-            <SharePanel />
+            <MarkerPanel />
         </TimeBar>
     }
 }
 
-/// How dense the events are on a line. While that moves, what is known of them stays where it lies.
+/// Returns the event at the position under the pointer, in words.
+fn preview(store: Store, pointed: RwSignal<Option<u64>>) -> Signal<Option<String>> {
+    let zone = Zone::of_page();
+    let known = RwSignal::new(None::<EventDetail>);
+    let turn = StoredValue::new(Turn::Free);
+    let want = move || {
+        let position = pointed.get_untracked().unwrap_or_default();
+        let answer = move |reply| {
+            if let Reply::Event(event) = reply {
+                known.try_set(event);
+            }
+        };
+        (Request::Event { position }, answer)
+    };
+    react(move || {
+        if pointed.get().is_some() {
+            store.ask_in_turn(turn, want);
+        }
+    });
+    Signal::derive(move || {
+        let position = pointed.get()?;
+        known.with(|event| {
+            let row = &event.as_ref()?.row;
+            let date = row.time_ms.map(|time| zone.date(time));
+            let date = date.map(|date| format!("{}, {} · ", date.long(), date.clock));
+            let date = date.unwrap_or_default();
+            (row.position == position)
+                .then(|| format!("{date}{} · event {}", row.event_type, grouped(position)))
+        })
+    })
+}
+
+/// Returns what the playhead stands at: an event, the present, or something that is wrong there.
+fn whereabouts(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Whereabouts {
+    let at = store.playhead.get();
+    let (head, is_live) = (store.head(), store.is_following() && store.goes_on());
+    let fork = store.fork();
+    let age = || {
+        let late = |connection: &ConnectionState| {
+            let age = duration(1_000 * connection.silent_s);
+            match connection.condition {
+                Condition::Live | Condition::Reconnecting if !connection.is_complete => {
+                    Some("Catching up".to_owned())
+                }
+                Condition::Live => None,
+                Condition::Silent | Condition::Reconnecting => Some(format!("{age} old")),
+                Condition::Stopped => Some("Stopped".to_owned()),
+            }
+        };
+        let stale = |cluster: &ClusterState| {
+            cluster.stale_ms.map(|stale| format!("{} old", duration(stale)))
+        };
+        let connection = store.connection().with(|connection| connection.as_ref().and_then(late));
+        connection
+            .or_else(|| store.simulated().cluster.with(|now| now.as_ref().and_then(stale)))
+            .filter(|_| is_live)
+    };
+    let is_led = || terms.with(|terms| term_at(terms, at).is_none_or(|term| term.leader.is_some()));
+    let event =
+        || store.session.with(|open| open.as_ref().and_then(|open| open.event_type.clone()));
+    let (tone, words) = if let Some(fork) = fork {
+        (None, format!("What if {}", fork_name(Some(fork.number))))
+    } else if let Some(age) = age() {
+        (Some(Tone::Warn), age)
+    } else if !is_led() {
+        (Some(Tone::Crit), "Nobody leads".to_owned())
+    } else if is_live {
+        (None, "Live".to_owned())
+    } else if at == head && 0 < head {
+        (None, "The last event".to_owned())
+    } else {
+        (None, event().unwrap_or_else(|| "Before the first event".to_owned()))
+    };
+    let is_gap = store.address.with(|address| address.axis == AxisKind::Gap);
+    let (time, since) = store.session.with(|open| {
+        let open = open.as_ref();
+        (open.and_then(|open| open.time_ms), open.and_then(|open| open.gap_ms).map(gap))
+    });
+    let more = match (&since, at == head) {
+        (Some(since), _) if is_gap => since.clone(),
+        (_, true) => counted(head, "event"),
+        (_, false) => format!("event {} of {}", grouped(at), grouped(head)),
+    };
+    let exact = [time.map(|time| zone.moment(time)), since.map(|since| format!("({since})"))];
+    let exact = exact.into_iter().flatten().collect::<Vec<_>>().join(" ");
+    Whereabouts { tone, words, more, exact }
+}
+
+/// Returns the density of the events on a line. While it moves, known densities move along.
 fn density(store: Store, line: Memo<Line>) -> Signal<Density> {
     let known = RwSignal::new(Density::default());
     let history = store.history();
-    // A line looks the same until what lies on it has changed by one of the stretches.
+    // The density is loaded again only when a stretch or more of what the line shows has changed.
     let coarse = Memo::new(move |_| {
         let (from, to) = line.with(|line| line.shown().rounded());
         let stretch = ((to - from) / u64::from(STRETCHES)).max(1);
@@ -115,9 +211,9 @@ fn density(store: Store, line: Memo<Line>) -> Signal<Density> {
     })
 }
 
-/// A search through positions that is under way, or what the last one came to.
+/// The search for a position that is under way, or the result of the last one.
 #[component]
-fn Search() -> impl IntoView {
+pub(super) fn PositionSearch() -> impl IntoView {
     let store = expect_context::<Store>();
     let is_finding = move || store.travel().finding.with(Option::is_some);
     let progress =
@@ -133,7 +229,7 @@ fn Search() -> impl IntoView {
     let words = move || progress().or_else(outcome);
     let has_ended = move || !is_finding() && store.travel().outcome.with(Option::is_some);
     view! {
-        <div class:time-bar-says=move || is_finding() || has_ended()>
+        <div class="said" class:said-now=move || is_finding() || has_ended()>
             <span role="status" id="time-said">{part(words)}</span>
             <When is_true=is_finding>
                 <button type="button" class="button" on:click=move |_| store.stop_finding()>
@@ -142,7 +238,7 @@ fn Search() -> impl IntoView {
             </When>
             <When is_true=has_ended>
                 <button type="button" class="icon" aria-label="Dismiss" on:click=move |_| store.travel().outcome.set(None)>
-                    "✕"
+                    {Icon::Close.draw()}
                 </button>
             </When>
         </div>

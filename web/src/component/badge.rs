@@ -1,16 +1,18 @@
-//! A state, as a glyph on a colour and a word: never by colour alone.
+//! A badge that shows a state by a shape, a fill and a word, never by colour alone.
 
 use everview_protocol::session::RegionsState;
 use leptos::prelude::*;
 
-/// What a state means to the person who sees it.
+use crate::reactive::part;
+
+/// The meaning of a state to the user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Tone {
     /// Healthy, committed.
     Ok,
-    /// Leads, is chosen, looks at the past.
+    /// Leads, is chosen.
     Info,
-    /// Lags, is suspected.
+    /// Lags, is suspected, waits.
     Warn,
     /// Is down, has failed.
     Crit,
@@ -19,7 +21,7 @@ pub(crate) enum Tone {
 }
 
 impl Tone {
-    /// Of regions that all are to take writes.
+    /// Returns the tone for regions, all of which should take writes.
     pub(crate) fn of_regions(regions: &RegionsState) -> Self {
         match regions.accepting() {
             0 => Self::Crit,
@@ -28,7 +30,8 @@ impl Tone {
         }
     }
 
-    fn class(self) -> &'static str {
+    /// Returns the classes of an element with its shape.
+    pub(crate) const fn class(self) -> &'static str {
         match self {
             Self::Ok => "badge badge-ok",
             Self::Info => "badge badge-info",
@@ -38,34 +41,43 @@ impl Tone {
         }
     }
 
-    fn glyph(self) -> &'static str {
-        match self {
-            Self::Ok => "●",
-            Self::Info => "★",
-            Self::Warn => "▲",
-            Self::Crit => "✕",
-            Self::Idle => "○",
+    /// Draws the shape of its own: a disc, a star, a triangle, an octagon or a ring.
+    pub(crate) fn sign(self) -> AnyView {
+        let shape = match self {
+            Self::Ok => "M8 1a7 7 0 1 0 0 14A7 7 0 1 0 8 1z",
+            Self::Info => "M8 1l2 4.7 5 .4-3.8 3.3 1.2 5L8 11.7l-4.4 2.7 1.2-5L1 6.1l5-.4z",
+            Self::Warn => "M8 1.2L15.3 14.4H.7z",
+            Self::Crit => "M5 1h6l4 4v6l-4 4H5l-4-4V5z",
+            Self::Idle => "M8 2.5a5.5 5.5 0 1 0 0 11 5.5 5.5 0 1 0 0-11z",
+        };
+        let line = match self {
+            Self::Ok => "M5 8.3l2.1 2.1L11 6.2",
+            Self::Warn => "M8 6v3.6M8 12v.1",
+            Self::Crit => "M5.8 5.8l4.4 4.4M10.2 5.8l-4.4 4.4",
+            Self::Info | Self::Idle => "",
+        };
+        view! {
+            <svg class="badge-sign" viewBox="0 0 16 16" aria-hidden="true">
+                <path class="badge-ring" d=shape />
+                <path class="badge-line" d=line />
+            </svg>
         }
+        .into_any()
     }
 }
 
-/// A glyph and a word.
+/// A shape and a word.
 #[component]
 pub(crate) fn Badge(
-    /// What it means.
+    /// The tone, which decides the shape and its colour.
     #[prop(into)]
     tone: Signal<Tone>,
-    /// The glyph, where the tone's own does not say it.
-    #[prop(into, optional)]
-    glyph: Option<Signal<&'static str>>,
-    /// The word.
-    #[prop(into)]
-    word: Signal<String>,
+    #[prop(into)] word: Signal<String>,
 ) -> impl IntoView {
-    let mark = move || glyph.map_or_else(|| tone.get().glyph(), |glyph| glyph.get());
+    let shown = Memo::new(move |_| tone.get());
     view! {
-        <span class=move || tone.get().class()>
-            <span class="badge-glyph" aria-hidden="true">{Signal::derive(mark)}</span>
+        <span class=move || shown.get().class()>
+            {part(move || shown.get().sign())}
             <span class="badge-word">{word}</span>
         </span>
     }

@@ -1,28 +1,29 @@
-//! The worker is gone: said plainly, with a way on.
+//! Tells the user that the worker has stopped, and offers a reload.
 
 use leptos::prelude::*;
+
+use crate::component::badge::{Badge, Tone};
 
 /// A card in the place of the page.
 #[component]
 pub(crate) fn Crash(
-    /// Why.
+    /// The error of the worker.
     #[prop(into)]
     message: Signal<String>,
 ) -> impl IntoView {
     let reload = move |_| {
-        // Fails only where reloading is forbidden, and then the button does nothing.
+        // This fails only where reloading is forbidden. The button does nothing then.
         let _ = location().reload();
     };
     view! {
         <section class="crash" role="alert">
             <h1>
-                <span class="badge badge-crit">
-                    <span class="badge-glyph" aria-hidden="true">"✕"</span>
-                    <span class="badge-word">"stopped"</span>
-                </span>
-                " The engine has stopped"
+                <Badge
+                    tone=Signal::stored(Tone::Crit)
+                    word=Signal::stored("The engine has stopped".to_owned())
+                />
             </h1>
-            <p>"It runs in the background and goes no further. What is on this page is the last thing it said."</p>
+            <p>"It runs in the background and cannot go on. This page shows its last state."</p>
             <pre class="crash-message">{message}</pre>
             <button type="button" class="button button-strong" on:click=reload>
                 "Reload at this place"

@@ -1,29 +1,26 @@
-//! A window over the page that keeps the focus until it is closed.
+//! A modal dialog.
 
 use leptos::html;
 use leptos::prelude::*;
 
+use crate::component::icon::Icon;
 use crate::reactive::{When, react};
 
-/// The browser's own dialog: it traps the focus, closes on Escape and gives the focus back.
+/// The browser's own dialog: it keeps the focus inside, closes on Escape and returns the focus.
 #[component]
 pub(crate) fn Dialog(
-    /// What it is for.
     title: &'static str,
-    /// Whether it is open.
-    #[prop(into)]
-    is_open: Signal<bool>,
-    /// Called when it is closed by whoever sees it.
+    #[prop(into)] is_open: Signal<bool>,
+    /// Called when the user closes it.
     #[prop(into)]
     on_close: Callback<()>,
-    /// What it holds.
     children: ChildrenFn,
 ) -> impl IntoView {
     let dialog = NodeRef::<html::Dialog>::new();
     react(move || {
         let Some(dialog) = dialog.get() else { return };
         if is_open.get() && !dialog.open() {
-            // Fails only for a dialog that is open already or not in the document.
+            // This fails only for a dialog that is open already or not in the document.
             let _ = dialog.show_modal();
         } else if !is_open.get() && dialog.open() {
             dialog.close();
@@ -39,7 +36,7 @@ pub(crate) fn Dialog(
             <header class="dialog-head">
                 <h2>{title}</h2>
                 <button type="button" class="icon" aria-label="Close" on:click=move |_| on_close.run(())>
-                    "✕"
+                    {Icon::Close.draw()}
                 </button>
             </header>
             <When is_true=move || is_open.get()>{children()}</When>

@@ -1,8 +1,9 @@
-//! One event, beside the page.
+//! The drawer of an event, beside the page.
 
 use everview_protocol::session::{EventDetail, WhatIf};
 use leptos::prelude::*;
 
+use crate::component::icon::Icon;
 use crate::component::json_tree::JsonTree;
 use crate::component::what_if::WhatIfForms;
 use crate::model::format::{bytes, gap, grouped, position};
@@ -10,32 +11,29 @@ use crate::model::tree::indented;
 use crate::reactive::{When, part};
 use crate::zone::Zone;
 
-/// What the drawer can be asked for.
+/// The actions of the drawer.
 #[derive(Clone, Copy)]
 pub(crate) struct DrawerCalls {
-    /// Close it.
+    /// Closes the drawer.
     pub(crate) close: Callback<()>,
-    /// Move the playhead to this position.
+    /// Moves the playhead to a position.
     pub(crate) seek: Callback<u64>,
-    /// Show the event at this position instead.
+    /// Shows the event at a position.
     pub(crate) open: Callback<u64>,
-    /// Make another future of it.
+    /// Makes a fork at the event.
     pub(crate) what_if: Callback<WhatIf>,
 }
 
-/// An event's data as a tree, its envelope, and its raw text.
+/// The data of an event as a tree, its envelope, and its raw text.
 #[component]
 pub(crate) fn Drawer(
-    /// The event.
-    #[prop(into)]
-    event: Signal<EventDetail>,
-    /// The address of the list of its stream.
+    #[prop(into)] event: Signal<EventDetail>,
+    /// The address of the events of its stream.
     #[prop(into)]
     stream_link: Signal<String>,
-    /// The last position.
+    /// The last position of the log.
     #[prop(into)]
     head: Signal<u64>,
-    /// What happens.
     calls: DrawerCalls,
 ) -> impl IntoView {
     let is_raw = RwSignal::new(false);
@@ -60,22 +58,22 @@ pub(crate) fn Drawer(
         <aside class="drawer" id="drawer" tabindex="-1" aria-label="Event">
             <header class="drawer-head">
                 <h2>
-                    <span class="drawer-position">{Signal::derive(move || position(at()))}</span>
+                    <span class="drawer-about">{Signal::derive(move || position(at()))}</span>
                     " "
                     {Signal::derive(move || event.with(|event| event.row.event_type.clone()))}
                 </h2>
                 <button type="button" class="icon" aria-label="Close" title="Close (Esc)" on:click=move |_| calls.close.run(())>
-                    "✕"
+                    {Icon::Close.draw()}
                 </button>
             </header>
             <div class="drawer-moves">
                 <button type="button" class="button" disabled=move || at() <= 1 on:click=move |_| calls.open.run(at() - 1)>
-                    "◀ before"
+                    "Event before"
                 </button>
                 <button type="button" class="button" disabled=move || head.get() <= at() on:click=move |_| calls.open.run(at() + 1)>
-                    "after ▶"
+                    "Event after"
                 </button>
-                <button type="button" class="button button-strong" on:click=move |_| calls.seek.run(at())>
+                <button type="button" class="button" on:click=move |_| calls.seek.run(at())>
                     "Go to this moment"
                 </button>
             </div>

@@ -1,4 +1,4 @@
-//! A table of any length, of which only the rows on the screen exist.
+//! A table of any length, of which only the visible rows are in the document.
 
 mod head;
 mod row;
@@ -16,105 +16,106 @@ use scroll::Scroll;
 use crate::dom::show_later;
 use crate::reactive::react;
 
-/// The height of the row of titles, in pixels, as in the style sheet.
-const HEAD_PX: f64 = 32.0;
+/// The height of the row of titles in pixels, as in the style sheet.
+const HEAD_PX: f64 = 30.0;
 
-/// A column.
+/// A column of a grid.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct GridColumn {
-    /// What stands above it.
     pub(crate) title: String,
     /// Its width in characters.
     pub(crate) width_ch: usize,
-    /// Whether it holds numbers, which stand at the right.
+    /// True if it holds numbers, which are aligned to the right.
     pub(crate) is_number: bool,
-    /// Whether a press on the title sorts by it, and how it is sorted now.
+    /// The way the rows are sorted by it.
     pub(crate) sorting: Sorting,
 }
 
-/// How a column is sorted.
+/// The way the rows are sorted by a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Sorting {
-    /// It cannot be.
+    /// They cannot be sorted by it.
     Never,
-    /// It could be.
+    /// They can be, but are not.
     Unsorted,
-    /// The least first.
+    /// The least value comes first.
     Ascending,
-    /// The greatest first.
+    /// The greatest value comes first.
     Descending,
 }
 
-/// Some rows, of which the first is that many rows from the top.
+/// The loaded rows of a grid.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct GridRows {
-    /// The first row's place, from 0.
+    /// The index of the first one in the grid, from 0.
     pub(crate) first: u64,
-    /// The rows.
     pub(crate) rows: Vec<GridRow>,
 }
 
-/// A row.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// A row of a grid.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct GridRow {
-    /// A text for each column.
+    /// The text of each column.
     pub(crate) cells: Vec<String>,
-    /// How it stands to the playhead.
+    /// Its position relative to the playhead.
     pub(crate) mark: RowMark,
+    /// The cells that the last event changed, by their columns, with the amounts.
+    pub(crate) changes: Vec<(usize, String)>,
+    /// A cell with a bar beside its number, and the length of the bar in percent.
+    pub(crate) length: Option<(usize, u32)>,
 }
 
-/// How a row stands to the playhead.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// The position of a row relative to the playhead.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum RowMark {
-    /// Before it, or it does not matter.
+    /// Before the playhead, or in a list without one.
+    #[default]
     Plain,
-    /// At it.
+    /// At the playhead.
     Playhead,
-    /// After it: not yet happened.
+    /// After the playhead.
     Later,
 }
 
-/// A cell that is chosen, where cells can be, by its row's place and its column's.
+/// The chosen cell of a grid, by the indices of its row and column.
 #[derive(Clone, Copy)]
 pub(crate) struct Cursor {
-    /// Where it is, if its row is known.
+    /// The chosen cell, if its row is known.
     pub(crate) at: Signal<Option<(u64, usize)>>,
-    /// Called when it shall be elsewhere.
+    /// Called with the cell that the user chooses.
     pub(crate) choose: Callback<(u64, usize)>,
-    /// Called when more shall be told of it.
+    /// Called when the user opens the chosen cell.
     pub(crate) open: Callback<()>,
 }
 
 /// A table that scrolls.
 #[component]
 pub(crate) fn Grid(
-    /// What it lists.
+    /// The accessible name of the table.
     label: &'static str,
-    /// Its columns.
-    #[prop(into)]
-    columns: Signal<Vec<GridColumn>>,
-    /// How many rows there are in all.
+    #[prop(into)] columns: Signal<Vec<GridColumn>>,
+    /// The number of rows, loaded or not.
     #[prop(into)]
     count: Signal<u64>,
-    /// The rows that are known; the others show as not yet loaded.
+    /// The loaded rows; the others show a placeholder.
     #[prop(into)]
     rows: Signal<GridRows>,
-    /// Called with the first row on the screen and the number of them, when they change.
+    /// Called with the first visible row and the number of them, when they change.
     #[prop(into)]
     on_window: Callback<(u64, u64)>,
-    /// Called with a row's place when it is opened.
+    /// Called with the index of a row that the user opens.
     #[prop(into, optional)]
     on_open: Option<Callback<u64>>,
-    /// The cell that is chosen, where cells can be.
+    /// The chosen cell, if single cells can be chosen.
     #[prop(optional)]
     cursor: Option<Cursor>,
-    /// Called with a column's place when its title is pressed.
+    /// Called with the index of a column whose title is pressed.
     #[prop(into, optional)]
     on_sort: Option<Callback<usize>>,
-    /// A row that shall come on to the screen, whenever it is set.
+    /// A row to scroll into view, whenever it is set.
     #[prop(optional)]
     reveal: Option<Signal<Option<u64>>>,
-    /// Whether the last row stays in sight while rows are added, if it is in sight.
+    /// True if a visible last row stays visible while rows are added.
     #[prop(into, default = false.into())]
     is_tailing: Signal<bool>,
 ) -> impl IntoView {
@@ -201,7 +202,7 @@ pub(crate) fn Grid(
     }
 }
 
-/// Where a key takes the chosen cell within its row.
+/// Returns the column to which a key moves the chosen cell.
 fn beside(key: &str, column: usize, last: usize) -> Option<usize> {
     match key {
         "ArrowRight" => Some((column + 1).min(last)),
@@ -210,7 +211,7 @@ fn beside(key: &str, column: usize, last: usize) -> Option<usize> {
     }
 }
 
-/// Where a key takes the chosen row; beyond the last one means the last one.
+/// Returns the row to which a key moves the choice. Beyond the last row means the last one.
 fn moved(key: &str, chosen: Option<u64>, scroll: Scroll) -> Option<u64> {
     let first = scroll.first.get_untracked();
     let at = chosen.unwrap_or(first);
@@ -226,7 +227,7 @@ fn moved(key: &str, chosen: Option<u64>, scroll: Scroll) -> Option<u64> {
     })
 }
 
-/// The size of what scrolls: as high as the scroll bar travels, as wide as the columns.
+/// Returns the size of the scrolled content: the travel of the scroll bar, and all columns.
 fn content_style(scroll: Scroll, columns: Signal<Vec<GridColumn>>) -> Signal<String> {
     Signal::derive(move || {
         let width = columns.with(|columns| columns.iter().map(GridColumn::width).sum::<usize>());
@@ -241,7 +242,7 @@ impl GridColumn {
     }
 }
 
-/// Whether an element is a grid, which moves by its own arrows.
+/// Returns true if an element is a grid, which handles the arrow keys itself.
 pub(crate) fn is_grid(element: &web_sys::Element) -> bool {
     element.dyn_ref::<HtmlElement>().is_some_and(|element| element.class_list().contains("grid"))
 }

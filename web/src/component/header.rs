@@ -1,50 +1,78 @@
-//! What is open, in which mode, and who leads: always in sight.
+//! The header: the source of the events, the pages, and what helps on every page.
 
-use everview_protocol::session::{ClusterState, Leadership, SessionState, Source};
+use everview_protocol::session::{SessionState, Source};
 use leptos::prelude::*;
 
-use crate::component::badge::{Badge, Tone};
-use crate::model::format::{duration, fork_name, grouped};
-use crate::model::regions::accepting;
-use crate::reactive::part;
+use crate::component::icon::Icon;
+use crate::model::address::{Address, Page, Section};
+use crate::model::format::host;
+use crate::store::FIRST_SEED;
 use crate::theme::Theme;
 
-/// The top line of the page.
+/// The actions of the header.
+#[derive(Clone, Copy)]
+pub(crate) struct HeaderCalls {
+    /// Opens something else.
+    pub(crate) open: Callback<()>,
+    /// Looks for a page, a view or an event.
+    pub(crate) find: Callback<()>,
+    /// Shows the help for the keys.
+    pub(crate) help: Callback<()>,
+}
+
 #[component]
 pub(crate) fn Header(
-    /// What is open.
+    /// The open session.
     #[prop(into)]
     session: Signal<Option<SessionState>>,
-    /// The simulated cluster, while it is the source.
+    /// The current address.
     #[prop(into)]
-    cluster: Signal<Option<ClusterState>>,
-    /// The playhead.
-    #[prop(into)]
-    playhead: Signal<u64>,
-    /// Called when something shall be opened.
-    #[prop(into)]
-    on_open: Callback<()>,
-    /// Called when the keys shall be shown.
-    #[prop(into)]
-    on_help: Callback<()>,
+    address: Signal<Address>,
+    calls: HeaderCalls,
+    /// The button that copies a link.
+    children: Children,
 ) -> impl IntoView {
-    let source = move || session.with(|session| session.as_ref().map(source_name));
+    let source = move || {
+        session
+            .with(|session| session.as_ref().map_or_else(|| "…".into(), |open| name(&open.source)))
+    };
     let theme = Theme::load();
+    let link = move |page: Page| {
+        Signal::derive(move || address.with(|address| address.on(page.clone()).to_string()))
+    };
     view! {
         <header class="header">
-            <span class="header-name">"Everview"</span>
+            <a class="brand" href=link(Page::Overview) aria-label="Everview, overview">
+                <svg class="brand-sign" viewBox="0 0 24 20" aria-hidden="true">
+                    <path d="M1 8h2v6H1zM5 5h2v9H5zM9 9h2v5H9zM17 7h2v7h-2zM21 10h2v4h-2z" />
+                    <path class="brand-here" d="M13 0h2v20h-2z" />
+                </svg>
+                <span class="brand-name">"Everview"</span>
+            </a>
             <button
                 type="button"
-                class="header-source button"
+                class="source"
                 title="Open a file, an address or the simulation"
-                on:click=move |_| on_open.run(())
+                on:click=move |_| calls.open.run(())
             >
-                <span class="header-source-name">{Signal::derive(move || source().unwrap_or_else(|| "…".into()))}</span>
-                <span class="header-source-open">"Open…"</span>
+                <span class="source-name">{Signal::derive(source)}</span>
+                {Icon::Down.draw()}
             </button>
-            <Mode session cluster playhead />
-            <Leader cluster />
+            <Pages address />
             <span class="header-space"></span>
+            <button
+                type="button"
+                class="button button-quiet"
+                title="Find a page, a view or an event (Ctrl + K)"
+                on:click=move |_| calls.find.run(())
+            >
+                {Icon::Find.draw()}
+                <span class="button-word">"Find"</span>
+            </button>
+            {children()}
+            <a class="icon header-help" aria-label="Settings" title="Settings" href=link(Page::Settings)>
+                {Icon::Settings.draw()}
+            </a>
             <button
                 type="button"
                 class="icon"
@@ -52,14 +80,14 @@ pub(crate) fn Header(
                 title=Signal::derive(move || format!("Colours: {}", theme.name()))
                 on:click=move |_| theme.turn()
             >
-                {Signal::derive(move || theme.glyph())}
+                {Icon::Theme.draw()}
             </button>
             <button
                 type="button"
                 class="icon header-help"
                 aria-label="Keys"
                 title="Keys (?)"
-                on:click=move |_| on_help.run(())
+                on:click=move |_| calls.help.run(())
             >
                 "?"
             </button>
@@ -67,86 +95,68 @@ pub(crate) fn Header(
     }
 }
 
-/// Whether the page shows now or then.
+/// Links to the pages, which keep the rest of the address. A narrow screen shows them as a list
+/// under the name of the current one.
 #[component]
-fn Mode(
-    /// What is open.
-    session: Signal<Option<SessionState>>,
-    /// The simulated cluster, while it is the source.
-    cluster: Signal<Option<ClusterState>>,
-    /// The playhead.
-    playhead: Signal<u64>,
-) -> impl IntoView {
-    let is_open = Memo::new(move |_| session.with(Option::is_some));
-    let is_live = Memo::new(move |_| {
-        session.with(|session| {
-            session
-                .as_ref()
-                .is_some_and(|session| session.is_following && session.source.is_simulated())
-        })
-    });
-    let behind = move || {
-        session
-            .with(|session| session.as_ref().map_or(0, |session| session.head))
-            .saturating_sub(playhead.get())
-    };
-    let stale = move || {
-        cluster
-            .with(|cluster| cluster.as_ref().and_then(|cluster| cluster.stale_ms))
-            .filter(|_| is_live.get())
-    };
-    let fork = move || session.with(|session| session.as_ref().and_then(|open| open.fork));
-    let look = Memo::new(move |_| match (is_live.get(), stale(), behind()) {
-        _ if fork().is_some() => (Tone::Warn, "⋔", format!("WHAT-IF {}", fork_name(fork()))),
-        (true, Some(stale), _) => (Tone::Warn, "▲", format!("STALE for {}", duration(stale))),
-        (true, None, _) => (Tone::Ok, "●", "LIVE".to_owned()),
-        (false, _, 0) => (Tone::Info, "◀", "REPLAY, at the end".to_owned()),
-        (false, _, behind) => (Tone::Info, "◀", format!("REPLAY −{}", grouped(behind))),
-    });
-    let tone = Signal::derive(move || look.with(|look| look.0));
-    let glyph = Signal::derive(move || look.with(|look| look.1));
-    let word = Signal::derive(move || look.with(|look| look.2.clone()));
-    view! {
-        <span class="header-mode">
-            {move || is_open.get().then(|| view! { <Badge tone glyph word /> })}
-        </span>
-    }
-}
-
-/// Who leads the cluster, in which epoch and for how long, or that all regions take writes.
-#[component]
-fn Leader(
-    /// The simulated cluster, while it is the source.
-    cluster: Signal<Option<ClusterState>>,
-) -> impl IntoView {
-    let shown = Memo::new(move |_| cluster.with(|cluster| cluster.as_ref().map(led)));
-    view! {
-        <span class="header-leader">
-            {part(move || shown.get().map(|(tone, word)| {
-                view! { <Badge tone=Signal::stored(tone) word=Signal::stored(word) /> }
-            }))}
-        </span>
-    }
-}
-
-fn led(cluster: &ClusterState) -> (Tone, String) {
-    match (cluster.leadership(), cluster.held_ms) {
-        (Leadership::Leader(leader), Some(held)) => {
-            let held = duration(held);
-            (Tone::Info, format!("{leader} leads, epoch {}, for {held}", cluster.epoch))
+fn Pages(address: Signal<Address>) -> impl IntoView {
+    let is_open = RwSignal::new(false);
+    let current = Memo::new(move |_| address.with(|address| area(&address.page)));
+    let link = move |(word, page): (&'static str, Page)| {
+        let href = move || address.with(|address| address.on(page.clone()).to_string());
+        view! {
+            <a
+                class="pages-link"
+                href=Signal::derive(href)
+                aria-current=Signal::derive(move || (current.get() == word).then_some("page"))
+                on:click=move |_| is_open.set(false)
+            >
+                {word}
+            </a>
         }
-        (Leadership::Leader(leader), None) => {
-            (Tone::Info, format!("{leader} leads, epoch {}", cluster.epoch))
-        }
-        (Leadership::Nobody, _) => (Tone::Crit, "no leader".to_owned()),
-        (Leadership::Regions(regions), _) => (Tone::of_regions(regions), accepting(regions)),
+    };
+    view! {
+        <button
+            type="button"
+            class="pages-button"
+            aria-expanded=Signal::derive(move || is_open.get().to_string())
+            on:click=move |_| is_open.update(|is_open| *is_open = !*is_open)
+        >
+            {current}
+            {Icon::Down.draw()}
+        </button>
+        <nav class="pages" class:pages-open=is_open aria-label="Pages">
+            {AREAS.map(link).collect_view()}
+        </nav>
     }
 }
 
-fn source_name(session: &SessionState) -> String {
-    match &session.source {
-        Source::Simulation { seed } => format!("SIM seed {seed}"),
-        Source::Scenario { text } => format!("SIM {}", Source::title(text)),
-        Source::File { name, .. } => format!("FILE {name}"),
+const AREAS: [(&str, Page); 5] = [
+    ("Overview", Page::Overview),
+    ("Events", Page::Streams),
+    ("Views", Page::Views),
+    ("Cluster", Page::Cluster(Section::Map)),
+    ("Faults", Page::Chaos),
+];
+
+/// Returns the name of the area to which a page belongs.
+const fn area(page: &Page) -> &'static str {
+    match page {
+        Page::Overview => "Overview",
+        Page::Streams | Page::Commands => "Events",
+        Page::Views | Page::View(_) | Page::Definitions | Page::Build => "Views",
+        Page::Cluster(_) => "Cluster",
+        Page::Chaos => "Faults",
+        Page::Settings => "Settings",
+    }
+}
+
+/// Returns the name of a source.
+pub(crate) fn name(source: &Source) -> String {
+    match source {
+        Source::Simulation { seed: FIRST_SEED } => "A made-up shop".to_owned(),
+        Source::Simulation { seed } => format!("A made-up shop, seed {seed}"),
+        Source::Scenario { text } => Source::title(text).to_owned(),
+        Source::Server { url } => host(url).to_owned(),
+        Source::File { name, .. } => name.clone(),
     }
 }

@@ -1,16 +1,13 @@
-//! What the keys do.
+//! The help for the keys.
 
 use leptos::prelude::*;
 
 use crate::component::dialog::Dialog;
 use crate::model::key::KEYS;
 
-/// The sheet of keys.
+/// A table of all keys.
 #[component]
-pub(crate) fn Help(
-    /// Whether it is open.
-    is_open: RwSignal<bool>,
-) -> impl IntoView {
+pub(crate) fn Help(is_open: RwSignal<bool>) -> impl IntoView {
     let rows = || {
         KEYS.iter()
             .filter(|(key, ..)| *key != "F")

@@ -1,4 +1,4 @@
-//! What became of a row.
+//! The history of a row.
 
 use everview_protocol::session::{HistoryPage, RowChange, Version, VersionCell};
 use leptos::prelude::*;
@@ -9,18 +9,18 @@ use crate::zone::Zone;
 
 /// The versions of a row, the latest first.
 #[component]
-pub(crate) fn History(
-    /// What is known.
+pub(crate) fn RowHistory(
+    /// The loaded versions.
     known: RwSignal<Option<HistoryPage>>,
-    /// Whether more is being looked for.
+    /// True while more is loaded.
     is_asked: RwSignal<bool>,
-    /// Called when earlier changes shall be looked for.
+    /// Called to look for earlier changes.
     #[prop(into)]
     on_further: Callback<()>,
-    /// Called when that shall end.
+    /// Called to stop looking.
     #[prop(into)]
     on_stop: Callback<()>,
-    /// Called with a position to go to.
+    /// Called with a position to which the playhead shall move.
     on_seek: Callback<u64>,
 ) -> impl IntoView {
     let words = move || {
@@ -47,7 +47,7 @@ pub(crate) fn History(
     let has_more = move || known.with(|page| page.as_ref().is_some_and(|page| page.next.is_some()));
     view! {
         <p class="hint" role="status" id="history-words">{part(words)}</p>
-        <div class="drawer-body" tabindex="0" role="region" aria-label="What became of the row">
+        <div class="drawer-body" tabindex="0" role="region" aria-label="History of the row">
             <ol class="steps" id="history-versions">{part(versions)}</ol>
             <When is_true=move || has_more() && !is_asked.get()>
                 <button type="button" class="button" on:click=move |_| on_further.run(())>"Look further back"</button>

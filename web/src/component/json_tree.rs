@@ -1,17 +1,13 @@
-//! JSON that opens branch by branch. Whatever the event says is only ever text.
+//! A collapsible tree of JSON, in which all content is shown as plain text.
 
 use leptos::prelude::*;
 
 use crate::model::tree::{MEMBERS_AT_ONCE, Node, members, node};
 use crate::reactive::{When, part};
 
-/// A JSON text as a tree; its first level is open.
+/// A JSON text as a tree whose first level is open.
 #[component]
-pub(crate) fn JsonTree(
-    /// The text.
-    #[prop(into)]
-    text: Signal<String>,
-) -> impl IntoView {
+pub(crate) fn JsonTree(#[prop(into)] text: Signal<String>) -> impl IntoView {
     part(move || tree(&text.read()))
 }
 
@@ -24,7 +20,7 @@ fn tree(text: &str) -> AnyView {
     }
 }
 
-/// The members of a branch, and a button for those that are too many at once.
+/// Shows the members of a branch, and a button for the rest if there are too many.
 fn branch(text: &str, skipped: usize) -> AnyView {
     let all = members(text);
     let rest = all.len().saturating_sub(skipped + MEMBERS_AT_ONCE);

@@ -1,4 +1,4 @@
-//! The cluster's own history below the line of the log: who led, and what went wrong on purpose.
+//! The history of the cluster, below the line of the log: its leaders and its faults.
 
 use everview_protocol::session::{FaultState, TermState};
 use leptos::html;
@@ -11,17 +11,16 @@ use crate::model::line::{Line, Look};
 use crate::model::term::bands;
 use crate::reactive::part;
 
-/// A band for each time in which somebody led, or nobody. The page of the cluster tells the same in
-/// words.
+/// A band for each term, with a leader or without. The cluster page has the same in words.
 #[component]
 pub(crate) fn Leaders(
-    /// Who led when.
+    /// The terms.
     #[prop(into)]
     terms: Signal<Vec<TermState>>,
-    /// Where positions lie.
+    /// The line on which positions are drawn.
     #[prop(into)]
     line: Signal<Line>,
-    /// Called when it is dragged.
+    /// Called when the user drags the lane.
     on_look: Callback<Look>,
 ) -> impl IntoView {
     let known = Memo::new(move |_| terms.get());
@@ -35,7 +34,7 @@ pub(crate) fn Leaders(
     part(all)
 }
 
-/// A lane, which is dragged to show what comes before or after.
+/// A lane that can be dragged to show an earlier or later part.
 fn lane(id: &'static str, content: AnyView, on_look: Callback<Look>) -> impl IntoView {
     let area = NodeRef::<html::Div>::new();
     let held = StoredValue::new(None::<f64>);
@@ -43,7 +42,7 @@ fn lane(id: &'static str, content: AnyView, on_look: Callback<Look>) -> impl Int
         if event_target::<Element>(&event).matches(".lane-mark") == Ok(true) {
             return;
         }
-        // Without capture the drag ends at the edge of the lane, and still works.
+        // Without capture the drag ends at the edge of the lane, which is acceptable.
         let _ = area.get_untracked().map(|area| area.set_pointer_capture(event.pointer_id()));
         held.set_value(share_at(area, &event));
     };
@@ -74,7 +73,7 @@ fn band(term: &TermState, end: Option<u64>, line: Signal<Line>) -> impl IntoView
     let last = end.unwrap_or(u64::MAX);
     let at = move || line.with(|line| line.percent(from));
     let width = move || line.with(|line| line.percent(last)) - at();
-    let label = term.leader.as_ref().map(|leader| format!("{leader} e{}", term.epoch));
+    let label = term.leader.clone();
     let words = term.leader.as_ref().map_or_else(
         || "nobody led".to_owned(),
         |leader| format!("{leader} led in epoch {}", term.epoch),
@@ -87,29 +86,30 @@ fn band(term: &TermState, end: Option<u64>, line: Signal<Line>) -> impl IntoView
             class="lane-term"
             hidden=Signal::derive(move || !line.with(|line| line.meets(from, last)))
             class:lane-nobody=!is_led
-            class:lane-odd=term.epoch % 2 == 1
             style:--at=Signal::derive(move || format!("{}%", at()))
             style:--width=Signal::derive(move || format!("{}%", width()))
             title=title
         >
-            {label.map(|label| view! { <span class="lane-label">{label}</span> })}
+            {label.map(|label| {
+                view! { <span class="lane-label">{label}<span class="lane-leads">" leads"</span></span> }
+            })}
         </span>
     }
 }
 
-/// A mark where each fault began, as long as it lasted. The page of faults lists the same in words.
+/// A mark for each fault, as long as it lasted. The chaos page has the same in words.
 #[component]
 pub(crate) fn Faults(
-    /// What was done.
+    /// The faults that were injected.
     #[prop(into)]
     faults: Signal<Vec<FaultState>>,
-    /// Where positions lie.
+    /// The line on which positions are drawn.
     #[prop(into)]
     line: Signal<Line>,
     /// Called with the position of a mark that is pressed.
     #[prop(into)]
     on_seek: Callback<u64>,
-    /// Called when it is dragged.
+    /// Called when the user drags the lane.
     on_look: Callback<Look>,
 ) -> impl IntoView {
     let marks = move || {
@@ -137,8 +137,6 @@ fn mark(fault: &FaultState, line: Signal<Line>, on_seek: Callback<u64>) -> impl 
             style:--width=Signal::derive(move || format!("{}%", width()))
             title=format!("{}, {}", fault.step.text, position(from))
             on:click=move |_| on_seek.run(from)
-        >
-            {if fault.mends { "✓" } else { "⚡" }}
-        </span>
+        ></span>
     }
 }

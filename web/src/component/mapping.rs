@@ -1,4 +1,4 @@
-//! Saying which field of a file is what of an event.
+//! A dialog for the mapping from fields of a file to parts of an event.
 
 use everview_protocol::session::{FieldMapping, InputFormat, MappingQuestion};
 use leptos::prelude::*;
@@ -6,7 +6,7 @@ use leptos::prelude::*;
 use crate::component::dialog::Dialog;
 use crate::reactive::{part, react};
 
-/// One part of an event's envelope, as it is asked for.
+/// A part of an event, with its texts in the dialog.
 struct Part {
     label: &'static str,
     hint: &'static str,
@@ -39,24 +39,24 @@ const PARTS: [Part; 7] = [
     },
     Part {
         label: "Id",
-        hint: "unique; a second event of the same id is a duplicate",
+        hint: "unique; a second event with the same id is a duplicate",
         of: |mapping| &mapping.id,
         set: |mapping, field| mapping.id = field,
         without: "the place in the file",
     },
     Part {
         label: "Source",
-        hint: "who says so",
+        hint: "where it comes from",
         of: |mapping| &mapping.source,
         set: |mapping, field| mapping.source = field,
         without: "the file",
     },
     Part {
         label: "Sequence",
-        hint: "the source's own count, in which gaps are noticed",
+        hint: "the source's own event number, which shows gaps",
         of: |mapping| &mapping.sequence,
         set: |mapping, field| mapping.sequence = field,
-        without: "gaps are not noticed",
+        without: "gaps are not detected",
     },
     Part {
         label: "Data",
@@ -67,16 +67,16 @@ const PARTS: [Part; 7] = [
     },
 ];
 
-/// Shows the guess with the first records; nothing is read before it is confirmed.
+/// Shows the guessed mapping with the first records. The file is read only after it is confirmed.
 #[component]
 pub(crate) fn MappingDialog(
-    /// The file that waits, if one does.
+    /// The file that waits for a mapping, if any.
     #[prop(into)]
     question: Signal<Option<MappingQuestion>>,
-    /// Called with the mapping to read on with.
+    /// Called with the confirmed mapping.
     #[prop(into)]
     on_confirm: Callback<FieldMapping>,
-    /// Called when the file shall not be opened.
+    /// Called when the user cancels.
     #[prop(into)]
     on_cancel: Callback<()>,
 ) -> impl IntoView {
@@ -90,14 +90,16 @@ pub(crate) fn MappingDialog(
         question.get().map(|question| {
             let parts =
                 PARTS.iter().map(|part| field_choice(part, &question.fields, mapping)).collect_view();
+            let why = match &question.unclear_time {
+                Some(time) => format!(" has times that can be read in more than one way, such as {time}."),
+                None => format!(
+                    " is {} without CloudEvents. The fields below are a guess: correct them if needed.",
+                    format_name(question.format),
+                ),
+            };
             view! {
-                <p>
-                    <strong>{question.name.clone()}</strong>
-                    {format!(
-                        " is {} and has no CloudEvents in it. Say which field is what: this is a guess.",
-                        format_name(question.format),
-                    )}
-                </p>
+                <p><strong>{question.name.clone()}</strong>{why}</p>
+                {question.unclear_time.is_some().then(|| order_choice(mapping))}
                 <div class="mapping-parts">{parts}</div>
                 <h3>"The first records"</h3>
                 {samples(&question)}
@@ -106,7 +108,7 @@ pub(crate) fn MappingDialog(
     };
     view! {
         <Dialog
-            title="What is what in this file?"
+            title="Which field is which?"
             is_open=Signal::derive(move || question.with(Option::is_some))
             on_close=on_cancel
         >
@@ -157,6 +159,24 @@ fn field_choice(
                 <option value="" prop:selected=Signal::derive(is_unset)>{format!("– none: {} –", part.without)}</option>
                 {options}
             </select>
+        </label>
+    }
+}
+
+/// A choice of what dates begin with.
+fn order_choice(mapping: RwSignal<FieldMapping>) -> impl IntoView {
+    let orders =
+        [("day-first", "the day"), ("month-first", "the month"), ("year-first", "the year")];
+    let options = orders.map(|(format, name)| {
+        let is_chosen =
+            move || mapping.with(|mapping| mapping.time_format.as_deref() == Some(format));
+        view! { <option value=format prop:selected=is_chosen>{name}</option> }
+    });
+    let choose = move |format| mapping.update(|mapping| mapping.time_format = Some(format));
+    view! {
+        <label class="mapping-part">
+            <span>"Dates begin with"</span>
+            <select on:change:target=move |event| choose(event.target().value())>{options}</select>
         </label>
     }
 }

@@ -1,4 +1,4 @@
-//! All of the log below the part of it that is shown, and ways to show another part.
+//! A map of the whole log below the line, and ways to show another part of it.
 
 use leptos::html;
 use leptos::prelude::*;
@@ -9,16 +9,16 @@ use crate::model::format::grouped;
 use crate::model::line::{CLOSER, Line, Look, PANNED};
 use crate::model::track::Density;
 
-/// A window on a drawing of all of the log, that can be moved.
+/// The whole log, with a window on the shown part that can be moved.
 #[component]
 pub(crate) fn Minimap(
-    /// What is shown.
+    /// The line with the shown part.
     #[prop(into)]
     line: Signal<Line>,
-    /// How dense the events are in all of the log.
+    /// The density of the events in the whole log.
     #[prop(into)]
     density: Signal<Density>,
-    /// Called when another part of the log shall be shown.
+    /// Called to show another part of the log.
     on_look: Callback<Look>,
 ) -> impl IntoView {
     let area = NodeRef::<html::Div>::new();
@@ -33,7 +33,7 @@ pub(crate) fn Minimap(
         }
     };
     let middle = move || shown.get().0.midpoint(shown.get().1);
-    // How far from the beginning of the window it is held.
+    // The distance from the start of the window to the pointer that drags it.
     let grip = StoredValue::new(None::<f64>);
     let follow = move |event: &PointerEvent| {
         let (Some(share), Some(grip)) = (share_at(area, event), grip.get_value()) else { return };
@@ -42,7 +42,7 @@ pub(crate) fn Minimap(
     };
     let begin = move |event: PointerEvent| {
         let Some(share) = share_at(area, &event) else { return };
-        // Without capture the drag ends at the edge, and still works.
+        // Without capture the drag ends at the edge, which is acceptable.
         let _ = area.get_untracked().map(|area| area.set_pointer_capture(event.pointer_id()));
         let (from, length) = extent.get_untracked();
         let is_on_it = (from..from + length).contains(&share);
@@ -75,13 +75,13 @@ pub(crate) fn Minimap(
             on:pointercancel=move |_| grip.set_value(None)
             on:keydown=press
         >
-            {outline(density, whole)}
+            {outline(density, whole, "track-density")}
             <span class="minimap-shown" aria-hidden="true"></span>
         </div>
     }
 }
 
-/// What a key does that is pressed on the minimap.
+/// Returns the movement that a key makes on the minimap.
 fn looked(key: &str) -> Option<Look> {
     Some(Look::Pan(match key {
         "ArrowLeft" | "ArrowDown" => -PANNED,
@@ -94,16 +94,14 @@ fn looked(key: &str) -> Option<Look> {
     }))
 }
 
-/// Buttons that show more, all, or less of the log.
+/// Buttons that show more or less of the log.
 #[component]
 pub(crate) fn Zoom(
-    /// What is shown.
+    /// The line with the shown part.
     #[prop(into)]
     line: Signal<Line>,
-    /// Called with so many times as much that shall be shown.
+    /// Called with the factor by which to zoom.
     on_zoom: Callback<f64>,
-    /// Called when another part of the log shall be shown.
-    on_look: Callback<Look>,
 ) -> impl IntoView {
     let is_whole = Signal::derive(move || line.with(Line::is_whole));
     let button = |words: &'static str,
@@ -125,10 +123,8 @@ pub(crate) fn Zoom(
         }
     };
     let zoom = move |times: f64| Callback::new(move |()| on_zoom.run(times));
-    let fit = Callback::new(move |()| on_look.run(Look::Fit));
     view! {
         {button("Show more of the log", "-", "−", is_whole, zoom(1.0 / CLOSER))}
-        {button("Show all of the log", "0, or a double click on the line", "⤢", is_whole, fit)}
         {button("Show less of the log", "+", "+", Signal::stored(false), zoom(CLOSER))}
     }
 }

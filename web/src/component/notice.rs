@@ -1,23 +1,21 @@
-//! Something went wrong, and the rest goes on.
+//! An error message that does not stop the page.
 
 use leptos::prelude::*;
 
+use crate::component::badge::{Badge, Tone};
 use crate::reactive::part;
 
-/// A line that stays until it is dismissed.
+/// A message that stays until it is dismissed.
 #[component]
 pub(crate) fn Notice(
-    /// What happened, if something did.
+    /// The message, if there is one.
     text: RwSignal<Option<String>>,
 ) -> impl IntoView {
     let shown = move || {
         text.get().map(|text_now| {
             view! {
                 <div class="notice">
-                    <span class="badge badge-crit">
-                        <span class="badge-glyph" aria-hidden="true">"✕"</span>
-                        <span class="badge-word">"failed"</span>
-                    </span>
+                    <Badge tone=Signal::stored(Tone::Crit) word=Signal::stored("failed".to_owned()) />
                     <span class="notice-text">{text_now}</span>
                     <button type="button" class="button" on:click=move |_| text.set(None)>
                         "Dismiss"

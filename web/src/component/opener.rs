@@ -1,26 +1,30 @@
-//! Choosing what to open.
+//! The dialog for opening events.
 
 use leptos::prelude::*;
 use web_sys::HtmlInputElement;
 
 use crate::component::dialog::Dialog;
 
-/// A file of this computer, an address, or the simulated cluster.
+/// Forms for a file, its address, a server, and the simulated cluster.
 #[component]
 pub(crate) fn Opener(
-    /// Whether it is open.
+    /// True while the dialog is open.
     is_open: RwSignal<bool>,
-    /// Called with a file that was picked.
+    /// Called with the file that the user chose.
     #[prop(into)]
     on_file: Callback<web_sys::File>,
-    /// Called with an address that was typed.
+    /// Called with the address of a file.
     #[prop(into)]
     on_url: Callback<String>,
+    /// Called with the address of a server.
+    #[prop(into)]
+    on_connect: Callback<String>,
     /// Called with the seed of the cluster to simulate.
     #[prop(into)]
     on_simulate: Callback<u64>,
 ) -> impl IntoView {
     let url = RwSignal::new(String::new());
+    let server = RwSignal::new("http://127.0.0.1:4300".to_owned());
     let seed = RwSignal::new("42".to_owned());
     let picked = move |input: HtmlInputElement| {
         if let Some(file) = input.files().and_then(|files| files.get(0)) {
@@ -33,6 +37,13 @@ pub(crate) fn Opener(
         if !url.get_untracked().trim().is_empty() {
             is_open.set(false);
             on_url.run(url.get_untracked().trim().to_owned());
+        }
+    };
+    let connect = move |event: leptos::ev::SubmitEvent| {
+        event.prevent_default();
+        if !server.get_untracked().trim().is_empty() {
+            is_open.set(false);
+            on_connect.run(server.get_untracked().trim().to_owned());
         }
     };
     let simulate = move |event: leptos::ev::SubmitEvent| {
@@ -66,6 +77,17 @@ pub(crate) fn Opener(
                     <div class="row">
                         <input id="open-url" type="text" inputmode="url" placeholder="https://…" bind:value=url />
                         <button type="submit" class="button">"Open"</button>
+                    </div>
+                </form>
+                <form on:submit=connect>
+                    <h3>"A server"</h3>
+                    <p class="hint">
+                        "A server started with “everview serve”. New events appear as they happen. If this page comes from another address, the server needs the option --allow-origin."
+                    </p>
+                    <label for="open-server">"Address of the server"</label>
+                    <div class="row">
+                        <input id="open-server" type="text" inputmode="url" bind:value=server />
+                        <button type="submit" class="button">"Connect"</button>
                     </div>
                 </form>
                 <form on:submit=simulate>

@@ -1,4 +1,4 @@
-//! How far a file has come, a way to see that much of it, and a way out.
+//! The progress of opening a file, with buttons to show what was read and to cancel.
 
 use everview_protocol::session::OpeningState;
 use leptos::prelude::*;
@@ -12,21 +12,21 @@ pub(crate) fn Progress(
     /// The file, if one is being opened.
     #[prop(into)]
     opening: Signal<Option<OpeningState>>,
-    /// Called when what has come shall be shown.
+    /// Called to show the events that were read so far.
     #[prop(into)]
     on_show: Callback<()>,
-    /// Called when it shall be given up.
+    /// Called to cancel.
     #[prop(into)]
     on_cancel: Callback<()>,
 ) -> impl IntoView {
-    // Each is a memo of its own: what is drawn anew ten times a second cannot keep the focus.
+    // Each value is a memo of its own: an element that is drawn ten times a second loses the focus.
     let of = move |tell: fn(&OpeningState) -> String| {
         Memo::new(move |_| opening.with(|opening| opening.as_ref().map(tell).unwrap_or_default()))
     };
     let is_shown = Memo::new(move |_| opening.with(|it| it.as_ref().is_some_and(|it| it.is_shown)));
     let can_show = Memo::new(move |_| opening.with(|it| it.as_ref().is_some_and(|it| it.can_show)));
     let title = of(|opening| {
-        let doing = if opening.is_shown { "Reading on in" } else { "Opening" };
+        let doing = if opening.is_shown { "Still reading" } else { "Opening" };
         format!("{doing} {}", opening.name)
     });
     let share = Memo::new(move |_| {
@@ -42,7 +42,7 @@ pub(crate) fn Progress(
                 <span class="progress-numbers">{numbers}</span>
                 <When is_true=can_show>
                     <button type="button" class="button" on:click=move |_| on_show.run(())>
-                        "Show what has come"
+                        "Show the events so far"
                     </button>
                 </When>
                 <button type="button" class="button" on:click=move |_| on_cancel.run(())>

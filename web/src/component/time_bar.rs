@@ -1,17 +1,18 @@
-//! The bar at the bottom with which people travel through the log.
+//! The bar at the bottom, with which users travel through the log.
 
-use everview_protocol::session::{FaultState, Pace, SessionState, TermState};
+use everview_protocol::session::{FaultState, Moment, Pace, SessionState, TermState};
 use leptos::html;
 use leptos::prelude::*;
-use web_sys::WheelEvent;
+use web_sys::{PointerEvent, WheelEvent};
 
+use crate::component::badge::Tone;
 use crate::component::icon::Icon;
 use crate::component::lane::{Faults, Leaders};
-use crate::component::minimap::{Minimap, Zoom};
+use crate::component::scale::{Scale, Whole};
+use crate::component::ticks::Ticks;
 use crate::component::track::{Track, share_at};
-use crate::model::address::{Mark, Marks};
 use crate::model::axis::AxisKind;
-use crate::model::format::{gap, grouped, position};
+use crate::model::format::grouped;
 use crate::model::line::{Line, Look};
 use crate::model::marker::Marker;
 use crate::model::playback::{PACES, pace_from_value, pace_value};
@@ -20,116 +21,110 @@ use crate::model::track::Density;
 use crate::reactive::part;
 use crate::zone::Zone;
 
-/// How many pixels a wheel turns that is told of in lines.
+/// The pixels for each line of a wheel event that is measured in lines.
 const LINE_PX: f64 = 30.0;
 
-/// How many lengths of the line a pixel of a wheel moves.
+/// The lengths of the line by which a pixel of the wheel pans.
 const PAN_PX: f64 = 1.0 / 1_000.0;
 
-/// How much a pixel of a wheel zooms: a notch of most of them is 120 pixels, and shows a quarter less.
+/// The zoom for each pixel of a wheel. A notch is mostly 120 pixels, and shows a quarter less.
 const ZOOM_PX: f64 = 0.0024;
 
-/// What the time bar can be asked for.
+/// The place on the line, in percent, from which on the flag points to the left.
+const LATE: f64 = 70.0;
+
+/// The actions of the time bar.
 #[derive(Clone, Copy)]
 pub(crate) struct TimeBarCalls {
-    /// To a position.
+    /// Moves the playhead to a position.
     pub(crate) seek: Callback<u64>,
-    /// To the next event (true) or the one before.
+    /// Moves to the next event (true) or the previous one.
     pub(crate) step: Callback<bool>,
-    /// Follow the head.
+    /// Follows the head.
     pub(crate) follow: Callback<()>,
-    /// Play or pause.
+    /// Starts playing, or pauses.
     pub(crate) toggle_playing: Callback<()>,
-    /// Another part of the log.
+    /// Shows another part of the log.
     pub(crate) look: Callback<Look>,
-    /// So many times as much of the log.
+    /// Zooms by a factor.
     pub(crate) zoom: Callback<f64>,
-    /// Let the line follow something else.
+    /// Chooses another axis.
     pub(crate) follow_axis: Callback<AxisKind>,
-    /// Mark from one position to another one.
+    /// Marks the range between two positions.
     pub(crate) mark_range: Callback<(u64, u64)>,
-    /// Set a mark at the playhead, or take it away from there.
-    pub(crate) mark: Callback<Mark>,
 }
 
-/// Buttons, numbers and the line.
+/// The event or moment of the playhead, in words.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Whereabouts {
+    /// A tone, if something is wrong there.
+    pub(crate) tone: Option<Tone>,
+    pub(crate) words: String,
+    pub(crate) more: String,
+    /// The exact time, and the time since the event before.
+    pub(crate) exact: String,
+}
+
+/// The line of the log, with what is drawn on it.
+#[derive(Clone, Copy)]
+pub(crate) struct Lines {
+    /// The line on which positions are drawn.
+    pub(crate) line: Signal<Line>,
+    /// The kind of its axis.
+    pub(crate) axis: Signal<AxisKind>,
+    /// The density of its events.
+    pub(crate) density: Signal<Density>,
+    /// The density of all events.
+    pub(crate) whole: Signal<Density>,
+    /// The times of some events.
+    pub(crate) moments: Signal<Vec<Moment>>,
+    pub(crate) markers: Signal<Vec<Marker>>,
+    /// The marked range.
+    pub(crate) range: Signal<Option<(u64, u64)>>,
+    /// The faults that were injected into the cluster.
+    pub(crate) faults: Signal<Vec<FaultState>>,
+    /// The terms of the cluster's leaders.
+    pub(crate) terms: Signal<Vec<TermState>>,
+    /// The position under the pointer.
+    pub(crate) pointed: RwSignal<Option<u64>>,
+    /// The event at that position, in words.
+    pub(crate) preview: Signal<Option<String>>,
+}
+
+/// Buttons, the line, and what the playhead stands at.
 #[component]
 pub(crate) fn TimeBar(
-    /// What is open.
+    /// The open session.
     #[prop(into)]
     session: Signal<Option<SessionState>>,
-    /// The playhead.
+    #[prop(into)] playhead: Signal<u64>,
+    /// The event or moment of the playhead.
     #[prop(into)]
-    playhead: Signal<u64>,
-    /// The positions that are compared.
-    #[prop(into)]
-    marks: Signal<Marks>,
-    /// Whether it moves by itself.
+    whereabouts: Signal<Whereabouts>,
+    /// True while the log plays.
     #[prop(into)]
     is_playing: Signal<bool>,
-    /// Where positions lie on the line.
-    #[prop(into)]
-    line: Signal<Line>,
-    /// What is marked on the line.
-    #[prop(into)]
-    markers: Signal<Vec<Marker>>,
-    /// What was done to the cluster on purpose.
-    #[prop(into)]
-    faults: Signal<Vec<FaultState>>,
-    /// Who led when.
-    #[prop(into)]
-    terms: Signal<Vec<TermState>>,
-    /// How it plays.
+    /// The speed of playing.
     pace: RwSignal<Pace>,
-    /// How dense the events are on the line, and in all of the log.
-    densities: [Signal<Density>; 2],
-    /// What the line follows.
-    #[prop(into)]
-    axis: Signal<AxisKind>,
-    /// What happens.
+    lines: Lines,
     calls: TimeBarCalls,
-    /// What stands beside the map of all of the log.
-    range_panel: AnyView,
-    /// What stands beside the marks.
+    /// The menus beside the line.
     children: Children,
 ) -> impl IntoView {
-    let zone = Zone::of_page();
+    let Lines { line, axis, whole, .. } = lines;
     let head = Memo::new(move |_| session.with(|open| open.as_ref().map_or(0, |open| open.head)));
-    let is_following = Memo::new(move |_| {
-        session.with(|open| open.as_ref().is_some_and(|open| open.is_following))
+    let follows = Memo::new(move |_| {
+        session.with(|open| open.as_ref().map(|open| (open.is_following, open.source.goes_on())))
     });
-    let at = Signal::derive(move || {
-        session.with(|open| open.as_ref().map(|open| place(open, zone)).unwrap_or_default())
-    });
-    let words = Signal::derive(move || {
-        format!(
-            "Event {} of {}{}{}",
-            grouped(playhead.get()),
-            grouped(head.get()),
-            at.get().in_words(),
-            terms.with(|terms| led_in_words(terms, playhead.get()))
-        )
-    });
-    let when = Signal::derive(move || at.get().when(axis.get()));
-    let range = Signal::derive(move || marks.get().range());
-    let [density, whole_density] = densities;
-    let lines = NodeRef::<html::Div>::new();
-    let turn = move |event: WheelEvent| {
-        let Some(at) = share_at(lines, &event) else { return };
-        event.prevent_default();
-        if let Some(look) = turned(&event, at) {
-            calls.look.run(look);
-        }
-    };
+    let tone = Memo::new(move |_| whereabouts.with(|place| place.tone));
     view! {
         <footer class="time-bar" aria-label="Time">
-            <div class="time-bar-buttons">
-                <FollowButton is_following on_follow=calls.follow />
+            <div class="time-moves">
                 <Move icon=Icon::First label="Before the first event" on_press=move |()| calls.seek.run(0) />
                 <Move icon=Icon::Back label="Previous event" on_press=move |()| calls.step.run(false) />
                 <button
                     type="button"
-                    class="icon"
+                    class="icon time-play"
                     aria-label=Signal::derive(move || if is_playing.get() { "Pause" } else { "Play" })
                     title="Play or pause (Space)"
                     on:click=move |_| calls.toggle_playing.run(())
@@ -137,51 +132,128 @@ pub(crate) fn TimeBar(
                     {part(move || if is_playing.get() { Icon::Pause } else { Icon::Play }.draw())}
                 </button>
                 <Move icon=Icon::Forward label="Next event" on_press=move |()| calls.step.run(true) />
-                <Move icon=Icon::Last label="Last event" on_press=move |()| calls.seek.run(head.get_untracked()) />
                 <Speed pace />
-                <span class="time-bar-position">
-                    <strong>{Signal::derive(move || position(playhead.get()))}</strong>
-                    {Signal::derive(move || format!(" / {}", grouped(head.get())))}
-                </span>
-                <span class="time-bar-time" title=when>{when}</span>
-                <span class="time-bar-type">{Signal::derive(move || at.get().event_type)}</span>
-                <span class="time-bar-marks">
-                    <MarkButton mark=Mark::A marks on_press=calls.mark />
-                    <MarkButton mark=Mark::B marks on_press=calls.mark />
-                    {children()}
-                </span>
             </div>
-            <div
-                class="time-bar-lines"
-                node_ref=lines
-                on:wheel=turn
-                on:dblclick=move |_| calls.look.run(Look::Fit)
-            >
-                <Track playhead head line density markers range words on_seek=calls.seek on_range=calls.mark_range />
-                <Leaders terms line on_look=calls.look />
-                <Faults faults line on_seek=calls.seek on_look=calls.look />
+            <div class="time-middle">
+                // Above the line, so that the line stays under the pointer when this appears.
+                <Whole line density=whole on_look=calls.look />
+                <LogLine session playhead head lines calls />
             </div>
-            <div class="time-bar-whole">
-                <Minimap line density=whole_density on_look=calls.look />
-                {range_panel}
-                <Axis axis on_choose=calls.follow_axis />
+            <div class="time-place">
+                <p
+                    class="time-where"
+                    title=Signal::derive(move || whereabouts.with(|place| place.exact.clone()))
+                    class:time-where-quiet=move || tone.get().is_none() id="time-where">
+                    <span class="badge">
+                        {part(move || tone.get().map(|tone| view! { <span class=tone.class()>{tone.sign()}</span> }))}
+                        <span>{Signal::derive(move || whereabouts.with(|place| place.words.clone()))}</span>
+                    </span>
+                    <small>{Signal::derive(move || whereabouts.with(|place| place.more.clone()))}</small>
+                </p>
+                {children()}
+                <Scale axis line on_axis=calls.follow_axis on_zoom=calls.zoom />
+                // It keeps its place, since the line would move under a pointer that drags.
                 <button
                     type="button"
-                    class="button time-bar-zone"
-                    aria-label=Signal::derive(move || format!("Times: {}", zone.name()))
-                    title="Show times in UTC, or as your clock has it (z)"
-                    on:click=move |_| zone.turn()
+                    class="button time-follow"
+                    class:time-follows=move || follows.get().is_none_or(|(is_following, _)| is_following)
+                    title="Follow the newest event (f)"
+                    on:click=move |_| calls.follow.run(())
                 >
-                    {Signal::derive(move || zone.name())}
+                    <span class="button-word">
+                        {move || if follows.get().is_some_and(|follows| follows.1) { "Go to live" } else { "Go to the end" }}
+                    </span>
+                    {Icon::Last.draw()}
                 </button>
-                <Zoom line on_zoom=calls.zoom on_look=calls.look />
             </div>
         </footer>
     }
 }
 
-/// What a wheel does that is turned at a place of the line: up and down it zooms there, to the side it
-/// moves on.
+/// The line with everything on it.
+#[component]
+fn LogLine(
+    session: Signal<Option<SessionState>>,
+    playhead: Signal<u64>,
+    /// The last position of the log.
+    head: Memo<u64>,
+    lines: Lines,
+    calls: TimeBarCalls,
+) -> impl IntoView {
+    let Lines { line, density, moments, markers, range, faults, terms, pointed, preview, .. } =
+        lines;
+    let zone = Zone::of_page();
+    let area = NodeRef::<html::Div>::new();
+    let turn = move |event: WheelEvent| {
+        let Some(at) = share_at(area, &event) else { return };
+        event.prevent_default();
+        if let Some(look) = turned(&event, at) {
+            calls.look.run(look);
+        }
+    };
+    let point = move |event: PointerEvent| {
+        // A finger covers what it points at, and a drag shows where it leads by itself.
+        let is_hovering = event.buttons() == 0 && event.pointer_type() == "mouse";
+        let share = share_at(area, &event).filter(|_| is_hovering);
+        pointed.set(share.map(|share| line.with_untracked(|line| line.position(share))));
+    };
+    let place = move |position: u64| format!("{}%", line.with(|line| line.percent(position)));
+    let words = Signal::derive(move || {
+        let at = playhead.get();
+        let event = session.with(|open| open.as_ref().map(|open| in_words(open, zone)));
+        let leader = terms.with(|terms| led_in_words(terms, at));
+        format!(
+            "Event {} of {}{}{leader}",
+            grouped(at),
+            grouped(head.get()),
+            event.unwrap_or_default()
+        )
+    });
+    let flag = Memo::new(move |_| {
+        session.with(|open| open.as_ref().map(|open| flag(open, zone)).unwrap_or_default())
+    });
+    let is_away = move || !line.with(|line| line.shows(playhead.get()));
+    let is_late = move || LATE < line.with(|line| line.percent(playhead.get()));
+    let ghost = move || {
+        let (at, words) = (pointed.get()?, preview.get()?);
+        Some(view! {
+            <span class="ghost" aria-hidden="true" style:--at=place(at)>
+                <span class="ghost-words">{words}</span>
+            </span>
+        })
+    };
+    view! {
+        <div
+            class="time-lines"
+            node_ref=area
+            on:wheel=turn
+            on:dblclick=move |_| calls.look.run(Look::Fit)
+            on:pointermove=point
+            on:pointerleave=move |_| pointed.set(None)
+        >
+            <Track playhead head line density markers range words on_seek=calls.seek on_range=calls.mark_range />
+            <Leaders terms line on_look=calls.look />
+            <Faults faults line on_seek=calls.seek on_look=calls.look />
+            <Ticks moments line />
+            <span
+                class="moment"
+                class:moment-late=is_late
+                hidden=Signal::derive(is_away)
+                aria-hidden="true"
+                style:--at=Signal::derive(move || place(playhead.get()))
+            >
+                <span class="moment-flag">
+                    <span class="moment-date">{Signal::derive(move || flag.with(|flag| flag.0.clone()))}</span>
+                    {Signal::derive(move || flag.with(|flag| flag.1.clone()))}
+                </span>
+            </span>
+            {part(ghost)}
+        </div>
+    }
+}
+
+/// Returns the effect of a wheel that turns at `at` on the line: it zooms there if it turns up or
+/// down, and pans if it turns sideways.
 fn turned(event: &WheelEvent, at: f64) -> Option<Look> {
     let is_in_lines = event.delta_mode() != WheelEvent::DOM_DELTA_PIXEL;
     let pixels = |delta: f64| if is_in_lines { delta * LINE_PX } else { delta };
@@ -192,101 +264,32 @@ fn turned(event: &WheelEvent, at: f64) -> Option<Look> {
     (down != 0.0).then(|| Look::Zoom { at, times: (down * ZOOM_PX).exp() })
 }
 
-/// Whether the head is followed, and a way back to it.
+/// A button that moves the playhead.
 #[component]
-fn FollowButton(
-    /// Whether it is.
-    is_following: Memo<bool>,
-    /// Called when it shall be.
-    on_follow: Callback<()>,
+fn Move(
+    icon: Icon,
+    /// The accessible name.
+    label: &'static str,
+    #[prop(into)] on_press: Callback<()>,
 ) -> impl IntoView {
     view! {
         <button
             type="button"
-            class="button time-bar-follow"
-            aria-pressed=Signal::derive(move || is_following.get().to_string())
-            title="Follow the newest event (f)"
-            on:click=move |_| on_follow.run(())
+            class="icon"
+            class:time-first=icon == Icon::First
+            aria-label=label
+            title=label
+            on:click=move |_| on_press.run(())
         >
-            {Signal::derive(move || if is_following.get() { "● at the head" } else { "○ to the head" })}
-        </button>
-    }
-}
-
-/// Where a mark stands, and a way to set it.
-#[component]
-fn MarkButton(
-    /// The mark.
-    mark: Mark,
-    /// Where both stand.
-    marks: Signal<Marks>,
-    /// Called when it shall be set or taken away.
-    on_press: Callback<Mark>,
-) -> impl IntoView {
-    let (letter, title) = match mark {
-        Mark::A => ("A", "Set mark A at the playhead, or take it away from there (a)"),
-        Mark::B => ("B", "Set mark B at the playhead, or take it away from there (Shift + a)"),
-    };
-    let at = move || marks.get().get(mark).map_or_else(|| "–".to_owned(), position);
-    view! {
-        <button type="button" class="button time-bar-mark" title=title on:click=move |_| on_press.run(mark)>
-            <strong>{letter}</strong>
-            " "
-            {Signal::derive(at)}
-        </button>
-    }
-}
-
-/// A button that moves the playhead.
-#[component]
-fn Move(
-    /// What is drawn on it.
-    icon: Icon,
-    /// What it does.
-    label: &'static str,
-    /// Called when it is pressed.
-    #[prop(into)]
-    on_press: Callback<()>,
-) -> impl IntoView {
-    view! {
-        <button type="button" class="icon" aria-label=label title=label on:click=move |_| on_press.run(())>
             {icon.draw()}
         </button>
     }
 }
 
-/// What the line follows.
-#[component]
-fn Axis(
-    /// That.
-    axis: Signal<AxisKind>,
-    /// Called when it shall be something else.
-    on_choose: Callback<AxisKind>,
-) -> impl IntoView {
-    let option = move |kind: AxisKind| {
-        view! { <option value=kind.name() prop:selected=move || axis.get() == kind>{kind.name()}</option> }
-    };
-    let choose = move |name: String| {
-        if let Some(kind) = AxisKind::from_name(&name) {
-            on_choose.run(kind);
-        }
-    };
-    view! {
-        <select
-            class="time-bar-axis"
-            aria-label="What the line follows"
-            title="position: every event takes as much of the line; clock: the recorded time, with idle times short; gap: how long it was since the event before (m)"
-            on:change:target=move |event| choose(event.target().value())
-        >
-            {AxisKind::ALL.map(option).collect_view()}
-        </select>
-    }
-}
-
-/// How fast it plays.
+/// A choice of the speed.
 #[component]
 fn Speed(
-    /// The pace.
+    /// The current speed.
     pace: RwSignal<Pace>,
 ) -> impl IntoView {
     let option = move |known: &Pace| {
@@ -308,9 +311,9 @@ fn Speed(
     };
     view! {
         <select
-            class="time-bar-speed"
+            class="time-speed"
             aria-label="Speed"
-            title="How it plays: by count, or by the time that was recorded; more than 2 s without an event are shortened to half a second, unless everything is as it happened (< and >)"
+            title="Play by the number of events or by their recorded times. More than 2 s without an event take half a second, except in “as it happened” (< and >)"
             on:change:target=move |event| choose(event.target().value())
         >
             {groups.into_iter().zip(PACES).map(group).collect_view()}
@@ -335,40 +338,22 @@ fn led_in_words(terms: &[TermState], position: u64) -> String {
     leader.map_or_else(String::new, |leader| format!(", leader {leader}"))
 }
 
-/// What stands at the playhead.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct Place {
-    time: String,
-    /// How long it was since the event before.
-    gap: String,
-    event_type: String,
-    epoch: u64,
+/// Returns the type, the time and the epoch of the event at the playhead.
+fn in_words(session: &SessionState, zone: Zone) -> String {
+    let time = session.time_ms.map(|time| zone.moment(time));
+    let epoch = (0 < session.epoch).then(|| format!("epoch {}", session.epoch));
+    let facts = [session.event_type.clone(), time, epoch];
+    facts.into_iter().flatten().fold(String::new(), |words, fact| words + ", " + &fact)
 }
 
-fn place(session: &SessionState, zone: Zone) -> Place {
-    Place {
-        time: session.time_ms.map(|time| zone.moment(time)).unwrap_or_default(),
-        gap: session.gap_ms.map(gap).unwrap_or_default(),
-        event_type: session.event_type.clone().unwrap_or_default(),
-        epoch: session.epoch,
-    }
-}
-
-impl Place {
-    fn when(self, axis: AxisKind) -> String {
-        match (axis, self.gap.is_empty()) {
-            (AxisKind::Gap, _) => self.gap,
-            (_, true) => self.time,
-            (_, false) => format!("{} ({})", self.time, self.gap),
-        }
-    }
-
-    fn in_words(&self) -> String {
-        [&self.event_type, &self.time]
-            .into_iter()
-            .filter(|text| !text.is_empty())
-            .map(|text| format!(", {text}"))
-            .chain((0 < self.epoch).then(|| format!(", epoch {}", self.epoch)))
-            .collect()
+/// Returns the date and the time of day on the flag of the playhead. Without times, it has the
+/// position.
+fn flag(session: &SessionState, zone: Zone) -> (String, String) {
+    let is_live = session.is_following && session.source.goes_on();
+    match session.time_ms.map(|time| zone.date(time)) {
+        Some(date) if is_live => ("Live, ".to_owned(), date.clock),
+        Some(date) => (format!("{}, ", date.long()), date.clock),
+        None if session.position == 0 => (String::new(), "Start".to_owned()),
+        None => ("Event ".to_owned(), grouped(session.position)),
     }
 }

@@ -1,4 +1,4 @@
-//! The log as a line: how dense its events are, and where the playhead stands.
+//! The log as a line, with the density of its events and the playhead.
 
 use leptos::html;
 use leptos::prelude::*;
@@ -11,37 +11,35 @@ use crate::model::marker::{Marker, MarkerKind};
 use crate::model::track::Density;
 use crate::reactive::part;
 
-/// A slider over every position of the log, that can be dragged.
+/// A slider over the positions of the log, which can be dragged.
 #[component]
 pub(crate) fn Track(
-    /// The playhead.
-    #[prop(into)]
-    playhead: Signal<u64>,
-    /// The last position.
+    #[prop(into)] playhead: Signal<u64>,
+    /// The last position of the log.
     #[prop(into)]
     head: Signal<u64>,
-    /// Where positions lie.
+    /// The line on which positions are drawn.
     #[prop(into)]
     line: Signal<Line>,
-    /// How dense the events are on it.
+    /// The density of the events on the line.
     #[prop(into)]
     density: Signal<Density>,
-    /// What is marked.
+    /// The markers on the line.
     #[prop(into)]
     markers: Signal<Vec<Marker>>,
-    /// From one position to another one that are marked.
+    /// The marked range.
     #[prop(into)]
     range: Signal<Option<(u64, u64)>>,
-    /// What the playhead is at, in words.
+    /// The event at the playhead, in words.
     #[prop(into)]
     words: Signal<String>,
-    /// Called with the position it is dragged to, at most once a frame.
+    /// Called with the position of the drag, at most once a frame.
     #[prop(into)]
     on_seek: Callback<u64>,
-    /// Called when positions are to be marked.
+    /// Called with a range that the user marks.
     on_range: Callback<(u64, u64)>,
 ) -> impl IntoView {
-    // From where to where somebody drags who holds Shift.
+    // The range that the user marks by dragging with Shift.
     let drawn = RwSignal::new(None::<(u64, u64)>);
     let area = NodeRef::<html::Div>::new();
     let wanted = StoredValue::new(None::<u64>);
@@ -61,7 +59,7 @@ pub(crate) fn Track(
     };
     let begin = move |event: PointerEvent| {
         let target = event_target::<HtmlElement>(&event);
-        // Without capture the drag ends at the edge of the line, and still works.
+        // Without capture the drag ends at the edge of the line, which is acceptable.
         let _ = area.get_untracked().map(|area| area.set_pointer_capture(event.pointer_id()));
         let _ = target.focus();
         if event.shift_key() {
@@ -106,7 +104,6 @@ pub(crate) fn Track(
         }
     };
     let filled = move || format!("{}%", line.with(|line| line.percent(playhead.get())));
-    let is_away = move || !line.with(|line| line.shows(playhead.get()));
     view! {
         <div
             class="track"
@@ -126,12 +123,11 @@ pub(crate) fn Track(
             on:pointercancel=end
             on:keydown=press
         >
-            {outline(density, line)}
+            {outline(density, line, "track-density track-past")}
+            {outline(density, line, "track-density track-density-later")}
             {part(move || line.with(Line::idle).into_iter().map(|idle| quiet(idle, line)).collect_view())}
-            <span class="track-later" aria-hidden="true"></span>
             {part(shaded)}
             {part(move || markers.get().into_iter().map(|marker| sign(marker, line)).collect_view())}
-            <span class="track-playhead" hidden=Signal::derive(is_away) aria-hidden="true"></span>
         </div>
     }
 }
@@ -140,24 +136,28 @@ fn in_order((one, other): (u64, u64)) -> (u64, u64) {
     (one.min(other), one.max(other))
 }
 
-/// How dense the events are, as an area behind what is marked.
-pub(crate) fn outline(density: Signal<Density>, line: Signal<Line>) -> impl IntoView {
+/// Draws the density of the events as an area behind the markers.
+pub(crate) fn outline(
+    density: Signal<Density>,
+    line: Signal<Line>,
+    class: &'static str,
+) -> impl IntoView {
     let path = move || density.with(|density| line.with(|line| density.outline(line)));
     view! {
-        <svg class="track-density" viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
+        <svg class=class viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
             <path d=path />
         </svg>
     }
 }
 
-/// How far along an element the pointer is.
+/// Returns the place of the pointer as a share of the width of an element.
 pub(crate) fn share_at(area: NodeRef<html::Div>, pointer: &MouseEvent) -> Option<f64> {
     let area = area.get_untracked()?.get_bounding_client_rect();
     let is_drawn = 0.0 < area.width();
     is_drawn.then(|| (f64::from(pointer.client_x()) - area.left()) / area.width())
 }
 
-/// An idle time, with how long it was.
+/// Draws an idle time, with its duration.
 fn quiet(idle: Idle, line: Signal<Line>) -> impl IntoView {
     let from = move || line.with(|line| line.percent(idle.after));
     let width = move || line.with(|line| line.percent(idle.after + 1)) - from();
@@ -175,7 +175,7 @@ fn quiet(idle: Idle, line: Signal<Line>) -> impl IntoView {
     }
 }
 
-/// A marker on the line. What it is, the buttons beside the marks say in words.
+/// Draws a marker on the line. The buttons beside the marks describe it in words.
 fn sign(marker: Marker, line: Signal<Line>) -> impl IntoView {
     let at = move || format!("{}%", line.with(|line| line.percent(marker.position)));
     view! {

@@ -1,4 +1,4 @@
-//! Making another future out of an event.
+//! Forms that make a fork at an event.
 
 use everview_protocol::session::{EventDetail, WhatIf};
 use leptos::prelude::*;
@@ -6,13 +6,11 @@ use leptos::prelude::*;
 use crate::model::tree::indented;
 use crate::store::CommandKind;
 
-/// The ways in which things might have gone otherwise at an event.
+/// The ways to change the log at an event.
 #[component]
 pub(crate) fn WhatIfForms(
-    /// The event.
-    #[prop(into)]
-    event: Signal<EventDetail>,
-    /// Called with what shall be otherwise.
+    #[prop(into)] event: Signal<EventDetail>,
+    /// Called with the change.
     #[prop(into)]
     on_fork: Callback<WhatIf>,
 ) -> impl IntoView {
@@ -23,7 +21,7 @@ pub(crate) fn WhatIfForms(
     let (sent_stream, sent_data) = (RwSignal::new(String::new()), RwSignal::new(String::new()));
     Effect::new(move |_| sent_data.set(indented(&sent.get().example())));
     let at = Memo::new(move |_| event.with(|event| event.row.position));
-    // Another event begins with what it says itself.
+    // Another event fills in its own values.
     Effect::new(move |_| {
         let _ = at.get();
         event.with_untracked(|event| {
@@ -67,11 +65,11 @@ pub(crate) fn WhatIfForms(
     };
     view! {
         <details class="what-if">
-            <summary>"⋔ What if…"</summary>
-            <p class="hint">"Another future of the log, beside it. The log itself stays as it is, and nothing is sent."</p>
+            <summary>"What if…"</summary>
+            <p class="hint">"Try another future of the log. The log itself does not change, and nothing is sent."</p>
             <button type="button" class="button" on:click=drop>"This event had not happened"</button>
             <form on:submit=change>
-                <label for="what-if-changed">"It had said"</label>
+                <label for="what-if-changed">"Its data had been"</label>
                 <textarea id="what-if-changed" rows="5" spellcheck="false" bind:value=changed></textarea>
                 <button type="submit" class="button">"Change it"</button>
             </form>
@@ -80,7 +78,7 @@ pub(crate) fn WhatIfForms(
                 <input id="what-if-type" type="text" required bind:value=added_type />
                 <label for="what-if-stream">"in stream"</label>
                 <input id="what-if-stream" type="text" bind:value=added_stream />
-                <label for="what-if-added">"saying"</label>
+                <label for="what-if-added">"with the data"</label>
                 <textarea id="what-if-added" rows="5" spellcheck="false" bind:value=added></textarea>
                 <button type="submit" class="button">"Add it"</button>
             </form>
@@ -93,7 +91,7 @@ pub(crate) fn WhatIfForms(
                 <input id="what-if-order" type="text" required bind:value=sent_stream />
                 <label for="what-if-data">"with"</label>
                 <textarea id="what-if-data" rows="5" spellcheck="false" bind:value=sent_data></textarea>
-                <button type="submit" class="button">"Send it there"</button>
+                <button type="submit" class="button">"Send it"</button>
             </form>
         </details>
     }

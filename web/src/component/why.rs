@@ -1,32 +1,40 @@
-//! Why a cell is what it is.
+//! The explanation of a cell's value.
 
 use everview_protocol::session::{CauseRow, ContributionRow, SourceRow, WhyPage};
 use leptos::prelude::*;
 
+use crate::dom::copy;
+use crate::model::axis::float;
+use crate::model::chart::curve;
+use crate::model::figure::{difference, figure};
 use crate::model::format::{counted, grouped, position};
+use crate::reactive::part;
 use crate::zone::Zone;
 
-/// What can be asked for.
+/// The events that are listed at first.
+const LISTED: usize = 100;
+
+/// The actions of the drawer.
 #[derive(Clone, Copy)]
 pub(crate) struct WhyCalls {
-    /// Another cell of the row, by its column.
+    /// Shows another cell of the row, by its column.
     pub(crate) choose: Callback<String>,
-    /// To a position.
+    /// Moves the playhead to a position.
     pub(crate) seek: Callback<u64>,
-    /// The event at a position, with its data.
+    /// Shows the event at a position.
     pub(crate) open: Callback<u64>,
-    /// The address of why a cell is what it is, by its view, its row's key and its column.
+    /// Returns the address that explains a cell, by its view, its row's key and its column.
     pub(crate) link: Callback<(String, String, Option<String>), String>,
 }
 
-/// A cell, the events that made it, and what it rests on.
+/// A cell, the events that made it, and the rows from which it was computed.
 #[component]
 pub(crate) fn Why(
-    /// What is known.
+    /// The explanation.
     why: WhyPage,
-    /// What happens.
     calls: WhyCalls,
 ) -> impl IntoView {
+    let zone = Zone::of_page();
     let chosen = why.column.clone();
     let option = |column: &String| {
         view! {
@@ -36,98 +44,214 @@ pub(crate) fn Why(
         }
     };
     let options = why.columns.iter().map(option).collect_view();
-    let is_derived = !why.contributions.is_empty();
-    let zone = Zone::of_page();
-    let causes = why.causes.iter().map(|one| cause(one, is_derived, zone, calls)).collect_view();
-    let contributions = why.contributions.iter().map(|one| contribution(one, calls)).collect_view();
-    let rest = (0 < why.rest).then(|| {
-        view! { <p class="hint">{format!("and {} that give less", counted(why.rest, "contribution"))}</p> }
+    let (by_size, is_copied) = (RwSignal::new(false), RwSignal::new(false));
+    let text =
+        why.causes.iter().map(|cause| cause_text(cause, zone)).collect::<Vec<_>>().join("\n");
+    let text = format!("{} = {}\n{text}\n", why.column, why.value);
+    let latest = why.causes.first().map(|cause| cause.position);
+    let contributions = (!why.contributions.is_empty()).then(|| contributions(&why, calls));
+    let earlier = (why.causes.len().saturating_sub(LISTED)) as u64 + why.earlier;
+    let earlier = (0 < earlier).then(|| {
+        view! { <p class="hint">{format!("and {} earlier", counted(earlier, "event"))}</p> }
     });
-    let earlier = (0 < why.earlier).then(|| {
-        view! { <p class="hint">{format!("and {} earlier", counted(why.earlier, "event"))}</p> }
-    });
-    let rests_on = is_derived.then(|| {
-        view! {
-            <h3>"What it rests on, the largest first"</h3>
-            <ul class="steps" id="why-contributions">{contributions}</ul>
-            {rest}
-        }
-    });
-    let heading = if is_derived {
-        "The events behind these rows, the latest first"
+    let head = if why.contributions.is_empty() {
+        "What each event did"
     } else {
-        "The events that made it, the latest first"
+        "The events behind these rows"
     };
-    let none = why.causes.is_empty().then(|| {
-        view! { <p class="hint">"No event has written to it: it shows the key, or follows from the definition."</p> }
-    });
+    let (value, said, curve) = (figure(&why.value, 0), summary(&why, zone), drawn(&why));
+    let events = StoredValue::new(why.causes);
+    let parts =
+        move || events.with_value(|events| listed(events, by_size.get(), zone, calls)).into_any();
+    let order = move |word: &'static str, is_it: bool| {
+        view! {
+            <button
+                type="button"
+                class="tab"
+                aria-pressed=Signal::derive(move || (by_size.get() == is_it).to_string())
+                on:click=move |_| by_size.set(is_it)
+            >
+                {word}
+            </button>
+        }
+    };
     view! {
         <div class="why-cell">
-            <label>
-                <span class="visually-hidden">"Cell"</span>
-                <select aria-label="Cell" on:change:target=move |event| calls.choose.run(event.target().value())>
-                    {options}
-                </select>
-            </label>
-            <strong class="why-value" id="why-value">{why.value}</strong>
-            <span class="hint">{format!("as of {}", position(why.position))}</span>
+            <select aria-label="Cell" on:change:target=move |event| calls.choose.run(event.target().value())>
+                {options}
+            </select>
+            <strong class="why-value" id="why-value">{value}</strong>
+            <p class="says">{said}</p>
         </div>
-        <div class="drawer-body" tabindex="0" role="region" aria-label="Why the cell is what it is">
-            {rests_on}
-            <h3>{heading}</h3>
-            <ol class="steps" id="why-causes">{causes}</ol>
-            {none}
+        {curve}
+        <div class="drawer-body" tabindex="0" role="region" aria-label="Why the cell has this value">
+            {contributions}
+            <div class="why-head">
+                <h3>{head}</h3>
+                <div class="tabs" role="group" aria-label="Order">{order("Latest", false)} {order("Largest", true)}</div>
+            </div>
+            <ol class="parts" id="why-causes">{part(parts)}</ol>
             {earlier}
         </div>
+        <div class="drawer-foot">
+            {latest.map(|at| view! {
+                <button type="button" class="button" on:click=move |_| calls.open.run(at)>
+                    "What if it had not happened?"
+                </button>
+            })}
+            <button type="button" class="button button-quiet" on:click=move |_| copy(&text, is_copied)>
+                {move || if is_copied.get() { "Copied" } else { "Copy as text" }}
+            </button>
+        </div>
     }
 }
 
-fn cause(cause: &CauseRow, is_derived: bool, zone: Zone, calls: WhyCalls) -> impl IntoView + use<> {
+/// Says how many events made the value, and what the last one did.
+fn summary(why: &WhyPage, zone: Zone) -> impl IntoView + use<> {
+    let events = why.causes.len() as u64 + why.earlier;
+    let Some(last) = why.causes.first() else {
+        return view! { "No event has written to it: it shows the key, or follows from the definition." }
+            .into_any();
+    };
+    let came = last.time_ms.map(|time| {
+        let date = zone.date(time);
+        format!(" on {}, at {}", date.short(), date.minute())
+    });
+    let did = match difference(&last.before, &last.after) {
+        Some(by) => format!("changed it by {by}"),
+        None => format!("made it {}", last.after),
+    };
+    let made = if events == 1 {
+        "1 event made it.".to_owned()
+    } else {
+        format!("{} events made it.", grouped(events))
+    };
+    view! { <b>{made}</b>{format!(" The last came{} and {did}.", came.unwrap_or_default())} }
+        .into_any()
+}
+
+/// Draws the value over time, if it is a number.
+fn drawn(why: &WhyPage) -> Option<AnyView> {
+    let point = |cause: &CauseRow| {
+        let value: f64 = cause.after.parse().ok()?;
+        Some((
+            cause.time_ms.map_or_else(|| float(cause.position), |time| float(time.unsigned_abs())),
+            value,
+        ))
+    };
+    let is_whole = why.contributions.is_empty();
+    let points: Option<Vec<_>> = why.causes.iter().rev().map(point).collect();
+    let (line, area) = curve(&points.filter(|_| is_whole)?)?;
+    let drawn = view! {
+        <div class="why-curve" aria-hidden="true">
+            <svg viewBox="0 0 100 100" preserveAspectRatio="none">
+                <path class="why-area" d=area />
+                <path class="why-line" d=line />
+            </svg>
+        </div>
+    };
+    Some(drawn.into_any())
+}
+
+/// Returns how much an event changed the cell, as a number.
+fn size(cause: &CauseRow) -> f64 {
+    let number = |text: &str| if text == "–" { Some(0.0) } else { text.parse::<f64>().ok() };
+    let by = number(&cause.after).zip(number(&cause.before));
+    by.map_or(0.0, |(after, before)| (after - before).abs())
+}
+
+fn listed(
+    causes: &[CauseRow],
+    by_size: bool,
+    zone: Zone,
+    calls: WhyCalls,
+) -> impl IntoView + use<> {
+    let longest = causes.iter().map(size).fold(0.0, f64::max);
+    let mut order: Vec<&CauseRow> = causes.iter().collect();
+    if by_size {
+        order.sort_by(|one, other| size(other).total_cmp(&size(one)));
+    }
+    let latest = causes.first().map(|cause| cause.position);
+    let one = |cause: &CauseRow| cause_part(cause, longest, latest, zone, calls);
+    order.into_iter().take(LISTED).map(one).collect_view()
+}
+
+fn cause_part(
+    cause: &CauseRow,
+    longest: f64,
+    latest: Option<u64>,
+    zone: Zone,
+    calls: WhyCalls,
+) -> impl IntoView + use<> {
     let at = cause.position;
+    let time =
+        cause.time_ms.map_or_else(|| position(at), |time| zone.date(time).minute().to_owned());
+    let what = if cause.stream.is_empty() { &cause.event_type } else { &cause.stream };
+    let share = (0.0 < longest).then(|| format!("{:.3}", size(cause) / longest));
+    view! {
+        <li class="part" class:part-last={latest == Some(at)} title=cause_text(cause, zone)>
+            <button type="button" class="link part-time" title="Go to this moment" on:click=move |_| calls.seek.run(at)>
+                {time}
+            </button>
+            <button type="button" class="link part-what" title=format!("Show the event: {}", cause.event_type) on:click=move |_| calls.open.run(at)>
+                {what.clone()}
+            </button>
+            <span>{share.map(|share| view! { <span class="length" style:--share=share></span> })}</span>
+            <span class="part-amount">{amount(cause)}</span>
+        </li>
+    }
+}
+
+/// Returns what an event did to the cell: `+1,183.99`, or its text before and after.
+fn amount(cause: &CauseRow) -> String {
+    let changed = || format!("{} ▸ {}", cause.before, cause.after);
+    match cause.row.column {
+        Some(_) => difference(&cause.before, &cause.after).unwrap_or_else(changed),
+        None => "new row".into(),
+    }
+}
+
+/// Returns everything that is known about the change, in a line.
+fn cause_text(cause: &CauseRow, zone: Zone) -> String {
+    let time = cause.time_ms.map(|time| zone.moment(time));
     let epoch = (0 < cause.epoch).then(|| format!("epoch {}", grouped(cause.epoch)));
     let origin = cause.origin.iter().map(|(name, value)| format!("{name} {value}"));
-    let facts: Vec<String> = cause.clause.clone().into_iter().chain(epoch).chain(origin).collect();
-    let row = is_derived.then(|| source(&cause.row, calls));
-    let change = match cause.row.column {
-        Some(_) => format!("{} ▸ {}", cause.before, cause.after),
-        None => "the row came".into(),
+    let facts = [Some(position(cause.position)), time, Some(cause.event_type.clone())];
+    let facts = facts.into_iter().flatten();
+    let change = format!("{} ▸ {}", cause.before, cause.after);
+    let rest = [Some(change), cause.clause.clone(), epoch].into_iter().flatten();
+    facts.chain(rest).chain(origin).collect::<Vec<_>>().join(" · ")
+}
+
+/// Lists the rows from which a cell was computed, the largest first.
+fn contributions(why: &WhyPage, calls: WhyCalls) -> impl IntoView + use<> {
+    let number =
+        |row: &ContributionRow| row.amount.as_ref().and_then(|text| text.parse::<f64>().ok());
+    let longest = why.contributions.iter().filter_map(number).map(f64::abs).fold(0.0, f64::max);
+    let one = |row: &ContributionRow| {
+        let share =
+            number(row).filter(|_| 0.0 < longest).map(|by| format!("{:.3}", by.abs() / longest));
+        view! {
+            <li class="part">
+                <span></span>
+                <span class="part-what">{row.rows.iter().map(|one| source(one, calls)).collect_view()}</span>
+                <span>{share.map(|share| view! { <span class="length" style:--share=share></span> })}</span>
+                <span class="part-amount">{row.amount.as_ref().map(|amount| figure(amount, 0))}</span>
+            </li>
+        }
     };
+    let rest = (0 < why.rest).then(|| {
+        view! { <p class="hint">{format!("and {} that are smaller", counted(why.rest, "row"))}</p> }
+    });
     view! {
-        <li class="step">
-            <span class="step-head">
-                <button type="button" class="link" title="Go to this moment" on:click=move |_| calls.seek.run(at)>
-                    {position(at)}
-                </button>
-                <button type="button" class="link" title="Show the event" on:click=move |_| calls.open.run(at)>
-                    {cause.event_type.clone()}
-                </button>
-            </span>
-            <strong class="step-change">{change}</strong>
-            {row}
-            <span class="step-facts">{cause.time_ms.map(|time| move || zone.moment(time))}</span>
-            <span class="step-facts">{facts.join(" · ")}</span>
-        </li>
+        <h3>"The rows that it was worked out from"</h3>
+        <ul class="parts" id="why-contributions">{why.contributions.iter().map(one).collect_view()}</ul>
+        {rest}
     }
 }
 
-fn contribution(contribution: &ContributionRow, calls: WhyCalls) -> impl IntoView + use<> {
-    let amount = contribution.amount.clone();
-    view! {
-        <li class="step step-short">
-            {amount.map(|amount| view! { <strong class="step-change">{amount}</strong> })}
-            {contribution.rows.iter().map(|row| source(row, calls)).collect_view()}
-        </li>
-    }
-}
-
-/// A row that something came from, as a link to why it is what it is.
+/// Links a source row to its own explanation.
 fn source(row: &SourceRow, calls: WhyCalls) -> impl IntoView + use<> {
     let href = calls.link.run((row.view.clone(), row.key.clone(), row.column.clone()));
-    let column = row.column.as_ref().map(|column| format!(" · {column}"));
-    view! {
-        <span class="step-row">
-            <a href=href>{format!("{} {}", row.view, row.key)}</a>
-            {column}
-        </span>
-    }
+    view! { <a href=href title=row.column.clone()>{format!("{} {}", row.view, row.key)}</a> " " }
 }

@@ -1,4 +1,4 @@
-//! The part of the page's address after `#`, which is the state of the page.
+//! The part of the page's address after `#`, which has the state of the page.
 
 use everview_protocol::session::{Filter, Sort, Source};
 
@@ -8,62 +8,84 @@ use super::axis::AxisKind;
 mod tests;
 mod text;
 
-/// What the page shows. Its text goes into the address bar, so that a link leads to the same sight.
+/// The state of the page. It is written into the address bar, so a link leads to the same content.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Address {
-    /// The page.
     pub(crate) page: Page,
-    /// The playhead; none follows the head.
+    /// The playhead; `None` follows the head.
     pub(crate) at: Option<u64>,
-    /// What is open; none leaves it to the dashboard.
+    /// The source of the events; `None` is the default.
     pub(crate) source: Option<SourceLink>,
-    /// The future that is looked at; none is the log itself.
+    /// The number of the fork that is shown; `None` is the log itself.
     pub(crate) fork: Option<u64>,
-    /// The positions that are compared.
+    /// The positions to compare.
     pub(crate) marks: Marks,
-    /// Whether a view shows what differs between the marks.
+    /// True if a view shows the differences between the marks.
     pub(crate) is_diff: bool,
-    /// Which events the list shows.
+    /// The filter of the list of events.
     pub(crate) filter: Filter,
-    /// The event that is open beside the page.
+    /// The event in the drawer.
     pub(crate) event: Option<u64>,
-    /// The row of the view, and the cell of it, that is looked at.
+    /// The selected row or cell of the view.
     pub(crate) selected: Option<Selected>,
-    /// What is told of it beside the page.
+    /// The content of the drawer of that row.
     pub(crate) pane: Option<Pane>,
-    /// Where playing stops.
+    /// The breakpoints, at which playing stops.
     pub(crate) breakpoints: Vec<Breakpoint>,
-    /// Positions to come back to.
+    /// The bookmarks, in order.
     pub(crate) bookmarks: Vec<Bookmark>,
-    /// What the time bar follows.
+    /// The kind of axis of the time bar.
     pub(crate) axis: AxisKind,
-    /// What of the log the time bar shows; none is all of it.
+    /// The part of the log on the time bar; `None` is the whole log.
     pub(crate) zoom: Option<(u64, u64)>,
-    /// How the view's rows are sorted.
+    /// The sorting of the view's rows.
     pub(crate) sort: Option<Sort>,
-    /// Which rows of the view are shown.
+    /// The text filter of the view's rows.
     pub(crate) rows: String,
+    /// The form in which a view is shown.
+    pub(crate) form: ViewForm,
+    /// The failover that is told, by its start in simulated milliseconds.
+    pub(crate) incident: Option<u64>,
 }
 
-/// A row of the view, and maybe a cell of it.
+/// The form in which a view is shown.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum ViewForm {
+    /// As a chart, and as a table below it.
+    #[default]
+    Both,
+    Table,
+    Chart,
+}
+
+impl ViewForm {
+    /// All forms, with their names in addresses and on the page.
+    pub(crate) const ALL: [(Self, &str, &str); 3] = [
+        (Self::Both, "both", "Both"),
+        (Self::Table, "table", "Table"),
+        (Self::Chart, "chart", "Chart"),
+    ];
+}
+
+/// A selected row of the view, or a cell of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Selected {
-    /// What names the row.
+    /// The text of the row's key.
     pub(crate) key: String,
-    /// The cell's column.
+    /// The column of the cell.
     pub(crate) column: Option<String>,
 }
 
-/// What is told of a row.
+/// The content of the drawer of a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Pane {
-    /// Why a cell is what it is.
+    /// The explanation of a cell's value.
     Why,
-    /// What became of the row.
+    /// The history of the row.
     History,
 }
 
-/// A condition over a view: playing stops where it comes to hold.
+/// A breakpoint: playing stops where a row of the view begins to meet the condition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Breakpoint {
     /// The view's name.
@@ -72,35 +94,34 @@ pub(crate) struct Breakpoint {
     pub(crate) condition: String,
 }
 
-/// A position to come back to.
+/// A bookmarked position.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Bookmark {
-    /// The position.
     pub(crate) position: u64,
-    /// What somebody calls it.
+    /// The name that the user gave it.
     pub(crate) name: String,
 }
 
-/// Two positions that somebody marked.
+/// The positions that the user marked.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Marks {
-    /// The one to compare from.
+    /// The start of the comparison.
     pub(crate) a: Option<u64>,
-    /// The one to compare to; without it, that is the playhead.
+    /// The end of the comparison; `None` is the playhead.
     pub(crate) b: Option<u64>,
 }
 
 /// One of the marks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Mark {
-    /// Where a comparison begins.
+    /// The start of the comparison.
     A,
-    /// Where it ends.
+    /// The end of the comparison.
     B,
 }
 
 impl Marks {
-    /// Where a mark stands.
+    /// Returns the position of a mark.
     pub(crate) const fn get(self, mark: Mark) -> Option<u64> {
         match mark {
             Mark::A => self.a,
@@ -108,13 +129,13 @@ impl Marks {
         }
     }
 
-    /// From the one to the other, if both stand.
+    /// Returns the positions of both marks in order, unless they are equal.
     pub(crate) fn range(self) -> Option<(u64, u64)> {
         let (a, b) = (self.a?, self.b?);
         (a != b).then(|| (a.min(b), a.max(b)))
     }
 
-    /// Sets a mark; where it stands already, it goes.
+    /// Sets a mark at a position, or removes it if it is there already.
     pub(crate) fn toggle(&mut self, mark: Mark, position: u64) {
         let place = match mark {
             Mark::A => &mut self.a,
@@ -127,7 +148,7 @@ impl Marks {
 /// A page of the dashboard.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) enum Page {
-    /// What is open, who leads, what changed.
+    /// The summary of the open session.
     #[default]
     Overview,
     /// The list of events.
@@ -138,17 +159,19 @@ pub(crate) enum Page {
     View(String),
     /// The editor of the definitions.
     Definitions,
+    /// A view that is built by choosing.
+    Build,
     /// The forms for commands.
     Commands,
     /// The simulated cluster.
     Cluster(Section),
-    /// What goes wrong in it on purpose.
+    /// Faults in the simulated cluster.
     Chaos,
-    /// What the browser keeps.
+    /// The kept sessions and the memory budget.
     Settings,
 }
 
-/// A part of the page of the cluster.
+/// A part of the cluster page.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Section {
     /// The nodes in their zones.
@@ -156,22 +179,22 @@ pub(crate) enum Section {
     Map,
     /// The nodes as a table.
     Nodes,
-    /// What each of them believes of the others.
+    /// The beliefs of each node about the others.
     Beliefs,
-    /// The changes of leader.
+    /// The failovers.
     Failovers,
-    /// What regions with a log each wrote without knowing of each other.
+    /// The conflicts between regions with a log each.
     Conflicts,
-    /// How available it was.
+    /// The availability.
     Availability,
-    /// How commands are spread over servers.
+    /// The balancer, which spreads commands over servers.
     Balancer,
-    /// Which design keeps the promise.
+    /// The study, which compares designs.
     Study,
 }
 
 impl Section {
-    /// All of them, in order.
+    /// All parts, in order.
     pub(crate) const ALL: [Self; 8] = [
         Self::Map,
         Self::Nodes,
@@ -183,7 +206,7 @@ impl Section {
         Self::Study,
     ];
 
-    /// Its name in addresses.
+    /// Returns its name in addresses.
     pub(crate) const fn path(self) -> &'static str {
         match self {
             Self::Map => "map",
@@ -198,27 +221,45 @@ impl Section {
     }
 }
 
-/// A source that an address can name.
+/// A source of events in an address.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum SourceLink {
-    /// The simulated cluster of a seed.
+    /// The simulated cluster with a seed.
     Simulation(u64),
-    /// The simulated cluster of a scenario, by its script.
+    /// The same, with what was done to it: the milliseconds and the text of each step.
+    Played(u64, Vec<(u64, String)>),
+    /// The simulated cluster of a scenario, with its script.
     Scenario(String),
-    /// What an address answers.
+    /// A file at an address.
     Url(String),
-    /// A session that the browser keeps.
+    /// The server at an address.
+    Server(String),
+    /// A session that the browser keeps, with its name.
     File(String),
-    /// A capsule, in letters.
+    /// A capsule, encoded as text.
     Capsule(String),
 }
 
 impl SourceLink {
-    /// What leads to what is open.
+    /// Returns true if `open` is the same source, with these steps and maybe later ones.
+    pub(crate) fn is_within(&self, open: &Self) -> bool {
+        let parts = |link: &Self| match link {
+            Self::Simulation(seed) => Some((*seed, Vec::new())),
+            Self::Played(seed, steps) => Some((*seed, steps.clone())),
+            _ => None,
+        };
+        match (parts(self), parts(open)) {
+            (Some((seed, steps)), Some((other, all))) => seed == other && all.starts_with(&steps),
+            _ => self == open,
+        }
+    }
+
+    /// Returns the link to an open source.
     pub(crate) fn of(source: &Source) -> Self {
         match source {
             Source::Simulation { seed } => Self::Simulation(*seed),
             Source::Scenario { text } => Self::Scenario(text.clone()),
+            Source::Server { url } => Self::Server(url.clone()),
             Source::File { url: Some(url), .. } => Self::Url(url.clone()),
             Source::File { name, url: None } => Self::File(name.clone()),
         }
@@ -226,7 +267,7 @@ impl SourceLink {
 }
 
 impl Address {
-    /// Sets a bookmark; where there is one already, it goes.
+    /// Sets a bookmark at a position, or removes the one that is there.
     pub(crate) fn toggle_bookmark(&mut self, position: u64) {
         match self.bookmarks.binary_search_by_key(&position, |known| known.position) {
             Ok(at) => drop(self.bookmarks.remove(at)),
@@ -234,7 +275,7 @@ impl Address {
         }
     }
 
-    /// Another page of the same session.
+    /// Returns the address of another page of the same session.
     pub(crate) fn on(&self, page: Page) -> Self {
         let is_other = self.page != page;
         let mut address = Self { page, event: None, pane: None, ..self.clone() };
@@ -244,14 +285,14 @@ impl Address {
         address
     }
 
-    /// Why a cell of a view is what it is, in the same session.
+    /// Returns the address that explains a cell of a view, in the same session.
     pub(crate) fn on_cell(&self, view: &str, key: &str, column: Option<&str>) -> Self {
         let selected = Selected { key: key.into(), column: column.map(Into::into) };
         let pane = Some(Pane::Why);
         Self { selected: Some(selected), pane, ..self.on(Page::View(view.into())) }
     }
 
-    /// The list of one stream's events.
+    /// Returns the address of the list of a stream's events.
     pub(crate) fn on_stream(&self, stream: &str) -> Self {
         let filter = Filter { stream: Some(stream.into()), ..Filter::default() };
         Self { filter, ..self.on(Page::Streams) }

@@ -1,4 +1,4 @@
-//! From positions of the log to places along a line, and back.
+//! Converts between positions of the log and places on a line.
 
 use std::sync::Arc;
 
@@ -7,43 +7,42 @@ use everview_protocol::session::Moment;
 #[cfg(test)]
 pub(crate) mod tests;
 
-/// Where each position lies on a line, as a share of its whole length: straight from knot to knot.
+/// The place of each position on a line, as a share of its length, interpolated between knots.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Axis {
-    /// Positions and shares. Both grow, from before the first event at share 0 to the head at share 1.
+    /// Positions and shares, both increasing: from 0 before the first event to 1 at the head.
     knots: Arc<[(f64, f64)]>,
     idle: Arc<[Idle]>,
 }
 
-/// A long time between two events, that is drawn short.
+/// A long time between two events that is drawn short.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Idle {
-    /// The event that it follows; the next one ends it.
+    /// The event before it.
     pub(crate) after: u64,
-    /// How long it was, in milliseconds.
+    /// Its length in milliseconds.
     pub(crate) ms: u64,
 }
 
-/// The position before the first event that is there, and that of the last one.
+/// The position before the first event in the log, and that of the last event.
 pub(crate) type Ends = (u64, u64);
 
-/// What a line follows.
+/// The scale of a line.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum AxisKind {
-    /// Every event takes as much of it.
+    /// Every event has the same width.
     #[default]
     Position,
-    /// The recorded time, with idle times short.
+    /// The recorded time, with idle times shortened.
     Clock,
-    /// Every event takes as much of it, and what is drawn is how long it was since the one before.
+    /// Every event has the same width, and the outline shows the times between them.
     Gap,
 }
 
 impl AxisKind {
-    /// All of them.
     pub(crate) const ALL: [Self; 3] = [Self::Position, Self::Clock, Self::Gap];
 
-    /// What it is called, in addresses as well.
+    /// Returns its name on the page and in addresses.
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Position => "position",
@@ -52,12 +51,11 @@ impl AxisKind {
         }
     }
 
-    /// The one of a name.
+    /// Returns the kind with this name.
     pub(crate) fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| kind.name() == name)
     }
 
-    /// The next one.
     pub(crate) const fn next(self) -> Self {
         match self {
             Self::Position => Self::Clock,
@@ -67,36 +65,36 @@ impl AxisKind {
     }
 }
 
-/// How much of an axis of time the events share evenly, so that those of one moment lie apart.
+/// The share of a time axis that all events divide evenly, so that simultaneous ones lie apart.
 const SPREAD: f64 = 0.02;
 
-/// How much of an axis of time an idle time takes.
+/// The share of a time axis that an idle time takes.
 const IDLE: f64 = 0.04;
 
-/// How much of it all of them take, however many there are.
+/// The largest share that all idle times take together.
 const ALL_IDLE: f64 = 0.4;
 
-/// The most times that are drawn short.
+/// The most idle times.
 const MOST_IDLE: usize = 50;
 
-/// How many times as long as the mean time between two others an idle time is, at least.
+/// The shortest idle time, as a multiple of the mean time between other events.
 const LONG: u64 = 10;
 
-/// Which part of the whole time an idle time is, at least.
+/// The shortest idle time, as a fraction of the whole time: one part in this many.
 const LARGE: u64 = 100;
 
 impl Axis {
-    /// Every event takes as much of the line as every other one.
+    /// An axis on which every event has the same width.
     pub(crate) fn even((base, head): Ends) -> Self {
         Self { knots: [(float(base), 0.0), (float(head), 1.0)].into(), idle: [].into() }
     }
 
-    /// Events lie where the time was at which they happened, but for idle times, which are short. What
-    /// comes after the last moment that is known lies as on an even axis.
+    /// An axis on which events lie at their times, except that idle times are short. Events after
+    /// the last known time are spaced evenly.
     pub(crate) fn of_times(moments: &[Moment], (base, head): Ends) -> Self {
         let Some(first) = moments.first() else { return Self::even((base, head)) };
         let mut latest = first.time_ms;
-        // Files are not always in the order of time. The moment before the first event is its own.
+        // Files are not always in order of time. The line begins at the time of the first event.
         let in_order = moments
             .iter()
             .filter(|moment| (base + 1..=head).contains(&moment.position))
@@ -126,7 +124,7 @@ impl Axis {
             share += SPREAD * events + clock;
             knots.push((float(pair[1].0), share * known));
         }
-        // Sums are rounded: the end is where it is.
+        // Sums have rounding errors, so the end is set exactly.
         if let Some(end) = knots.last_mut() {
             end.1 = known;
         }
@@ -138,32 +136,32 @@ impl Axis {
         Self { knots: knots.into(), idle: idle.collect() }
     }
 
-    /// The times that are drawn short.
+    /// Returns the times that are drawn short.
     pub(crate) fn idle(&self) -> &[Idle] {
         &self.idle
     }
 
-    /// The position before the first event.
+    /// Returns the position before the first event.
     pub(crate) fn base(&self) -> f64 {
         self.knots.first().map_or(0.0, |first| first.0)
     }
 
-    /// The last position.
+    /// Returns the last position.
     pub(crate) fn head(&self) -> f64 {
         self.knots.last().map_or(0.0, |last| last.0)
     }
 
-    /// How far along the line a position is.
+    /// Returns the place of a position, as a share of the line.
     pub(crate) fn share(&self, position: f64) -> f64 {
         self.between(position, |knot| *knot)
     }
 
-    /// What is so far along the line, between positions as well.
+    /// Returns the position at a share of the line, which may be a fraction.
     pub(crate) fn position(&self, share: f64) -> f64 {
         self.between(share, |knot| (knot.1, knot.0))
     }
 
-    /// Follows the line on which `at` is the first part of a knot to what is the second one there.
+    /// Interpolates between knots. `turned` returns a knot with the known coordinate first.
     fn between(&self, at: f64, turned: impl Fn(&(f64, f64)) -> (f64, f64)) -> f64 {
         let next = self.knots.partition_point(|knot| turned(knot).0 <= at);
         let knot = |index: usize| self.knots.get(index).map(&turned);
@@ -177,8 +175,8 @@ impl Axis {
     }
 }
 
-/// Which of the times between points are idle: those between two events that follow each other, are
-/// far longer than others, and would take much of the line.
+/// Returns true for each time between points that is idle: it lies between two consecutive events,
+/// is far longer than the others, and would take much of the line.
 fn idle_times(points: &[(u64, i64)]) -> Vec<bool> {
     let time = |pair: &[(u64, i64)]| pair[0].1.abs_diff(pair[1].1);
     let mut gaps: Vec<(u64, usize)> = points
@@ -204,7 +202,7 @@ fn idle_times(points: &[(u64, i64)]) -> Vec<bool> {
     is_idle
 }
 
-/// Exact below 2^53, far more events than a log has.
+/// Converts a position, which is exact below 2^53, far more events than a log has.
 #[expect(clippy::cast_precision_loss, reason = "a log has fewer than 2^53 events")]
 pub(crate) fn float(position: u64) -> f64 {
     position as f64

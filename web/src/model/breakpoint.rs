@@ -1,23 +1,23 @@
-//! Where breakpoints stop.
+//! The positions at which breakpoints stop.
 
 use everview_protocol::session::Onsets;
 
 #[cfg(test)]
 mod tests;
 
-/// How far a log was searched for the positions at which a breakpoint stops.
+/// The positions found for a breakpoint, and how far the log was searched.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Scan {
-    /// The positions at which its condition came to hold, in order.
+    /// The positions at which its condition became true, in order.
     pub(crate) hits: Vec<u64>,
-    /// The last position that was looked at.
+    /// The last position that was searched.
     pub(crate) reached: u64,
-    /// Why it cannot be searched.
+    /// The reason why it cannot be searched, if there is one.
     pub(crate) problem: Option<String>,
 }
 
 impl Scan {
-    /// Takes in what a stretch came to that began after `after`. Returns whether it was the next one.
+    /// Adds the result of the stretch after `after`. Returns false if that was not the next one.
     pub(crate) fn take(&mut self, after: u64, onsets: Onsets) -> bool {
         let is_next = after == self.reached && self.problem.is_none();
         if is_next {
@@ -27,8 +27,8 @@ impl Scan {
         is_next
     }
 
-    /// The first position after this one that playing must not pass: where it stops, or what was not
-    /// looked at yet.
+    /// Returns the first position after this one that playing must not pass: a hit, or the end of
+    /// what was searched.
     pub(crate) fn limit(&self, position: u64, head: u64) -> Option<u64> {
         if self.problem.is_some() {
             return None;
@@ -38,28 +38,27 @@ impl Scan {
         self.hits.get(next).copied().or(unknown)
     }
 
-    /// Whether it stops at a position.
+    /// Returns true if the breakpoint stops at a position.
     pub(crate) fn stops_at(&self, position: u64) -> bool {
         self.hits.binary_search(&position).is_ok()
     }
 }
 
-/// A cell that a condition may be about.
+/// A cell for a condition.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Cell<'a> {
-    /// Its column.
+pub(crate) struct ConditionCell<'a> {
     pub(crate) column: &'a str,
-    /// What is in it; a dash for nothing.
+    /// The text in it; a dash for null.
     pub(crate) text: &'a str,
-    /// Whether that is a number.
+    /// True if the text is a number.
     pub(crate) is_number: bool,
-    /// Whether the condition is about it.
+    /// True if the condition includes the cell.
     pub(crate) matters: bool,
 }
 
-/// The condition that holds for rows with the same in these cells, if there are any.
-pub(crate) fn condition<'a>(cells: impl Iterator<Item = Cell<'a>>) -> Option<String> {
-    let part = |cell: Cell<'_>| {
+/// Returns the condition that rows meet if they have the same values in these cells.
+pub(crate) fn condition<'a>(cells: impl Iterator<Item = ConditionCell<'a>>) -> Option<String> {
+    let part = |cell: ConditionCell<'_>| {
         let column = cell.column.replace('"', "\"\"");
         match cell.text {
             "–" => format!("\"{column}\" IS NULL"),

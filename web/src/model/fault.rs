@@ -1,35 +1,33 @@
-//! A fault that somebody puts together, as the step of a script that it becomes.
+//! A fault that the user composes, and the step of a script for it.
 
 #[cfg(test)]
 mod tests;
 
-/// What a kind of fault needs to be told.
+/// The arguments of a kind of fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Needs {
-    /// A node, or whoever leads; where there are servers, one of them too.
+    /// A node or the leader; where there are servers, one of them too.
     Node,
-    /// A server.
     Server,
-    /// The node that is to lead.
+    /// The node that shall lead.
     Heir,
-    /// Some of the nodes.
+    /// Several nodes.
     Group,
-    /// From whom, and to whom.
+    /// The two ends of a link.
     Link,
-    /// A number of a zone or region.
+    /// The number of a zone or region.
     Number,
-    /// Nothing.
     Nothing,
 }
 
-/// How much, where a kind of fault has a measure.
+/// The measure of a kind of fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Amount {
-    /// What it is counted in.
+    /// The unit on the page.
     pub(crate) unit: &'static str,
-    /// How many of what scripts count in that is.
+    /// The number that scripts have for one such unit.
     factor: i64,
-    /// What is there before somebody writes another.
+    /// The default.
     pub(crate) usual: &'static str,
 }
 
@@ -43,79 +41,82 @@ const WEIGHT: Option<Amount> =
 
 /// A kind of fault.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Kind {
+pub(crate) struct FaultKind {
     /// Its name in scripts.
     pub(crate) name: &'static str,
-    /// What it does, for people.
+    /// Its description for users.
     pub(crate) words: &'static str,
-    /// What it needs to be told.
+    /// Its arguments.
     pub(crate) needs: Needs,
-    /// How much of it.
+    /// Its measure, if it has one.
     pub(crate) amount: Option<Amount>,
-    /// Whether it can end by itself.
+    /// True if it can end by itself.
     pub(crate) lasts: bool,
 }
 
-impl Kind {
-    /// Whether it can happen to regions with a log each: they have neither a leader nor servers.
+impl FaultKind {
+    /// Returns true if it can happen to regions with a log each, which have no leader or servers.
     pub(crate) fn is_of_regions(&self) -> bool {
         !matches!(self.needs, Needs::Heir | Needs::Server)
     }
 }
 
-/// All kinds that can be chosen.
-pub(crate) fn kinds() -> [Kind; 26] {
-    let kind = |name, words, needs| Kind { name, words, needs, amount: None, lasts: true };
-    let link = |name, words, amount| Kind { amount, ..kind(name, words, Needs::Link) };
-    let once = |name, words, needs| Kind { lasts: false, ..kind(name, words, needs) };
+/// Returns all kinds that can be chosen.
+pub(crate) fn kinds() -> [FaultKind; 26] {
+    let kind = |name, words, needs| FaultKind { name, words, needs, amount: None, lasts: true };
+    let link = |name, words, amount| FaultKind { amount, ..kind(name, words, Needs::Link) };
+    let once = |name, words, needs| FaultKind { lasts: false, ..kind(name, words, needs) };
     let drift = Some(Amount { unit: "millionths", factor: 1, usual: "200000" });
     [
         kind("kill", "its process dies", Needs::Node),
-        kind("power-loss", "it loses its power, and what was not synced", Needs::Node),
-        kind("torn-write", "it loses its power in the middle of a write", Needs::Node),
+        kind("power-loss", "it loses power, and all unsynced data", Needs::Node),
+        kind("torn-write", "it loses power in the middle of a write", Needs::Node),
         kind("store-loss", "its store fails", Needs::Node),
-        kind("freeze", "it stands still, as in a long pause", Needs::Node),
-        kind("stall-disk", "its disk syncs nothing", Needs::Node),
-        kind("isolate", "it reaches no node and no lease", Needs::Node),
-        kind("partition", "these and the others do not reach each other", Needs::Group),
+        kind("freeze", "it freezes, as in a long pause", Needs::Node),
+        kind("stall-disk", "its disk stops syncing", Needs::Node),
+        kind("isolate", "it cannot reach the nodes or the lease", Needs::Node),
+        kind("partition", "these are cut off from the others", Needs::Group),
         link("cut", "the link is cut in that direction", None),
         link("slow", "the link is slower in that direction", MILLIS("400")),
         link("lossy", "the link loses messages in that direction", PERCENT("20")),
         link("duplicating", "the link repeats messages in that direction", PERCENT("20")),
         link("reordering", "the link swaps messages in that direction", PERCENT("20")),
-        Kind {
+        FaultKind {
             amount: MILLIS("5000"),
-            ..once("skew", "its clock is set on, or back if negative", Needs::Node)
+            ..once("skew", "its clock is set ahead, or back if negative", Needs::Node)
         },
-        Kind { amount: drift, ..kind("drift", "its clock runs too fast", Needs::Node) },
+        FaultKind { amount: drift, ..kind("drift", "its clock runs too fast", Needs::Node) },
         kind("zone-outage", "a zone has no power", Needs::Number),
         kind("region-outage", "a region has no power", Needs::Number),
         once("hand-over", "the leader hands over to it, as before maintenance", Needs::Heir),
-        kind("drain", "the balancer sends it nothing more, as before maintenance", Needs::Server),
+        kind("drain", "the balancer stops sending to it, as before maintenance", Needs::Server),
         once("undrain", "the balancer sends to it again", Needs::Server),
-        Kind { amount: WEIGHT, ..once("weigh", "it gets another share", Needs::Server) },
+        FaultKind {
+            amount: WEIGHT,
+            ..once("weigh", "its share of the commands changes", Needs::Server)
+        },
         once("restart", "it starts again", Needs::Node),
-        once("thaw", "it goes on", Needs::Node),
+        once("thaw", "it continues", Needs::Node),
         once("resume-disk", "its disk syncs again", Needs::Node),
         once("heal", "all links are mended", Needs::Nothing),
         once("mend", "everything is mended", Needs::Nothing),
     ]
 }
 
-/// A fault that is being put together.
+/// A fault that the user composes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct FaultDraft {
     /// The name of its kind.
     pub(crate) kind: String,
-    /// Whom it hits, or from where a link goes.
+    /// The target, or the start of a link.
     pub(crate) target: String,
-    /// Where a link goes to.
+    /// The end of a link.
     pub(crate) other: String,
-    /// Some nodes, or the number of a zone.
+    /// Several nodes, or the number of a zone.
     pub(crate) text: String,
-    /// How much; as usual when it is empty.
+    /// The measure; empty for the default.
     pub(crate) amount: String,
-    /// For how many seconds; until it is mended when it is empty.
+    /// The duration in seconds; empty until it is mended.
     pub(crate) seconds: String,
 }
 
@@ -133,14 +134,14 @@ impl Default for FaultDraft {
 }
 
 impl FaultDraft {
-    /// What it is.
-    pub(crate) fn kind(&self) -> Kind {
+    /// Returns its kind.
+    pub(crate) fn kind(&self) -> FaultKind {
         let all = kinds();
         let found = all.iter().find(|kind| kind.name == self.kind);
         *found.unwrap_or(&all[0])
     }
 
-    /// The step of a script that it comes to, without its time.
+    /// Returns the step of a script for it, without the time.
     pub(crate) fn line(&self) -> String {
         let kind = self.kind();
         let written = |text: &str, usual: &str| {
@@ -157,7 +158,7 @@ impl FaultDraft {
         }
         if let Some(Amount { factor, usual, .. }) = kind.amount {
             let text = written(&self.amount, usual);
-            // What is no number is left for the reader of scripts to complain about.
+            // The parser of scripts reports a text that is not a number.
             let amount = text.parse::<i64>().ok().and_then(|number| number.checked_mul(factor));
             words.extend(["by".into(), amount.map_or(text, |amount| amount.to_string())]);
         }

@@ -1,16 +1,16 @@
-//! Numbers as people read them.
+//! Numbers and times as text for users.
 
 use everview_core::Timestamp;
 
 #[cfg(test)]
 mod tests;
 
-/// What people call a fork, or the log itself.
+/// Returns the name of a fork, or of the log itself.
 pub(crate) fn fork_name(number: Option<u64>) -> String {
     number.map_or_else(|| "the log".to_owned(), |number| format!("w{number}"))
 }
 
-/// A number with its thousands apart: `12,345`.
+/// Returns a number with a comma after each three digits: `12,345`.
 pub(crate) fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::with_capacity(digits.len() + digits.len() / 3);
@@ -23,18 +23,18 @@ pub(crate) fn grouped(number: u64) -> String {
     text
 }
 
-/// A position: `#12,345`.
+/// Returns a position: `#12,345`.
 pub(crate) fn position(position: u64) -> String {
     format!("#{}", grouped(position))
 }
 
-/// A number of things: `1 event`, `2 events`.
+/// Returns a number with its noun: `1 event`, `2 events`.
 pub(crate) fn counted(number: u64, thing: &str) -> String {
     let plural = if number == 1 { "" } else { "s" };
     format!("{} {thing}{plural}", grouped(number))
 }
 
-/// A size: `312 B`, `1.4 MB`.
+/// Returns a size in bytes: `312 B`, `1.4 MB`.
 pub(crate) fn bytes(bytes: u64) -> String {
     const UNITS: [(u64, &str); 3] = [(1_000_000_000, "GB"), (1_000_000, "MB"), (1_000, "kB")];
     for (size, unit) in UNITS {
@@ -45,7 +45,7 @@ pub(crate) fn bytes(bytes: u64) -> String {
     format!("{bytes} B")
 }
 
-/// A length of time in its two greatest units: `26 ms`, `8.4 s`, `4 m 19 s`, `3 d 2 h`.
+/// Returns a duration in its two largest units: `26 ms`, `8.4 s`, `4 m 19 s`, `3 d 2 h`.
 pub(crate) fn duration(milliseconds: u64) -> String {
     let seconds = milliseconds / 1_000;
     let (minutes, hours, days) = (seconds / 60, seconds / 3_600, seconds / 86_400);
@@ -62,7 +62,7 @@ pub(crate) fn duration(milliseconds: u64) -> String {
     }
 }
 
-/// A length of time in its greatest unit, cut: `26 ms`, `8 s`, `3 h`.
+/// Returns a duration in its largest unit, rounded down: `26 ms`, `8 s`, `3 h`.
 pub(crate) fn rough(milliseconds: u64) -> String {
     let units = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1_000, "s"), (1, "ms")];
     let unit = units.into_iter().find(|(length, _)| *length <= milliseconds);
@@ -70,13 +70,13 @@ pub(crate) fn rough(milliseconds: u64) -> String {
     format!("{} {unit}", grouped(milliseconds / length))
 }
 
-/// The time since the event before: `+26 ms`, or `−3.0 s` when it steps back.
+/// Returns the time since the previous event: `+26 ms`, or `−3.0 s` if this event is earlier.
 pub(crate) fn gap(milliseconds: i64) -> String {
     let sign = if milliseconds < 0 { '−' } else { '+' };
     format!("{sign}{}", duration(milliseconds.unsigned_abs()))
 }
 
-/// A moment to the millisecond, in UTC or so many minutes ahead of it: `2019-05-20 07:07:47.000 UTC`,
+/// Returns a moment in UTC, or at an offset from it in minutes: `2019-05-20 07:07:47.000 UTC`,
 /// `2019-05-20 09:07:47.000 +02:00`.
 pub(crate) fn moment(milliseconds: i64, offset: Option<i32>) -> String {
     let ahead = offset.unwrap_or(0);
@@ -87,12 +87,17 @@ pub(crate) fn moment(milliseconds: i64, offset: Option<i32>) -> String {
     format!("{shown} {sign}{:02}:{:02}", minutes / 60, minutes % 60)
 }
 
-/// The first digits of a digest, enough to compare by eye.
+/// Returns the address of a server without the protocol.
+pub(crate) fn host(url: &str) -> &str {
+    url.split_once("://").map_or(url, |(_, host)| host)
+}
+
+/// Returns the first digits of a digest, which are enough to compare by eye.
 pub(crate) fn short_digest(digest: &str) -> &str {
     digest.get(..8).unwrap_or(digest)
 }
 
-/// A part of a whole in percent, for a bar.
+/// Returns a part of a whole in percent.
 pub(crate) fn percent(part: u64, whole: u64) -> u64 {
     part.min(whole).saturating_mul(100).checked_div(whole).unwrap_or(0)
 }

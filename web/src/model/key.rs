@@ -1,20 +1,20 @@
-//! What the keys do.
+//! The keys and their actions.
 
 #[cfg(test)]
 mod tests;
 
-/// Something that a key does wherever one is on the page.
+/// The action of a key, which works everywhere on the page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Action {
-    /// Plays, or pauses.
+    /// Starts playing, or pauses.
     TogglePlaying,
-    /// One event on.
+    /// Goes one event forward.
     StepForward,
-    /// One event back.
+    /// Goes one event back.
     StepBack,
-    /// To the first event.
+    /// Goes to the start.
     ToStart,
-    /// To the head; a second time follows it.
+    /// Goes to the head; a second time follows it.
     ToEnd,
     /// Follows the head.
     Follow,
@@ -22,21 +22,21 @@ pub(crate) enum Action {
     Faster,
     /// Plays slower.
     Slower,
-    /// Shows less of the log on the time bar, and that larger.
+    /// Shows a smaller part of the log on the time bar.
     ZoomIn,
-    /// Shows more of the log on the time bar.
+    /// Shows a larger part of the log on the time bar.
     ZoomOut,
-    /// Shows all of the log on the time bar.
+    /// Shows the whole log on the time bar.
     Fit,
-    /// Shows what comes before on the time bar.
+    /// Shows an earlier part on the time bar.
     PanBack,
-    /// Shows what comes after on the time bar.
+    /// Shows a later part on the time bar.
     PanForward,
-    /// Lets the time bar follow something else.
+    /// Chooses the next axis for the time bar.
     NextAxis,
-    /// Shows times in UTC, or as the clock on the wall had it.
+    /// Shows times in UTC or in local time.
     NextZone,
-    /// Plays from one mark to the other again and again, or on.
+    /// Turns repeated playing between the marks on or off.
     ToggleLoop,
     /// Sets mark A at the playhead.
     MarkA,
@@ -44,85 +44,85 @@ pub(crate) enum Action {
     MarkB,
     /// Shows what differs between the marks, or the rows again.
     ToggleDiff,
-    /// To the next marker.
+    /// Goes to the next marker.
     NextMarker,
-    /// To the marker before.
+    /// Goes to the previous marker.
     PreviousMarker,
-    /// To the next change of the view, or of the row that is looked at.
+    /// Goes to the next change of the view, or of the chosen row.
     NextChange,
-    /// To the change before.
+    /// Goes to the previous change.
     PreviousChange,
-    /// A second of recorded time on.
+    /// Goes a second of recorded time forward.
     SecondForward,
-    /// A second of recorded time back.
+    /// Goes a second of recorded time back.
     SecondBack,
     /// Sets a bookmark at the playhead.
     Bookmark,
-    /// Begins a breakpoint from what is looked at.
+    /// Begins a breakpoint from the chosen cell.
     Breakpoint,
-    /// Tells why the cell that is looked at is what it is.
+    /// Explains the value of the chosen cell.
     Why,
-    /// To the filter of the page.
+    /// Moves the focus to the filter of the page.
     ToFilter,
-    /// Closes what lies over the page.
+    /// Closes the drawer.
     Close,
-    /// Shows what the keys do.
+    /// Shows the help for the keys.
     Help,
 }
 
-/// Where the focus is when a key is pressed.
+/// The place of the focus when a key is pressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Focus {
-    /// On nothing that has keys of its own.
+    /// On nothing that uses keys.
     Page,
-    /// On a list, which moves by its own arrows.
+    /// On a list, which uses the arrow keys.
     Grid,
-    /// On a button, a link or a box, which the space bar presses.
+    /// On a button, a link or a checkbox, which the space bar presses.
     Control,
-    /// In a text: every key writes.
+    /// In a text field, which uses every key.
     Text,
 }
 
-/// Every key, what it does, and how it is explained.
+/// All keys with their actions and descriptions.
 pub(crate) const KEYS: [(&str, Action, &str); 35] = [
     (" ", Action::TogglePlaying, "play or pause"),
     ("ArrowRight", Action::StepForward, "next event that the filter lets through"),
     (".", Action::StepForward, "next event, also inside a list"),
     ("ArrowLeft", Action::StepBack, "previous event that the filter lets through"),
     (",", Action::StepBack, "previous event, also inside a list"),
-    ("Shift+ArrowRight", Action::SecondForward, "a second of recorded time on"),
-    ("Shift+ArrowLeft", Action::SecondBack, "a second of recorded time back"),
+    ("Shift+ArrowRight", Action::SecondForward, "forward by a second of recorded time"),
+    ("Shift+ArrowLeft", Action::SecondBack, "back by a second of recorded time"),
     ("n", Action::NextChange, "next change of the view, or of the row that is chosen in it"),
     ("N", Action::PreviousChange, "previous change of the view, or of the row"),
     ("]", Action::NextMarker, "next marker: bookmark, breakpoint, A or B, fault, event set aside"),
     ("[", Action::PreviousMarker, "previous marker"),
     ("Home", Action::ToStart, "before the first event"),
-    ("End", Action::ToEnd, "last event; once more follows the head"),
-    ("f", Action::Follow, "follow the head (live)"),
+    ("End", Action::ToEnd, "last event; again to follow new events"),
+    ("f", Action::Follow, "follow the latest event (live)"),
     (">", Action::Faster, "play faster"),
     ("<", Action::Slower, "play slower"),
-    ("+", Action::ZoomIn, "show less of the log on the time bar, and that larger"),
+    ("+", Action::ZoomIn, "zoom in on the time bar"),
     ("=", Action::ZoomIn, "the same"),
-    ("-", Action::ZoomOut, "show more of the log on the time bar"),
-    ("0", Action::Fit, "show all of the log on the time bar"),
-    ("{", Action::PanBack, "show what comes before on the time bar"),
-    ("}", Action::PanForward, "show what comes after on the time bar"),
-    ("m", Action::NextAxis, "let the time bar follow positions, the clock, or show gaps"),
-    ("z", Action::NextZone, "show times in UTC, or as your clock has it"),
+    ("-", Action::ZoomOut, "zoom out on the time bar"),
+    ("0", Action::Fit, "show the whole log on the time bar"),
+    ("{", Action::PanBack, "show an earlier part of the log on the time bar"),
+    ("}", Action::PanForward, "show a later part of the log on the time bar"),
+    ("m", Action::NextAxis, "switch the time bar between positions, clock and gaps"),
+    ("z", Action::NextZone, "show times in UTC, or in local time"),
     ("a", Action::MarkA, "set mark A at the playhead; there again, remove it"),
     ("A", Action::MarkB, "set mark B at the playhead; there again, remove it"),
-    ("l", Action::ToggleLoop, "play from A to B again and again, or on"),
+    ("l", Action::ToggleLoop, "repeat from A to B, or play on"),
     ("d", Action::ToggleDiff, "in a view, show what differs between A and B or the playhead"),
-    ("w", Action::Why, "why the chosen cell is what it is"),
+    ("w", Action::Why, "why the chosen cell has its value"),
     ("b", Action::Bookmark, "set a bookmark at the playhead; there again, remove it"),
     ("B", Action::Breakpoint, "in a view, write a breakpoint, beginning with the chosen cell"),
     ("/", Action::ToFilter, "go to the filter of the page"),
-    ("Escape", Action::Close, "close what lies over the page"),
+    ("Escape", Action::Close, "close the dialog or drawer"),
     ("?", Action::Help, "show these keys"),
-    ("F", Action::Follow, "follow the head (live)"),
+    ("F", Action::Follow, "follow the latest event (live)"),
 ];
 
-/// What a key does, given where the focus is.
+/// Returns the action of a key for the place of the focus.
 pub(crate) fn action(key: &str, focus: Focus) -> Option<Action> {
     let (_, action, _) = KEYS.iter().find(|(known, ..)| *known == key)?;
     let is_left_to_focus = match focus {

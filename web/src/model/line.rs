@@ -1,33 +1,33 @@
-//! The part of the log that the time bar shows, and where positions lie on it.
+//! The part of the log that the time bar shows, and the places of positions on it.
 
 use super::axis::{Axis, Idle, float};
 
 #[cfg(test)]
 mod tests;
 
-/// How much of what is shown is left by one press that shows it larger.
+/// The factor by which one press zooms in.
 pub(crate) const CLOSER: f64 = 0.5;
 
-/// By how many lengths of the line one press moves on.
+/// The length by which one press pans, as a share of the line.
 pub(crate) const PANNED: f64 = 0.25;
 
-/// How far from the ends of the line something is that was brought on to it.
+/// The distance from the ends of the line at which a revealed position lies, at least.
 const MARGIN: f64 = 0.1;
 
-/// No fewer positions are shown, if there are as many.
+/// The fewest positions that are shown, unless the log has fewer.
 const FEWEST: f64 = 10.0;
 
-/// A part of the log, between positions as well.
+/// A part of the log. Its ends may lie between positions.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Stretch {
-    /// Where it begins.
+    /// Its start.
     pub(crate) from: f64,
-    /// Where it ends.
+    /// Its end.
     pub(crate) to: f64,
 }
 
 impl Stretch {
-    /// The positions nearest to its ends.
+    /// Returns the positions nearest to its ends.
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
@@ -44,27 +44,27 @@ impl From<(u64, u64)> for Stretch {
     }
 }
 
-/// Something that somebody does to what is shown.
+/// A change of the part that is shown.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum Look {
-    /// So many times as much of the log.
+    /// Zooms.
     Zoom {
-        /// The share of the line at which what is there stays.
+        /// The share of the line that stays where it is.
         at: f64,
-        /// Less than 1 shows less, and that larger.
+        /// The factor for the length of the shown part: less than 1 zooms in.
         times: f64,
     },
-    /// By so many lengths of the line, back if they are negative.
+    /// Pans by this many lengths of the line; back if negative.
     Pan(f64),
-    /// That.
+    /// Shows this part.
     At(Stretch),
-    /// All of the log.
+    /// Shows the whole log.
     Fit,
 }
 
 /// A line on which a part of the log is drawn.
 ///
-/// What is shown is kept as positions: it stays when the log grows and when the axis is another one.
+/// The part is kept as positions, so it stays the same when the log grows or the axis changes.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Line {
     axis: Axis,
@@ -72,7 +72,7 @@ pub(crate) struct Line {
 }
 
 impl Line {
-    /// A line that shows a part of an axis, or all of it.
+    /// Creates a line that shows a part of an axis, or all of it.
     pub(crate) fn new(axis: Axis, shown: Option<Stretch>) -> Self {
         let (base, head) = (axis.base(), axis.head());
         let within = |shown: Stretch| {
@@ -82,34 +82,39 @@ impl Line {
         Self { axis, shown: shown.and_then(within) }
     }
 
-    /// What of the log is shown.
+    /// Returns the part of the log that is shown.
     pub(crate) fn shown(&self) -> Stretch {
         self.shown.unwrap_or(Stretch { from: self.axis.base(), to: self.axis.head() })
     }
 
-    /// Whether all of the log is shown.
+    /// Returns true if the whole log is shown.
     pub(crate) fn is_whole(&self) -> bool {
         self.shown.is_none()
     }
 
-    /// Whether a position is on the line.
+    /// Returns true if a position is on the line.
     pub(crate) fn shows(&self, position: u64) -> bool {
         self.meets(position, position)
     }
 
-    /// Whether something of what lasts from one position to another is on the line.
+    /// Returns true if a range of positions overlaps the line.
     pub(crate) fn meets(&self, from: u64, to: u64) -> bool {
         let shown = self.shown();
         float(from) <= shown.to && shown.from <= float(to)
     }
 
-    /// How far along the line a position is, in percent; one that is not on it is at the nearer end.
+    /// Returns the place of a position in percent. Outside the line, it is the nearer end.
     pub(crate) fn percent(&self, position: u64) -> f64 {
-        let (from, length) = self.extent();
-        ((self.axis.share(float(position)) - from) / length * 100.0).clamp(0.0, 100.0)
+        self.place(float(position))
     }
 
-    /// The position at a share of the line.
+    /// Returns the place of a position that may lie between two events, in percent.
+    pub(crate) fn place(&self, position: f64) -> f64 {
+        let (from, length) = self.extent();
+        ((self.axis.share(position) - from) / length * 100.0).clamp(0.0, 100.0)
+    }
+
+    /// Returns the position at a share of the line.
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
@@ -120,7 +125,7 @@ impl Line {
         self.axis.position(from + share.clamp(0.0, 1.0) * length).round() as u64
     }
 
-    /// Where a key takes the playhead on the line: a hundredth of it on or back.
+    /// Returns the position to which a key moves the playhead: a hundredth of the line away.
     pub(crate) fn leapt(&self, key: &str, position: u64) -> Option<u64> {
         let place = self.percent(position) / 100.0;
         match key {
@@ -132,7 +137,7 @@ impl Line {
         }
     }
 
-    /// What is to be shown when somebody looks otherwise; none is all of it.
+    /// Returns the part that is shown after a change, or `None` for the whole log.
     pub(crate) fn looked(&self, look: Look) -> Option<Stretch> {
         let (from, length) = self.extent();
         match look {
@@ -150,7 +155,7 @@ impl Line {
         }
     }
 
-    /// What is to be shown so that a position is on the line, and not at the very end of it.
+    /// Returns the part to show so that a position is on the line, not too close to its ends.
     pub(crate) fn revealing(&self, position: u64) -> Option<Stretch> {
         let (from, length) = self.extent();
         let place = self.axis.share(float(position));
@@ -158,8 +163,8 @@ impl Line {
         self.stretch(from.clamp(place + margin - length, place - margin), length)
     }
 
-    /// So much of the axis from a share of it on, if that is not too little; moved to where there is
-    /// something.
+    /// Returns the part of the axis with this start and length, moved to lie within the log. If it
+    /// is too short, the shown part stays.
     fn stretch(&self, from: f64, length: f64) -> Option<Stretch> {
         if 1.0 <= length {
             return None;
@@ -169,18 +174,18 @@ impl Line {
         if to - from < FEWEST { self.shown } else { Some(Stretch { from, to }) }
     }
 
-    /// The idle times of which something is shown.
+    /// Returns the idle times that overlap the line.
     pub(crate) fn idle(&self) -> Vec<Idle> {
         let is_shown = |idle: &&Idle| self.meets(idle.after, idle.after + 1);
         self.axis.idle().iter().filter(is_shown).copied().collect()
     }
 
-    /// All of the log.
+    /// Returns a line that shows the whole log.
     pub(crate) fn whole(&self) -> Self {
         Self { axis: self.axis.clone(), shown: None }
     }
 
-    /// What is shown, as shares of all of the log: where it begins, and how long it is.
+    /// Returns the start and the length of the shown part, as shares of the whole log.
     pub(crate) fn extent(&self) -> (f64, f64) {
         let Stretch { from, to } = self.shown();
         let (from, to) = (self.axis.share(from), self.axis.share(to));

@@ -1,4 +1,4 @@
-//! What is marked on the line of the log.
+//! The markers on the line of the log.
 
 use super::address::{Address, Mark};
 use super::line::Line;
@@ -6,43 +6,38 @@ use super::line::Line;
 #[cfg(test)]
 mod tests;
 
-/// Into how many places a line is cut: nobody could tell apart what lies in one of them.
+/// The number of places on a line: markers in the same place could not be told apart.
 const PLACES: u32 = 200;
 
 /// A marked position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Marker {
-    /// Where it is.
     pub(crate) position: u64,
-    /// What it is.
     pub(crate) kind: MarkerKind,
 }
 
-/// What a marker stands for.
+/// The kind of a marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum MarkerKind {
-    /// Mark A.
     A,
-    /// Mark B.
     B,
-    /// A bookmark.
     Bookmark,
     /// A position at which a breakpoint stops.
     Breakpoint,
     /// An event that a view set aside.
     Aside,
-    /// The last of events that regions made without knowing of each other.
+    /// The last event of a conflict between regions.
     Conflict,
-    /// The last event before something went wrong in the cluster. It has a lane of its own.
+    /// The last event before a fault in the cluster. Faults are drawn in their own lane.
     Fault,
 }
 
 impl MarkerKind {
-    /// Those that are drawn on the line itself, the last over the others.
+    /// The kinds that are drawn on the line itself, the last on top.
     const DRAWN: [Self; 6] =
         [Self::Conflict, Self::Aside, Self::Breakpoint, Self::Bookmark, Self::B, Self::A];
 
-    /// Its sign.
+    /// Returns its symbol.
     pub(crate) const fn sign(self) -> &'static str {
         match self {
             Self::A => "A",
@@ -56,7 +51,7 @@ impl MarkerKind {
     }
 }
 
-/// Everything that is marked, in order.
+/// Returns all markers, in order.
 pub(crate) fn markers<'a>(
     address: &Address,
     hits: impl Iterator<Item = (MarkerKind, &'a [u64])>,
@@ -74,7 +69,7 @@ pub(crate) fn markers<'a>(
     all
 }
 
-/// The next marked position, or the one before.
+/// Returns the position of the next marker, or of the previous one.
 pub(crate) fn beside(markers: &[Marker], position: u64, is_forward: bool) -> Option<u64> {
     let mut positions = markers.iter().map(|marker| marker.position);
     if is_forward {
@@ -84,7 +79,7 @@ pub(crate) fn beside(markers: &[Marker], position: u64, is_forward: bool) -> Opt
     }
 }
 
-/// Those that are drawn on a line: of several of a kind in one place, the first.
+/// Returns the markers to draw on a line: in each place the first of every kind.
 pub(crate) fn drawn(markers: &[Marker], line: &Line) -> Vec<Marker> {
     let first_at = |position| markers.partition_point(|marker| marker.position < position);
     let edge = |place: u32| match place {

@@ -1,11 +1,11 @@
-//! Playing a log: by count, or as its events happened.
+//! Playing a log, by the number of events or by their recorded times.
 
 use everview_protocol::session::Pace;
 
 #[cfg(test)]
 mod tests;
 
-/// The paces, slowest first in each of the three groups.
+/// The paces in three groups, the slowest first in each.
 pub(crate) const PACES: [&[Pace]; 3] = [
     &[
         Pace::Count(1),
@@ -40,23 +40,23 @@ pub(crate) const PACES: [&[Pace]; 3] = [
     ],
 ];
 
-/// The pace a dashboard begins with.
+/// The pace at first.
 pub(crate) const FIRST_PACE: Pace = Pace::Count(50);
 
-/// Nothing happening for longer than this is idle time, in milliseconds.
+/// The shortest time without events that counts as idle, in milliseconds.
 const IDLE: i64 = 2_000;
 
-/// How long idle time is played, in milliseconds. So is the time before an event that has none.
+/// The time that is played for an idle time, or for an event without a time, in milliseconds.
 const SHORTENED: i64 = 500;
 
-/// The longest time that is played at once, in milliseconds: a tab that was in the background does
-/// not jump.
+/// The longest time that is played at once, in milliseconds, so that a tab that was in the
+/// background does not jump.
 const LONGEST: u32 = 250;
 
-/// The most events that are played at once, however many happened in one moment.
+/// The most events that are played at once, even if more happened at the same time.
 const MOST: u64 = 10_000;
 
-/// The next faster or slower pace of the same group.
+/// Returns the next faster or slower pace of the same group.
 pub(crate) fn other_pace(pace: Pace, is_faster: bool) -> Pace {
     let group = PACES.into_iter().find(|group| group.contains(&pace)).unwrap_or_default();
     let at = group.iter().position(|&known| known == pace).unwrap_or(0);
@@ -64,7 +64,7 @@ pub(crate) fn other_pace(pace: Pace, is_faster: bool) -> Pace {
     group.get(next).copied().unwrap_or(pace)
 }
 
-/// A pace as the value of a choice.
+/// Returns a pace as the value of a select option.
 pub(crate) fn pace_value(pace: Pace) -> String {
     match pace {
         Pace::Count(number) => format!("count:{number}"),
@@ -73,26 +73,26 @@ pub(crate) fn pace_value(pace: Pace) -> String {
     }
 }
 
-/// The pace of a value.
+/// Returns the pace of such a value.
 pub(crate) fn pace_from_value(value: &str) -> Option<Pace> {
     PACES.into_iter().flatten().copied().find(|pace| pace_value(*pace) == value)
 }
 
-/// Turns the time between two frames into whole events.
+/// Converts the time between two frames to whole events.
 #[derive(Debug, Default)]
 pub(crate) struct Playback {
-    /// What is due and not yet played: thousandths of an event, or hundredths of a millisecond of
-    /// recorded time.
+    /// The time that is due but not played yet: thousandths of an event, or hundredths of a
+    /// millisecond of recorded time.
     due: u64,
-    /// Where and how it was played last. Elsewhere nothing is due.
+    /// The position and pace after the last call. After any other, nothing is due.
     last: Option<(u64, Pace)>,
 }
 
 impl Playback {
-    /// The number of events to play after a position when so many milliseconds have passed.
+    /// Returns the number of events to play after a position when `elapsed_ms` have passed.
     ///
-    /// `gap` is the recorded time between an event and the one before it, in milliseconds, if both
-    /// have one; it is asked for the event of a position.
+    /// `gap` returns the recorded time in milliseconds between the event at a position and the one
+    /// before it, if both have one.
     pub(crate) fn advance(
         &mut self,
         elapsed_ms: u32,
@@ -121,7 +121,7 @@ impl Playback {
         events
     }
 
-    /// Lets recorded time pass, in hundredths of a millisecond.
+    /// Plays recorded time, in hundredths of a millisecond. Returns the number of events.
     fn happen(&mut self, time: u64, at: u64, gap: impl Fn(u64) -> i64) -> u64 {
         self.due += time;
         let mut events = 0;

@@ -1,14 +1,14 @@
-//! What is written in the box above the list of events.
+//! The text in the search box above the list of events.
 
 #[cfg(test)]
 mod tests;
 
-/// What the list is narrowed to by it.
+/// The filters in the text.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Query {
-    /// From one position to another one: `pos:100..200`.
+    /// A range of positions, written as `pos:100..200`.
     pub(crate) positions: Option<(u64, u64)>,
-    /// The rest, which is looked for in events.
+    /// The rest, which events must contain.
     pub(crate) text: String,
 }
 
@@ -21,7 +21,7 @@ impl From<&str> for Query {
     }
 }
 
-/// What is to be written in the box so that it narrows to these positions, and to what it said before.
+/// Returns the text with its range of positions replaced by this one.
 pub(crate) fn with_positions(text: &str, (from, to): (u64, u64)) -> String {
     let rest = if text.split_whitespace().any(|term| positions(term).is_some()) {
         without_positions(text)

@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-/// The scripts, each of which begins with what it is called and what there is to see.
+/// The scripts. Each begins with its title and what it shows.
 pub(crate) const SCENARIOS: [&str; 13] = [
     include_str!("../../scenarios/leader_dies.txt"),
     include_str!("../../scenarios/zone_is_lost.txt"),

@@ -1,9 +1,9 @@
-//! One seek at a time, and the last wish wins.
+//! Sends one seek at a time, and then the last position that was asked for.
 
 #[cfg(test)]
 mod tests;
 
-/// Keeps a dragged playhead from sending more seeks than are answered.
+/// Keeps a dragged playhead from sending seeks faster than they are answered.
 #[derive(Debug, Default)]
 pub(crate) struct SeekQueue {
     is_busy: bool,
@@ -11,24 +11,24 @@ pub(crate) struct SeekQueue {
 }
 
 impl SeekQueue {
-    /// Wishes for a position. Returns what to send now.
+    /// Asks for a position. Returns the seek to send now.
     pub(crate) fn want(&mut self, position: u64) -> Option<u64> {
         self.wanted = Some(position);
         self.next()
     }
 
-    /// Notes that the last seek is done. Returns what to send now.
+    /// Records that the last seek is done. Returns the seek to send now.
     pub(crate) fn done(&mut self) -> Option<u64> {
         self.is_busy = false;
         self.next()
     }
 
-    /// Forgets the wish that waits for its turn, and returns it.
+    /// Removes the position that waits for its turn, and returns it.
     pub(crate) fn forget(&mut self) -> Option<u64> {
         self.wanted.take()
     }
 
-    /// Whether a seek is under way or wished for.
+    /// Returns true if a seek is under way.
     pub(crate) fn is_busy(&self) -> bool {
         self.is_busy
     }

@@ -5,21 +5,21 @@ use std::fmt::Write as _;
 #[cfg(test)]
 mod tests;
 
-/// The longest link that programs pass on whole.
+/// The longest link that other programs pass on whole.
 const MOST: usize = 6_000;
 
-/// The letters of base64 as it stands in addresses.
+/// The letters of base64 for addresses.
 const LETTERS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-/// A link to a capsule from this page's address; nothing when it would be too long.
+/// Returns a link to a capsule from this page's address, unless it would be too long.
 pub(crate) fn link(base: &str, capsule: &[u8]) -> Option<String> {
     let mut link = base.split('#').next().unwrap_or_default().to_owned();
-    // Writing to a text cannot fail.
+    // Writing to a String cannot fail.
     let _ = write!(link, "#/?src=capsule:{}", text_from_bytes(capsule));
     (link.len() <= MOST).then_some(link)
 }
 
-/// Bytes as letters that an address takes.
+/// Encodes bytes for an address.
 pub(crate) fn text_from_bytes(bytes: &[u8]) -> String {
     let mut text = String::with_capacity(bytes.len().div_ceil(3) * 4);
     for chunk in bytes.chunks(3) {
@@ -34,7 +34,7 @@ pub(crate) fn text_from_bytes(bytes: &[u8]) -> String {
     text
 }
 
-/// The bytes that letters stand for; nothing when they stand for none.
+/// Decodes bytes, unless the text is malformed.
 pub(crate) fn bytes_from_text(text: &str) -> Option<Vec<u8>> {
     let letter = |byte: u8| LETTERS.iter().position(|known| *known == byte);
     let mut bytes = Vec::with_capacity(text.len() / 4 * 3 + 2);

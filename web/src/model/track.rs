@@ -1,4 +1,4 @@
-//! How dense the events are along a line, as an outline.
+//! The density of the events along a line, as an outline.
 
 use core::fmt::Write as _;
 
@@ -7,23 +7,23 @@ use super::line::Line;
 #[cfg(test)]
 mod tests;
 
-/// How dense the events are in stretches of the log.
+/// The density of the events in stretches of the log.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Density {
-    /// Where each stretch ends and the next one begins.
+    /// The ends of the stretches: each is the start of the next one.
     pub(crate) edges: Vec<u64>,
-    /// From 0 to 1, one for each stretch.
+    /// The height of each stretch, from 0 to 1.
     pub(crate) heights: Vec<f32>,
 }
 
 impl Density {
-    /// How long it was between two events instead: high where the events are few.
+    /// Returns the times between events instead, which are high where the density is low.
     pub(crate) fn gaps(&self) -> Self {
         let turned = |height: &f32| if 0.0 < *height { 1.1 - height } else { 0.0 };
         Self { edges: self.edges.clone(), heights: self.heights.iter().map(turned).collect() }
     }
 
-    /// The outline of an area 100 wide and 100 high, where the stretches lie on a line.
+    /// Returns the outline of an area 100 wide and 100 high, with the stretches as on a line.
     pub(crate) fn outline(&self, line: &Line) -> String {
         let mut path = String::from("M0 100");
         let mut right = 0.0;
@@ -34,10 +34,10 @@ impl Density {
             }
             let (left, top) = (line.percent(from), 100.0 - height.clamp(0.0, 1.0) * 96.0);
             right = line.percent(to);
-            // Writing to a text cannot fail.
+            // Writing to a String cannot fail.
             let _ = write!(path, "L{left:.2} {top:.1}L{right:.2} {top:.1}");
         }
-        // Writing to a text cannot fail.
+        // Writing to a String cannot fail.
         let _ = write!(path, "L{right:.2} 100Z");
         path
     }

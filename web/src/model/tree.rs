@@ -1,37 +1,37 @@
-//! JSON as a tree that opens branch by branch.
+//! JSON as a tree that is parsed branch by branch.
 
 use everview_core::json::{Json, quote};
 
 #[cfg(test)]
 mod tests;
 
-/// The members that a branch shows at once.
+/// The number of members that a branch shows at once.
 pub(crate) const MEMBERS_AT_ONCE: usize = 200;
 
-/// A value of a JSON text, not yet taken apart.
+/// A value of a JSON text.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Node {
     /// An object or an array.
     Branch {
-        /// Whether it is an array.
+        /// True for an array.
         is_array: bool,
-        /// How many members it has.
+        /// The number of its members.
         members: usize,
-        /// Its text, from which [`members`] are taken when somebody opens it.
+        /// Its text, from which [`members`] are parsed when the user opens it.
         text: String,
     },
-    /// A text without its quotes.
+    /// A string without its quotes.
     Text(String),
-    /// A number, `true`, `false` or `null`, exactly as it is written.
+    /// A number, `true`, `false` or `null`, exactly as written.
     Literal(String),
 }
 
-/// The value of a JSON text; the text itself when it is no JSON.
+/// Parses the value of a JSON text. A text that is not JSON is a string.
 pub(crate) fn node(text: &str) -> Node {
     Json::parse(text).map_or_else(|_| Node::Text(text.into()), of)
 }
 
-/// The members of a branch: names and values, places and values for an array.
+/// Returns the members of a branch with their names or, in an array, their indices.
 pub(crate) fn members(text: &str) -> Vec<(String, Node)> {
     let Ok(json) = Json::parse(text) else { return Vec::new() };
     if json.text().starts_with('[') {
@@ -41,7 +41,7 @@ pub(crate) fn members(text: &str) -> Vec<(String, Node)> {
     }
 }
 
-/// A JSON text with line breaks, two spaces a level.
+/// Returns a JSON text with line breaks and two spaces for each level.
 pub(crate) fn indented(text: &str) -> String {
     let mut out = String::with_capacity(text.len() * 2);
     write(&node(text), 0, &mut out);

@@ -1,4 +1,4 @@
-//! What goes wrong in the simulated cluster on purpose, and what comes of it.
+//! Faults that the user injects into the simulated cluster, and their effects.
 
 mod done;
 mod inject;
@@ -10,6 +10,7 @@ use leptos::prelude::*;
 use crate::component::badge::{Badge, Tone};
 use crate::model::fault::FaultDraft;
 use crate::model::format::duration;
+use crate::model::quorum::sentence;
 use crate::model::regions::{accepting, agreement, conflicts};
 use crate::model::scenario::SCENARIOS;
 use crate::page::cluster::{OfSimulation, Violation};
@@ -19,12 +20,12 @@ use done::Done;
 use inject::Inject;
 use scenarios::Scenarios;
 
-/// What somebody was about to do, which is there again when they come back to the page.
+/// The user's drafts, which are kept while they visit another page.
 #[derive(Clone, Copy)]
 pub(crate) struct Lab {
-    /// The scenario as it stands in its editor.
+    /// The text in the editor of scenarios.
     scenario: RwSignal<String>,
-    /// The fault that is being put together.
+    /// The fault that the user composes.
     fault: RwSignal<FaultDraft>,
 }
 
@@ -43,14 +44,14 @@ pub(crate) fn ChaosPage() -> impl IntoView {
     view! {
         <div class="page chaos">
             <div class="page-head">
-                <h1>"Chaos"</h1>
+                <h1>"Faults"</h1>
                 <p class="page-summary">
-                    "Let things go wrong in the simulated cluster, and see what its clients notice."
+                    "Break something in the simulation, and see what its clients notice."
                 </p>
             </div>
             <OfSimulation>
                 <Violation cluster />
-                <Effect cluster />
+                <EffectCard cluster />
                 <Inject cluster />
                 <Done cluster />
             </OfSimulation>
@@ -59,12 +60,9 @@ pub(crate) fn ChaosPage() -> impl IntoView {
     }
 }
 
-/// How the cluster bears it.
+/// The effects of the faults on the cluster.
 #[component]
-fn Effect(
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+fn EffectCard(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let store = expect_context::<Store>();
     let shown = move || cluster.with(|cluster| cluster.as_ref().map(effect));
     view! {
@@ -73,7 +71,7 @@ fn Effect(
             {part(shown)}
             <When is_true=move || !store.is_following()>
                 <p class="hint">
-                    "You are looking at the past. The cluster goes on at the head, and faults happen there."
+                    "You are looking at the past. Faults that you inject happen in the present."
                 </p>
             </When>
         </section>
@@ -85,7 +83,10 @@ fn effect(cluster: &ClusterState) -> AnyView {
         Leadership::Leader(leader) => {
             (Tone::Info, format!("{leader} leads in epoch {}", cluster.epoch))
         }
-        Leadership::Nobody => (Tone::Crit, "nobody leads".to_owned()),
+        // It also says why.
+        Leadership::Nobody => {
+            (Tone::Crit, sentence(cluster).into_iter().map(|(words, _)| words).collect())
+        }
         Leadership::Regions(regions) => (Tone::of_regions(regions), accepting(regions)),
     };
     let agreed = cluster.regions.as_ref().map(|regions| {

@@ -1,9 +1,12 @@
-//! The simulated cluster: who leads, what happens when the leader dies, and what that costs.
+//! The simulated cluster or the followed server: its leader, failovers, conflicts and availability.
 
 mod balancer;
 mod beliefs;
 mod conflicts;
 mod failovers;
+mod incident;
+mod map;
+mod node;
 mod nodes;
 mod past;
 pub(crate) mod regions;
@@ -19,55 +22,95 @@ use crate::model::format::{duration, position, short_digest};
 use crate::model::regions::{accepting, agreement, conflicts};
 use crate::reactive::{When, part};
 use crate::store::Store;
-use balancer::{BalancerPart, Servers};
+use balancer::BalancerPart;
 use beliefs::Beliefs;
 use conflicts::Conflicts;
 use failovers::Failovers;
-use nodes::{NodeTable, Zones};
+use map::ClusterMap;
+use nodes::NodeTable;
 use past::PastBanner;
 use regions::{Knowledge, RegionMap, RegionTable};
 use sla::Sla;
 use study::StudyPart;
 
-/// The cluster, a part at a time: nodes, what they believe, failovers, availability.
+pub(crate) use node::NodeCard;
+
+/// The reason why a server has no faults to inject.
+const NOT_SIMULATED: &str = "This is a real server. Faults can be injected only into a simulation.";
+
+/// The tabs of the cluster page, and the chosen one.
 #[component]
 pub(crate) fn ClusterPage(
-    /// The part.
+    /// The chosen tab.
     section: Section,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
+    let parts = move || {
+        let is_server = store.is_server();
+        let fits = |(part, _): &(Section, &str)| !is_server || part.fits_server();
+        PARTS.into_iter().filter(fits).map(|part| tab(part, section, store)).collect_view()
+    };
     view! {
         <div class="page cluster">
-            <div class="page-head">
-                <h1>"Cluster"</h1>
-                <p class="page-summary">
-                    {Signal::derive(move || summary_of(section, store.is_regional()))}
-                </p>
-            </div>
-            <div class="tabs" role="group" aria-label="Parts of the cluster">
-                {Section::ALL.into_iter().map(|known| tab(known, section, store)).collect_view()}
+            <h1 class="visually-hidden">"Cluster"</h1>
+            <div class="sections" role="group" aria-label="Parts of the cluster">
+                {part(parts)}
             </div>
             {match section {
-                // These are simulated beside whatever is open.
+                // These have a simulation of their own, whatever is open.
                 Section::Conflicts => view! { <Conflicts /> }.into_any(),
                 Section::Study => view! { <StudyPart /> }.into_any(),
-                section => view! { <OfSimulation><Parts section /></OfSimulation> }.into_any(),
+                section => view! { <OfServer><OfSimulation><Parts section /></OfSimulation></OfServer> }.into_any(),
             }}
         </div>
     }
 }
 
-/// What there is only of a simulated cluster, or a way to one.
+/// The parts of the page, those for everybody first.
+const PARTS: [(Section, &str); 8] = [
+    (Section::Map, "Map"),
+    (Section::Failovers, "Failovers"),
+    (Section::Conflicts, "Conflicts"),
+    (Section::Availability, "Uptime"),
+    (Section::Study, "Compare designs"),
+    (Section::Nodes, "Nodes"),
+    (Section::Beliefs, "Who believes what"),
+    (Section::Balancer, "Balancer"),
+];
+
+impl Section {
+    /// Returns true if the part says something while a server is followed.
+    const fn fits_server(self) -> bool {
+        matches!(self, Self::Map | Self::Conflicts | Self::Study)
+    }
+}
+
+/// The state of the followed server. Without one, shows its children.
 #[component]
-pub(crate) fn OfSimulation(
-    /// What there is.
+fn OfServer(
+    /// The content without a server.
     children: ChildrenFn,
 ) -> impl IntoView {
+    let store = expect_context::<Store>();
+    let children = StoredValue::new(children);
+    view! {
+        <When
+            is_true=move || store.is_server()
+            otherwise=move || children.with_value(|children| children())
+        >
+            <section class="card node" aria-label="Node"><NodeCard connection=store.connection() has_facts=true /></section>
+        </When>
+    }
+}
+
+/// Content for a simulated cluster. Without one, shows a button that opens it.
+#[component]
+pub(crate) fn OfSimulation(children: ChildrenFn) -> impl IntoView {
     let store = expect_context::<Store>();
     let otherwise = move || {
         view! {
             <div class="empty">
-                <p>"A file has no cluster."</p>
+                <p>{Signal::derive(move || if store.is_server() { NOT_SIMULATED } else { "A file has no cluster, but the simulation has one." })}</p>
                 <button type="button" class="button" on:click=move |_| store.simulate(42)>
                     "Open the simulation"
                 </button>
@@ -82,62 +125,36 @@ pub(crate) fn OfSimulation(
     }
 }
 
-fn summary_of(section: Section, is_regional: bool) -> &'static str {
-    match section {
-        Section::Conflicts if !is_regional => {
-            "simulated, active-active: three regions with a log each, beside what is open"
-        }
-        Section::Study => "years of failures of several designs, beside what is open",
-        _ if is_regional => {
-            "simulated, active-active: regions with a log each, which all take writes"
-        }
-        Section::Balancer => {
-            "simulated, active-active: servers that all decide commands for one log"
-        }
-        _ => "simulated: one database leads and keeps the log, the others stand by",
-    }
-}
-
-fn tab(section: Section, current: Section, store: Store) -> impl IntoView {
-    let word = match section {
-        Section::Map => "Map",
-        Section::Nodes => "Nodes",
-        Section::Beliefs => "Beliefs",
-        Section::Failovers => "Failovers",
-        Section::Conflicts => "Conflicts",
-        Section::Availability => "SLA",
-        Section::Balancer => "Balancer",
-        Section::Study => "Study",
-    };
+fn tab((section, word): (Section, &'static str), current: Section, store: Store) -> impl IntoView {
     let link = move || store.address.with(|address| address.on(Page::Cluster(section)).to_string());
     let is_current = (section == current).then_some("true");
-    view! { <a class="tab" href=Signal::derive(link) aria-current=is_current>{word}</a> }
+    view! { <a class="section" href=Signal::derive(link) aria-current=is_current>{word}</a> }
 }
 
-/// A part of the page, once the worker has said how the cluster is.
+/// A tab of the page, once the state of the cluster is known.
 #[component]
-fn Parts(
-    /// Which one.
-    section: Section,
-) -> impl IntoView {
+fn Parts(section: Section) -> impl IntoView {
     let store = expect_context::<Store>();
     let cluster = store.shown_cluster();
     let words = move || cluster.with(|cluster| cluster.as_ref().map(summary));
-    // Of this a total is kept, and no past.
+    // Availability is a total until now, so it has no past.
     let cluster = match section {
         Section::Availability => Memo::new(move |_| store.simulated().cluster.get()),
         _ => cluster,
     };
+    let has_answer = matches!(section, Section::Map | Section::Failovers | Section::Availability);
     let is_regional = Memo::new(move |_| {
         cluster.with(|cluster| cluster.as_ref().is_some_and(|now| now.regions.is_some()))
     });
     view! {
         <When
             is_true=move || cluster.with(Option::is_some)
-            otherwise=|| view! { <p class="empty">"The cluster starts…"</p> }
+            otherwise=|| view! { <p class="empty">"Starting the cluster…"</p> }
         >
             <PastBanner section />
-            <p role="status" class="cluster-summary">{Signal::derive(words)}</p>
+            <When is_true=move || !has_answer || is_regional.get()>
+                <p role="status" class="answer cluster-summary">{Signal::derive(words)}</p>
+            </When>
             <Violation cluster />
             <When
                 is_true=move || is_regional.get()
@@ -149,18 +166,11 @@ fn Parts(
     }
 }
 
-/// A part of the page, of nodes that keep one log.
+/// A tab for nodes that keep one log.
 #[component]
-fn OfOneLog(
-    /// Which one.
-    section: Section,
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+fn OfOneLog(section: Section, cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     match section {
-        Section::Map => {
-            view! { <Servers cluster /> <Zones cluster /> <Check cluster /> }.into_any()
-        }
+        Section::Map => view! { <ClusterMap cluster /> <Check cluster /> }.into_any(),
         Section::Nodes => view! { <NodeTable cluster /> }.into_any(),
         Section::Beliefs => view! { <Beliefs cluster /> }.into_any(),
         Section::Failovers => view! { <Failovers cluster /> }.into_any(),
@@ -169,27 +179,22 @@ fn OfOneLog(
     }
 }
 
-/// A part of the page, of regions with a log each.
+/// A tab for regions with a log each.
 #[component]
-fn OfRegions(
-    /// Which one.
-    section: Section,
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+fn OfRegions(section: Section, cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     match section {
         Section::Map => view! { <RegionMap cluster /> <Check cluster /> }.into_any(),
         Section::Nodes => view! { <RegionTable cluster /> }.into_any(),
         Section::Beliefs => view! { <Knowledge cluster /> }.into_any(),
         Section::Failovers => view! {
             <p class="empty">
-                "Nothing fails over here: no region leads, and each goes on alone. What two of them wrote at once is under Conflicts."
+                "There are no failovers here: no region leads, and each can work alone. Concurrent writes are listed under Conflicts."
             </p>
         }
         .into_any(),
         Section::Balancer => view! {
             <p class="empty">
-                "These regions have no servers: each one's site takes the writes itself. The scenario “Servers share the work” on the page Chaos has some."
+                "These regions have no servers: each site takes the writes itself. To see servers, play the scenario “Servers share the work” on the Chaos page."
             </p>
         }
         .into_any(),
@@ -197,12 +202,9 @@ fn OfRegions(
     }
 }
 
-/// A promise that the cluster broke.
+/// The promise that the cluster broke, if any.
 #[component]
-pub(crate) fn Violation(
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+pub(crate) fn Violation(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let violation =
         move || cluster.with(|cluster| cluster.as_ref().and_then(|now| now.violation.clone()));
     part(move || {
@@ -210,19 +212,16 @@ pub(crate) fn Violation(
             view! {
                 <section class="banner" role="alert">
                     <Badge tone=Signal::stored(Tone::Crit) word=Signal::stored("stopped".to_owned()) />
-                    {format!("The cluster broke a promise, and the simulation stands still there: {broken}.")}
+                    {format!("The cluster broke a promise, so the simulation is frozen: {broken}.")}
                 </section>
             }
         })
     })
 }
 
-/// The views that this page follows beside a fold of the leader's log.
+/// The digest of this page's views, beside that of a fold of the log from its start.
 #[component]
-fn Check(
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+fn Check(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let check = move || {
         cluster.with(|cluster| {
             let cluster = cluster.as_ref()?;
@@ -235,23 +234,26 @@ fn Check(
     };
     view! {
         <section class="card check" aria-label="Digests">
-            <h2>"Views against the log"</h2>
+            <h2>"Views compared with the log"</h2>
             {part(check)}
         </section>
     }
 }
 
 fn compared(check: &DigestCheck, log: &str) -> AnyView {
-    let (tone, word) =
-        if check.is_equal() { (Tone::Ok, "equal ✓") } else { (Tone::Warn, "different ✗") };
+    let (tone, word) = if check.is_equal() {
+        (Tone::Ok, "All views are correct")
+    } else {
+        (Tone::Warn, "Some views differ")
+    };
     view! {
         <p>
             <span id="digest-check">
                 <Badge tone=Signal::stored(tone) word=Signal::stored(word.to_owned()) />
             </span>
-            {format!(" at {}: the views that this page follows are ", position(check.position))}
+            {format!(" at {}: the views of this page have the digest ", position(check.position))}
             <code title=check.views.clone()>{short_digest(&check.views).to_owned()}</code>
-            {format!(", a fold of {log} from its start is ")}
+            {format!(", and {log}, folded from the start, has ")}
             <code title=check.log.clone()>{short_digest(&check.log).to_owned()}</code>
             "."
         </p>

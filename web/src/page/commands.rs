@@ -1,29 +1,31 @@
-//! Sending commands of the order domain to the simulated cluster.
+//! The page for commands to the simulated cluster or to a server.
 
 mod form;
 mod history;
+mod sending;
+mod server;
 
 use leptos::prelude::*;
 
+use crate::reactive::When;
 use crate::store::Store;
 use form::CommandForm;
 use history::History;
+use server::ServerForm;
 
-/// A form and what became of what was sent.
+/// A form for a command, and the list of those that were sent.
 #[component]
 pub(crate) fn CommandsPage() -> impl IntoView {
     let store = expect_context::<Store>();
     let refusal = Signal::derive(move || {
-        if !store.is_simulation() {
-            Some(
-                "Events from a file are what happened: they take no commands. Open the simulation to send some.",
-            )
+        if !store.goes_on() {
+            Some("A file takes no commands. Open the simulation to send some.")
         } else if store.is_regional() {
             Some(
-                "The regions of this scenario take changes of rows: write them under Cluster, Conflicts. The shop takes commands.",
+                "These regions take no commands, only writes under Cluster, Conflicts. Open the simulation to send commands.",
             )
         } else if !store.is_following() {
-            Some("You are looking at the past. Go to the head to send a command.")
+            Some("You are looking at the past. Go to the latest event to send a command.")
         } else {
             None
         }
@@ -31,7 +33,9 @@ pub(crate) fn CommandsPage() -> impl IntoView {
     view! {
         <div class="page commands">
             <h1>"Commands"</h1>
-            <CommandForm refusal />
+            <When is_true=move || store.is_server() otherwise=move || view! { <CommandForm refusal /> }>
+                <ServerForm refusal />
+            </When>
             <History />
         </div>
     }

@@ -1,15 +1,15 @@
-//! Writing views, and seeing them at once over what is open.
+//! The editor of the definitions, which are applied to the open log.
 
 use everview_protocol::session::BuildingState;
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
+use crate::component::editor::Editor;
 use crate::model::address::Page;
 use crate::model::format::{counted, grouped, percent};
 use crate::reactive::{When, part, react};
 use crate::store::{Applied, Store};
 
-/// The editor of the definitions.
 #[component]
 pub(crate) fn DefinitionsPage() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -32,12 +32,6 @@ pub(crate) fn DefinitionsPage() -> impl IntoView {
     });
     let text = move || store.definitions.get().unwrap_or_default();
     let apply = move || store.apply_definitions(applied);
-    let press = move |event: leptos::ev::KeyboardEvent| {
-        if event.key() == "Enter" && (event.ctrl_key() || event.meta_key()) {
-            event.prevent_default();
-            apply();
-        }
-    };
     let views = move || store.address.with(|address| address.on(Page::Views).to_string());
     view! {
         <div class="page page-fills definitions">
@@ -51,11 +45,11 @@ pub(crate) fn DefinitionsPage() -> impl IntoView {
                     "Apply"
                 </button>
                 <button type="button" class="button" on:click=move |_| store.load_definitions()>
-                    "Back to what is applied"
+                    "Discard changes"
                 </button>
                 <When is_true=move || can_go_back.get()>
                     <button type="button" class="button" on:click=move |_| store.undo_definitions(applied)>
-                        "Go back to the views before"
+                        "Restore the previous views"
                     </button>
                 </When>
                 <span class="hint">"Ctrl+Enter applies"</span>
@@ -64,31 +58,26 @@ pub(crate) fn DefinitionsPage() -> impl IntoView {
                 {part(move || if is_building.get() { Some(computing()) } else { applied.get().map(result) })}
             </div>
             <Building state=building on_cancel=move |()| store.cancel_definitions(applied) />
-            <textarea
-                id="definitions-text"
-                class="definitions-text"
-                aria-label="Definitions of the views, in TOML"
-                spellcheck="false"
-                autocomplete="off"
-                wrap="off"
-                prop:value=Signal::derive(text)
-                on:input:target=move |event| store.definitions.set(Some(event.target().value()))
-                on:keydown=press
-            ></textarea>
+            <Editor
+                label="Definitions of the views, in TOML"
+                text=Signal::derive(text)
+                on_write=move |text| store.definitions.set(Some(text))
+                on_done=move |()| apply()
+            />
             <p class="hint">
-                "A table view folds events by key; a derived view is a SELECT over other views. The views that are shown stay as they are until a text is valid."
+                "A table view folds events by key; a derived view is a SELECT over other views. The views change only once the text is valid."
             </p>
         </div>
     }
 }
 
-/// How far the views are that are being built, and a way out.
+/// The progress of the views that are being built, and a button to cancel.
 #[component]
 fn Building(
-    /// How far, if there are any.
+    /// The progress, if views are being built.
     #[prop(into)]
     state: Signal<Option<BuildingState>>,
-    /// Called when they shall be given up.
+    /// Called to cancel.
     #[prop(into)]
     on_cancel: Callback<()>,
 ) -> impl IntoView {
@@ -111,15 +100,15 @@ fn Building(
 }
 
 fn computing() -> AnyView {
-    let word = "computing; the views before are shown until it is done".to_owned();
+    let word = "computing; the previous views are shown until it is done".to_owned();
     view! { <Badge tone=Signal::stored(Tone::Info) word=Signal::stored(word) /> }.into_any()
 }
 
 fn result(applied: Applied) -> AnyView {
     let (tone, word, problem) = match applied {
-        Applied::Asked => (Tone::Info, "being looked at", None),
+        Applied::Asked => (Tone::Info, "checking", None),
         Applied::Valid => (Tone::Ok, "applied to every event that is open", None),
-        Applied::Cancelled => (Tone::Info, "given up; the views are as they were", None),
+        Applied::Cancelled => (Tone::Info, "cancelled; the views have not changed", None),
         Applied::Invalid(problem) => (Tone::Crit, "not applied", Some(problem)),
     };
     view! {

@@ -1,176 +1,142 @@
-//! What is open, who leads, what the views say: at a glance.
+//! The first page: what is open in a sentence, and for newcomers three ways to begin.
 
-use everview_protocol::session::{ClusterState, FailoverState, Leadership, SessionState, Source};
+mod doors;
+mod running;
+
+use everview_protocol::session::{Condition, SessionState, Source};
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
-use crate::model::address::{Page, Section};
-use crate::model::format::{counted, duration, grouped, position, short_digest};
-use crate::model::regions::{accepting, agreement, conflicts};
+use crate::component::header::name;
+use crate::component::noticed::NoticedButton;
+use crate::model::address::Page;
+use crate::model::format::{duration, grouped, host};
 use crate::page::settings::keeping_badge;
-use crate::reactive::part;
+use crate::page::streams::Refused;
+use crate::reactive::{When, part};
 use crate::store::Store;
+use crate::zone::Zone;
+use doors::Doors;
+use running::Running;
 
-/// The page people come to first.
+/// The most links to views. Their own page lists all.
+const VIEWS: usize = 8;
+
 #[component]
 pub(crate) fn OverviewPage() -> impl IntoView {
     let store = expect_context::<Store>();
-    let link = move |page: Page| {
-        move || store.address.with(|address| address.on(page.clone()).to_string())
-    };
-    let events = move || store.session.with(|session| session.as_ref().map(events_card));
-    let views = move || {
-        store.session.with(|session| session.as_ref().map(|session| views_card(session, store)))
-    };
-    let shown = store.shown_cluster();
-    let cluster = move || {
-        if store.is_simulation() {
-            shown.with(|cluster| cluster.as_ref().map(cluster_card))
-        } else {
-            Some(no_cluster_card())
-        }
+    let heading = move || {
+        let source = store.session.with(|open| open.as_ref().map(|open| open.source.clone()));
+        let is_live = store.is_following();
+        source.filter(Source::is_simulated).map(|source| {
+            let tone = if is_live { Tone::Ok } else { Tone::Idle };
+            let word = if is_live { "Running now" } else { "As it was" };
+            let name = name(&source);
+            view! {
+                <div class="running-head">
+                    <h2><Badge tone=Signal::stored(tone) word=Signal::stored(format!("{word}: {name}")) /></h2>
+                    <p class="page-summary">"Drag the bar below to go back in time."</p>
+                </div>
+            }
+        })
     };
     view! {
         <div class="page overview">
-            <h1>"Overview"</h1>
-            <div class="cards">
-                <section class="card">
-                    <h2><a href=link(Page::Streams)>"Events"</a></h2>
-                    {part(events)}
-                </section>
-                <section class="card">
-                    <h2><a href=link(Page::Views)>"Views"</a></h2>
-                    {part(views)}
-                </section>
-                <section class="card">
-                    <h2><a href=link(Page::Cluster(Section::Map))>"Cluster"</a></h2>
-                    {part(cluster)}
-                </section>
-            </div>
+            <When is_true=move || store.is_simulation() otherwise=|| view! { <Summary /> }>
+                <Doors />
+            </When>
+            {part(heading)}
+            <Running />
         </div>
     }
 }
 
-fn events_card(session: &SessionState) -> AnyView {
-    let from = match &session.source {
-        Source::Simulation { seed } => format!("from a simulated shop, seed {seed}"),
-        Source::Scenario { text } => format!("from a simulated cluster: {}", Source::title(text)),
-        Source::File { name, .. } => format!("from {name}"),
+/// The open file or server in a sentence.
+#[component]
+fn Summary() -> impl IntoView {
+    let store = expect_context::<Store>();
+    let zone = Zone::of_page();
+    let span = Memo::new(move |_| {
+        store.travel().moments.with(|moments| {
+            let times = || moments.iter().map(|moment| moment.time_ms);
+            Some((times().min()?, times().max()?))
+        })
+    });
+    let days = move || {
+        span.get().map(|(from, to)| {
+            let [from, to] = [from, to].map(|time| zone.date(time).long());
+            if from == to { format!(" of {from}") } else { format!(" from {from} to {to}") }
+        })
     };
-    let kept = keeping_badge(&session.keeping);
+    let sentence = move || {
+        store.session.with(|open| {
+            let open = open.as_ref()?;
+            Some(if let Source::Server { url } = &open.source {
+                of_server(store, url)
+            } else {
+                let events = format!("{} events", grouped(open.head));
+                view! { <b>{events}</b>{days()}"." }.into_any()
+            })
+        })
+    };
+    let names = Memo::new(move |_| {
+        store.session.with(|open| {
+            let views = open.iter().flat_map(|open| &open.views);
+            views.map(|view| view.name.clone()).take(VIEWS).collect::<Vec<_>>()
+        })
+    });
+    let views = move || {
+        let link = |name: String| {
+            let page = Page::View(name.clone());
+            let href = move || store.address.with(|address| address.on(page.clone()).to_string());
+            view! { <a class="chip" href=Signal::derive(href)>{name.replace('_', " ")}</a> }
+        };
+        names.get().into_iter().map(link).collect_view()
+    };
+    let facts = move || store.session.with(|open| open.as_ref().map(facts));
+    let kept = move || {
+        store.session.with(|open| open.as_ref().and_then(|open| keeping_badge(&open.keeping)))
+    };
+    view! {
+        <h1 class="answer">{part(sentence)}</h1>
+        <div class="row">
+            <span class="page-summary">{Signal::derive(facts)}</span>
+            {part(kept)}
+            <Refused />
+            <NoticedButton />
+        </div>
+        <nav class="row" aria-label="Views">{part(views)}</nav>
+    }
+}
+
+/// Says how a server is, and how old what the page shows is.
+fn of_server(store: Store, url: &str) -> AnyView {
+    let host = host(url).to_owned();
+    let state =
+        store.connection().with(|now| now.as_ref().map(|now| (now.condition, now.silent_s)));
+    match state {
+        None | Some((Condition::Live, _)) => {
+            view! { <b>"Everything works."</b>{format!(" {host} sends its events as they happen.")} }
+                .into_any()
+        }
+        Some((Condition::Stopped, _)) => {
+            view! { <b>"Reading has stopped."</b>" The events so far stay." }.into_any()
+        }
+        Some((_, silent)) => {
+            let age = duration(1_000 * silent);
+            view! { <b>{format!("{host} does not answer.")}</b>{format!(" You see it as it was {age} ago.")} }
+                .into_any()
+        }
+    }
+}
+
+/// Returns what was dropped or is missing, since everything else is as it should be.
+fn facts(session: &SessionState) -> String {
     let intake = session.intake;
-    let types = session.types.iter().take(6).map(|known| {
-        view! {
-            <tr>
-                <th scope="row">{known.name.clone()}</th>
-                <td class="number">{grouped(known.count)}</td>
-            </tr>
-        }
-    });
-    let others = session.types.len().saturating_sub(6);
-    view! {
-        <p class="big">{grouped(session.head)}<small>{format!(" events {from}")}</small></p>
-        <p>
-            {format!(
-                "{} · {} dropped · {} refused · {}",
-                counted(session.streams, "stream"),
-                counted(intake.duplicates, "duplicate"),
-                counted(intake.refused, "record"),
-                counted(intake.gaps, "gap"),
-            )}
-        </p>
-        {kept.map(|badge| view! { <p>{badge}</p> })}
-        <table class="table">
-            <thead>
-                <tr>
-                    <th scope="col">"type"</th>
-                    <th scope="col" class="number">"events"</th>
-                </tr>
-            </thead>
-            <tbody>{types.collect_view()}</tbody>
-        </table>
-        {(0 < others).then(|| view! { <p class="hint">{format!("and {}", counted(others as u64, "other type"))}</p> })}
-    }
-    .into_any()
-}
-
-fn views_card(session: &SessionState, store: Store) -> AnyView {
-    let rows = session.views.iter().map(|known| {
-        let page = Page::View(known.name.clone());
-        let href = move || store.address.with(|address| address.on(page.clone()).to_string());
-        view! {
-            <tr>
-                <th scope="row"><a href=Signal::derive(href)>{known.name.clone()}</a></th>
-                <td class="number">{grouped(known.rows)}</td>
-                <td><code title=known.digest.clone()>{short_digest(&known.digest).to_owned()}</code></td>
-            </tr>
-        }
-    });
-    view! {
-        <p class="big">{position(session.position)}<small>" is the position they are true at"</small></p>
-        <table class="table">
-            <thead>
-                <tr>
-                    <th scope="col">"view"</th>
-                    <th scope="col" class="number">"rows"</th>
-                    <th scope="col">"digest"</th>
-                </tr>
-            </thead>
-            <tbody>{rows.collect_view()}</tbody>
-        </table>
-    }
-    .into_any()
-}
-
-fn cluster_card(cluster: &ClusterState) -> AnyView {
-    let check = match &cluster.check {
-        Some(check) if check.is_equal() => (Tone::Ok, "views equal the log"),
-        Some(_) => (Tone::Warn, "views differ from the log"),
-        None => (Tone::Idle, "not compared yet"),
-    };
-    let epoch = || (format!("epoch {}", cluster.epoch), " of the simulated cluster");
-    let (big, writes, last) = match cluster.leadership() {
-        Leadership::Leader(leader) => {
-            (epoch(), (Tone::Info, format!("{leader} leads")), last_failover(cluster))
-        }
-        Leadership::Nobody => {
-            (epoch(), (Tone::Crit, "no leader".to_owned()), last_failover(cluster))
-        }
-        Leadership::Regions(regions) => {
-            let count = counted(regions.regions.len() as u64, "region");
-            let words = format!("{}; {}.", conflicts(regions), agreement(regions));
-            let writes = (Tone::of_regions(regions), accepting(regions));
-            ((count, " with a log each, and no leader"), writes, words)
-        }
-    };
-    view! {
-        <p class="big">{big.0}<small>{big.1}</small></p>
-        <p class="row">
-            <Badge tone=Signal::stored(writes.0) word=Signal::stored(writes.1) />
-            <Badge tone=Signal::stored(check.0) word=Signal::stored(check.1.to_owned()) />
-        </p>
-        <p>{last}</p>
-    }
-    .into_any()
-}
-
-fn last_failover(cluster: &ClusterState) -> String {
-    cluster.failovers.first().map_or_else(
-        || "No failover yet: kill the leader on the page of the cluster.".to_owned(),
-        failover_words,
-    )
-}
-
-fn no_cluster_card() -> AnyView {
-    view! { <p>"A file has no cluster. Open the simulation to see one fail over."</p> }.into_any()
-}
-
-fn failover_words(failover: &FailoverState) -> String {
-    match (&failover.to, failover.epoch, failover.total_ms) {
-        (Some(to), Some(epoch), Some(total)) => {
-            let took = duration(total);
-            format!("Last failover: {} to {to}, epoch {epoch}, in {took}.", failover.from)
-        }
-        _ => format!("{} is lost, a new leader is being found.", failover.from),
-    }
+    let all =
+        [(intake.duplicates, "repeated and counted once"), (intake.gaps, "gaps in the numbers")];
+    let streams = format!("{} streams", grouped(session.streams));
+    let rest = all.into_iter().filter(|(count, _)| 0 < *count);
+    let rest = rest.map(|(count, words)| format!("{} {words}", grouped(count)));
+    [streams].into_iter().chain(rest).collect::<Vec<_>>().join(" · ")
 }

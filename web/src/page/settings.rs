@@ -1,4 +1,4 @@
-//! What the browser keeps.
+//! The sessions that the browser keeps, and the memory budget.
 
 use std::time::Duration;
 
@@ -12,16 +12,16 @@ use crate::reactive::{part, react};
 use crate::store::Store;
 use crate::zone::Zone;
 
-/// How often the memory is looked at.
+/// The time between two measurements of the memory.
 const LOOK_AGAIN: Duration = Duration::from_secs(1);
 
-/// A megabyte, as it is shown.
+/// The bytes of a megabyte, as it is displayed.
 const MEGABYTE: u64 = 1_000_000;
 
-/// The most memory that a page can have at all.
+/// The most memory that a page can have.
 const MOST_MEGABYTES: u64 = 4_096;
 
-/// The sessions that are kept, and what becomes of the one that is open.
+/// The kept sessions, and the state of the open one.
 #[component]
 pub(crate) fn SettingsPage() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -54,7 +54,7 @@ pub(crate) fn SettingsPage() -> impl IntoView {
         match kept.get() {
         None => view! { <p class="empty" role="status">"Looking…"</p> }.into_any(),
         Some(Err(reason)) => view! {
-            <p class="empty" role="status">{format!("Nothing is kept: {reason}. All else works.")}</p>
+            <p class="empty" role="status">{format!("Nothing is kept: {reason}. Everything else works.")}</p>
         }
         .into_any(),
         Some(Ok(sessions)) => list(&sessions, forget).into_any(),
@@ -63,11 +63,11 @@ pub(crate) fn SettingsPage() -> impl IntoView {
     let open = move || {
         match keeping.get() {
         Keeping::Never => view! {
-            <p>"What is open now is not kept: the simulated cluster begins anew from its seed, and an address is fetched anew."</p>
+            <p>"The open session is not kept. After a reload, the simulated cluster starts again from its seed, and a file from an address is loaded again."</p>
         }
         .into_any(),
         keeping => {
-            view! { <p>"What is open now: "{keeping_badge(&keeping)}</p> }.into_any()
+            view! { <p>"The open session: "{keeping_badge(&keeping)}</p> }.into_any()
         }
     }
     };
@@ -87,7 +87,7 @@ pub(crate) fn SettingsPage() -> impl IntoView {
     }
 }
 
-/// What the engine takes of the computer's memory, and what it may.
+/// The memory that the engine uses, and its budget.
 #[component]
 fn MemorySection() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -114,7 +114,7 @@ fn MemorySection() -> impl IntoView {
         <section>
             <h2>"Memory"</h2>
             <p class="hint">
-                "When the engine takes more than its budget it gives up the views before the last definitions, moves older events and what is needed to go back to them into a file of this browser’s, where it has one, and then gives up every other checkpoint: going far back takes longer then, and nothing else changes."
+                "When the engine exceeds its budget, it drops the views of the previous definitions. Then it moves older events, and what is needed to go back to them, to a file of this browser, if there is one. At last it drops every other checkpoint. Going far back takes longer then; nothing else changes."
             </p>
             {part(move || memory.get().map(|state| meter(&state)))}
             <label for="memory-budget">"Budget in MB"</label>
@@ -135,16 +135,14 @@ fn MemorySection() -> impl IntoView {
 fn meter(state: &MemoryState) -> impl IntoView + use<> {
     let (total, budget) = (state.total(), state.budget);
     let (tone, word) = match (budget < total, state.is_thinned) {
-        (true, _) => (Tone::Warn, "over the budget, and nothing is left to give up".to_owned()),
-        (false, true) => {
-            (Tone::Info, "made smaller: going far back takes longer than it could".to_owned())
-        }
+        (true, _) => (Tone::Warn, "over the budget, with nothing left to free".to_owned()),
+        (false, true) => (Tone::Info, "reduced to fit: going far back takes longer".to_owned()),
         (false, false) => (Tone::Ok, "within the budget".to_owned()),
     };
     let checkpoints = counted(state.checkpoint_count, "checkpoint");
     let parts = [
         ("events".to_owned(), state.log),
-        ("what repeated events are recognised by".to_owned(), state.duplicates),
+        ("index for finding duplicate events".to_owned(), state.duplicates),
         ("rows of the views".to_owned(), state.rows),
         ("their history, for going back".to_owned(), state.history),
         ("texts and large numbers of the rows".to_owned(), state.dictionary),
@@ -154,7 +152,7 @@ fn meter(state: &MemoryState) -> impl IntoView + use<> {
         view! { <tr><th scope="row">{name}</th><td class="number">{bytes(size)}</td></tr> }
     });
     let spilled = state.spilled.filter(|bytes| 0 < *bytes || state.is_disk_full).map(|spilled| {
-        let full = if state.is_disk_full { " The browser takes no more." } else { "" };
+        let full = if state.is_disk_full { " The browser has no more space." } else { "" };
         view! {
             <p>
                 <strong id="memory-spilled">{bytes(spilled)}</strong>
@@ -167,7 +165,7 @@ fn meter(state: &MemoryState) -> impl IntoView + use<> {
     });
     let taken = state.taken.map(|taken| {
         let words = format!(
-            "The worker has taken {} from the browser, which it never gives back. What derived views keep to go on from, and forks, are in that and not in the table.",
+            "The worker has taken {} from the browser, and keeps it. That includes forks and the state of derived views, which are not in the table.",
             bytes(taken)
         );
         view! { <p class="hint">{words}</p> }
@@ -196,7 +194,7 @@ fn meter(state: &MemoryState) -> impl IntoView + use<> {
 fn list(kept: &KeptSessions, forget: Callback<String>) -> impl IntoView + use<> {
     let taken = kept.sessions.iter().map(|session| session.bytes).sum();
     let words = format!(
-        "{} of at most {}, {} of at most {}. Where there are more, those go that were not used for longest.",
+        "{} of at most {}, {} of at most {}. Beyond that, the least recently used ones are deleted.",
         counted(kept.sessions.len() as u64, "session"),
         kept.most,
         bytes(taken),
@@ -250,12 +248,12 @@ fn row(session: &KeptSession, zone: Zone, forget: Callback<String>) -> AnyView {
     .into_any()
 }
 
-/// Whether what is open will be there again; nothing where that is not to be expected.
+/// Shows if the open session will be there after a reload, or nothing if it is never kept.
 pub(super) fn keeping_badge(keeping: &Keeping) -> Option<AnyView> {
     let (tone, word) = match keeping {
         Keeping::Never => return None,
         Keeping::Writing => (Tone::Idle, "being kept…".to_owned()),
-        Keeping::Kept => (Tone::Ok, "kept: there again after a reload".to_owned()),
+        Keeping::Kept => (Tone::Ok, "kept: still there after a reload".to_owned()),
         Keeping::Deleted => (Tone::Idle, "no longer kept: it was deleted".to_owned()),
         Keeping::Failed { reason } => (Tone::Warn, format!("not kept: {reason}")),
     };

@@ -1,4 +1,4 @@
-//! The list of events, and what is left of it by a filter.
+//! The list of events, with its filters.
 
 mod filters;
 mod refused;
@@ -7,15 +7,17 @@ use everview_protocol::session::{EventPage, EventRow, Filter, Reply, Request};
 use leptos::prelude::*;
 
 use crate::component::grid::{Grid, GridColumn, GridRow, GridRows, RowMark, Sorting};
+use crate::component::noticed::NoticedButton;
+use crate::model::address::Page;
 use crate::model::axis::AxisKind;
-use crate::model::format::{bytes, counted, gap, grouped, position};
+use crate::model::format::{counted, gap, grouped, position};
 use crate::reactive::{When, part, react};
-use crate::store::Store;
+use crate::store::{Store, Turn};
 use crate::zone::Zone;
 use filters::Filters;
-use refused::Refused;
+pub(crate) use refused::Refused;
 
-/// Every event in the order of the log.
+/// The events in the order of the log.
 #[component]
 pub(crate) fn StreamsPage() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -26,23 +28,30 @@ pub(crate) fn StreamsPage() -> impl IntoView {
     let version = store.version();
     let filter = Memo::new(move |_| store.address.with(|address| address.filter.clone()));
 
-    react(move || {
-        let (first, fit) = shown.get();
-        let _ = version.get();
-        let _ = count.get();
-        let _ = filter.get();
+    let turn = StoredValue::new(Turn::Free);
+    let want = move || {
+        let (first, fit) = shown.get_untracked();
         let count = u32::try_from(fit).unwrap_or(u32::MAX);
-        store.ask(Request::Events { first, count }, move |reply| {
+        let answer = move |reply| {
             if let Reply::Events(page) = reply {
-                known.set(page);
+                known.try_set(page);
             }
-        });
+        };
+        (Request::Events { first, count }, answer)
+    };
+    react(move || {
+        let _ = (shown.get(), version.get(), count.get(), filter.get());
+        store.ask_in_turn(turn, want);
     });
-    // Live, the list follows its own end, and only if whoever reads is there.
-    let is_tailing = Memo::new(move |_| store.is_following() && store.is_simulation());
+    // The list follows new events only if its last row is visible.
+    let is_tailing = Memo::new(move |_| store.is_following() && store.goes_on());
+    // While a search runs, more rows appear above the playhead's.
+    let is_found = Memo::new(move |_| {
+        store.search.with(|search| !search.is_filtered || search.head <= search.scanned)
+    });
     react(move || {
         let _ = filter.get();
-        if !is_tailing.get() {
+        if !is_tailing.get() && is_found.get() {
             find_row(store, store.playhead.get(), reveal);
         }
     });
@@ -64,12 +73,17 @@ pub(crate) fn StreamsPage() -> impl IntoView {
             store.address.update(|address| address.event = event);
         }
     };
+    let commands = move || store.address.with(|address| address.on(Page::Commands).to_string());
     view! {
         <div class="page page-fills streams">
             <div class="page-head">
-                <h1>"Streams"</h1>
+                <h1>"Events"</h1>
                 <Summary />
                 <Refused />
+                <NoticedButton />
+                <When is_true=move || store.goes_on()>
+                    <a class="button button-quiet page-actions" href=Signal::derive(commands)>"Send a command"</a>
+                </When>
             </div>
             <Filters />
             <div
@@ -95,7 +109,7 @@ pub(crate) fn StreamsPage() -> impl IntoView {
     }
 }
 
-/// How many events the list has, and how they came.
+/// The number of events, streams, duplicates and gaps.
 #[component]
 fn Summary() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -120,7 +134,7 @@ fn Summary() -> impl IntoView {
     view! { <p class="page-summary">{Signal::derive(words)}</p> }
 }
 
-/// Why the list is empty, and a way out.
+/// The reason why the list is empty, and a button that clears the filter.
 #[component]
 fn Empty() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -149,16 +163,16 @@ fn Empty() -> impl IntoView {
     }
 }
 
-/// Tells of rows that were added below the screen, instead of moving whoever reads.
+/// A button that says how many events were added below the visible ones. The list does not move.
 #[component]
 fn Pill(
-    /// How many rows there are.
+    /// The number of rows.
     count: Memo<u64>,
-    /// The first row on the screen, and how many are on it.
+    /// The first visible row, and the number of visible ones.
     shown: RwSignal<(u64, u64)>,
-    /// Whether rows are added as they happen.
+    /// True if the list follows new events.
     is_tailing: Memo<bool>,
-    /// Called when the last row shall be shown.
+    /// Called to show the last row.
     #[prop(into)]
     on_press: Callback<()>,
 ) -> impl IntoView {
@@ -183,7 +197,7 @@ fn Pill(
     })
 }
 
-/// Brings the last row at or before a position on to the screen.
+/// Scrolls to the last row at or before a position.
 fn find_row(store: Store, position: u64, reveal: RwSignal<Option<u64>>) {
     store.ask(Request::RowOf { position }, move |reply| {
         if let Reply::Place(Some(place)) = reply {
@@ -210,7 +224,7 @@ fn columns() -> Vec<GridColumn> {
         column("gap", 8, true),
         column("type", 18, false),
         column("stream", 14, false),
-        column("data", 6, true),
+        column("data", 60, false),
     ]
 }
 
@@ -226,7 +240,7 @@ fn row(event: &EventRow, zone: Zone, playhead: u64) -> GridRow {
         event.gap_ms.map(gap).unwrap_or_default(),
         event.event_type.clone(),
         event.stream.clone(),
-        bytes(event.size),
+        event.brief.clone(),
     ];
-    GridRow { cells, mark }
+    GridRow { cells, mark, ..GridRow::default() }
 }

@@ -1,36 +1,44 @@
-//! One view as a table.
+//! The page of a view, as a chart and as a table.
 
+mod changed;
+pub(super) mod chart;
 mod diff;
 mod finder;
+mod head;
+mod quarantine;
 mod selection;
 
 use everview_protocol::session::{
-    CellKind, Column, QuarantinedEvent, Reply, Request, Sort, ViewPage as Page, ViewQuery,
-    ViewSummary,
+    CellKind, ChartPage, Column, Reply, Request, Sort, ViewPage as Page, ViewQuery,
 };
 use leptos::prelude::*;
 
+use changed::{ChangedCells, changes};
+use chart::{ChartPane, drawn};
 use diff::DiffPane;
 use finder::Finder;
-use selection::{Sight, cursor};
+use head::ViewHead;
+use quarantine::Quarantine;
+use selection::{VisibleRows, cursor};
 
-use crate::component::badge::{Badge, Tone};
-use crate::component::grid::{Grid, GridColumn, GridRow, GridRows, RowMark, Sorting};
-use crate::model::address;
-use crate::model::format::{counted, grouped, position, short_digest};
-use crate::reactive::{When, part, react};
-use crate::store::Store;
+use crate::component::grid::{Grid, GridColumn, GridRow, GridRows, Sorting};
+use crate::dom::media;
+use crate::model::address::ViewForm;
+use crate::model::chart::unit_name;
+use crate::model::figure::{figure, places};
+use crate::model::format::{counted, grouped, position};
+use crate::reactive::{When, react};
+use crate::store::{Store, Turn};
 
-/// A column is as wide as its widest text so far, within these bounds.
+/// The bounds for the width of a column in characters. It is as wide as its widest text so far.
 const WIDTHS: std::ops::RangeInclusive<usize> = 8..=40;
+
+/// The width of the bars and of changed amounts beside numbers, in characters.
+const BESIDE: usize = 14;
 
 /// The rows of the view that the address names.
 #[component]
-pub(crate) fn ViewPage(
-    /// The view's name.
-    #[prop(into)]
-    name: String,
-) -> impl IntoView {
+pub(crate) fn ViewPage(#[prop(into)] name: String) -> impl IntoView {
     let store = expect_context::<Store>();
     let name = StoredValue::new(name);
     let known = RwSignal::new(None::<Page>);
@@ -40,40 +48,59 @@ pub(crate) fn ViewPage(
     let version = store.version();
     let sort = Memo::new(move |_| store.address.with(|address| address.sort.clone()));
     let filter = Memo::new(move |_| store.address.with(|address| address.rows.clone()));
-    let digest = Memo::new(move |_| {
+    let playhead = Memo::new(move |_| {
         store.session.with(|session| session.as_ref().map(|session| session.position))
     });
 
-    react(move || {
-        let (first, fit) = shown.get();
-        let _ = version.get();
-        let _ = digest.get();
+    let turn = StoredValue::new(Turn::Free);
+    let want = move || {
+        let (first, fit) = shown.get_untracked();
         let query = ViewQuery {
             view: name.get_value(),
-            sort: sort.get(),
-            filter: filter.get(),
+            sort: sort.get_untracked(),
+            filter: filter.get_untracked(),
             first,
             count: u32::try_from(fit).unwrap_or(u32::MAX),
         };
-        store.ask(Request::View(query), move |reply| {
+        let answer = move |reply| {
             let Reply::View(page) = reply else { return };
-            is_missing.set(page.is_none());
+            is_missing.try_set(page.is_none());
             if let Some(page) = &page {
-                widths.update(|widths| widen(widths, &page.columns, |index| widest(page, index)));
+                let widen =
+                    |widths: &mut _| widen(widths, &page.columns, |index| widest(page, index));
+                widths.try_update(widen);
             }
-            known.set(page);
-        });
+            known.try_set(page);
+        };
+        (Request::View(query), answer)
+    };
+    react(move || {
+        let _ = (shown.get(), version.get(), playhead.get(), sort.get(), filter.get());
+        store.ask_in_turn(turn, want);
     });
 
+    let chart = drawn(store, Signal::derive(move || name.get_value()), sort.into());
+    let changed = changes(store, name);
+    let is_narrow = media("(max-width: 767px)");
     let columns = Signal::derive(move || {
-        let sort = sort.get();
-        let widths = widths.get();
+        let (sort, widths) = (sort.get(), widths.get());
+        // A phone has no room for bars beside the numbers.
+        let is_narrow = is_narrow.get();
+        let (measure, unit) = chart.with(|chart| {
+            let unit = chart.as_ref().and_then(|chart| chart.unit_ms).map(unit_name);
+            (chart.as_ref().filter(|_| !is_narrow).map(|chart| chart.column.clone()), unit)
+        });
         known.with(|page| {
-            page.as_ref().map_or_else(Vec::new, |page| columns(page, &widths, sort.as_ref()))
+            page.as_ref().map_or_else(Vec::new, |page| {
+                columns(page, &widths, sort.as_ref(), measure.as_deref(), unit)
+            })
         })
     });
     let rows = Signal::derive(move || {
-        known.with(|page| page.as_ref().map_or_else(GridRows::default, grid_rows))
+        known.with(|page| {
+            let Some(page) = page else { return GridRows::default() };
+            chart.with(|chart| changed.with(|changed| grid_rows(page, chart.as_ref(), changed)))
+        })
     });
     let count =
         Memo::new(move |_| known.with(|page| page.as_ref().map_or(0, |page| page.matching)));
@@ -85,47 +112,58 @@ pub(crate) fn ViewPage(
             store.address.update(|address| address.sort = next_sort(address.sort.take(), column));
         }
     };
-    let sight = Memo::new(move |_| {
+    let visible = Memo::new(move |_| {
         known.with(|page| {
-            page.as_ref().map_or_else(Sight::default, |page| Sight {
+            page.as_ref().map_or_else(VisibleRows::default, |page| VisibleRows {
                 first: page.first,
                 keys: page.keys.clone(),
                 columns: page.columns.iter().map(|column| Some(column.name.clone())).collect(),
             })
         })
     });
-    let cursor = cursor(store, sight.into());
+    let cursor = cursor(store, visible.into());
     let is_diff = Memo::new(move |_| store.address.with(|address| address.is_diff));
+    let form = Memo::new(move |_| {
+        let has_chart =
+            chart.with(|chart| chart.as_ref().is_some_and(|chart| 1 < chart.bars.len()));
+        has_chart.then(|| store.address.with(|address| address.form))
+    });
     view! {
         <div class="page page-fills view">
-            <Head name known />
+            <ViewHead name known chart has_chart=move || form.get().is_some() />
             <Quarantine name known />
             <When is_true=move || is_missing.get()>
                 <p class="empty">"There is no view of this name in the definitions."</p>
             </When>
-            <Finder name known />
             <When is_true=is_diff>
                 <DiffPane name />
             </When>
             <When is_true=move || !is_diff.get()>
-                <RowFilter known />
-                <div class="grid-frame">
-                    <When is_true=move || count.get() == 0 && known.with(Option::is_some)>
-                        <div class="empty"><p>{Signal::derive(move || known.with(|page| page.as_ref().map(empty_words)))}</p></div>
-                    </When>
-                    <Grid label="Rows" columns count rows on_window=move |window| shown.set(window) on_sort=turn cursor />
-                </div>
+                <When is_true=move || matches!(form.get(), Some(ViewForm::Both | ViewForm::Chart))>
+                    <ChartPane chart />
+                </When>
+                <When is_true=move || form.get() != Some(ViewForm::Chart)>
+                    <Tools known has_changes=move || changed.with(|changed| !changed.is_empty()) />
+                    <div class="grid-frame">
+                        <When is_true=move || count.get() == 0 && known.with(Option::is_some)>
+                            <div class="empty"><p>{Signal::derive(move || known.with(|page| page.as_ref().map(empty_words)))}</p></div>
+                        </When>
+                        <Grid label="Rows" columns count rows on_window=move |window| shown.set(window) on_sort=turn cursor />
+                    </div>
+                </When>
             </When>
-            <Definition known />
+            <Finder name known />
         </div>
     }
 }
 
-/// What the rows are narrowed to.
+/// The text filter for the rows, their number, and the meaning of the marked cells.
 #[component]
-fn RowFilter(
-    /// What is known of the view.
+fn Tools(
     known: RwSignal<Option<Page>>,
+    /// True if some cells are marked.
+    #[prop(into)]
+    has_changes: Signal<bool>,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
     let text = move || store.address.with(|address| address.rows.clone());
@@ -136,7 +174,8 @@ fn RowFilter(
                 id="page-filter"
                 type="search"
                 aria-label="Text in a row"
-                placeholder="Text in any column  ( / )"
+                placeholder="Find in the rows"
+                title="Text in any column ( / )"
                 prop:value=Signal::derive(text)
                 on:input:target=move |event| {
                     let text = event.target().value();
@@ -144,144 +183,15 @@ fn RowFilter(
                 }
             />
             <span class="search" role="status">{Signal::derive(words)}</span>
+            <span class="space"></span>
+            <When is_true=has_changes>
+                <span class="changed-key">"changed by the last event"</span>
+            </When>
         </div>
     }
 }
 
-/// How the view is made.
-#[component]
-fn Definition(
-    /// What is known of the view.
-    known: RwSignal<Option<Page>>,
-) -> impl IntoView {
-    let text = move || known.with(|page| page.as_ref().map(|page| page.definition.clone()));
-    view! {
-        <details class="definition">
-            <summary>"Definition"</summary>
-            <pre tabindex="0" role="region" aria-label="Definition">{Signal::derive(text)}</pre>
-        </details>
-    }
-}
-
-/// The view's name, and what it is true at.
-#[component]
-fn Head(
-    /// Its name.
-    name: StoredValue<String>,
-    /// What is known of it.
-    known: RwSignal<Option<Page>>,
-) -> impl IntoView {
-    let store = expect_context::<Store>();
-    let views = move || store.address.with(|address| address.on(address::Page::Views).to_string());
-    let facts = move || {
-        known.with(|page| {
-            page.as_ref().map(|page| {
-                view! {
-                    {format!("{} · as of {} · digest ", counted(page.total, "row"), position(page.position))}
-                    <code id="view-digest" title=page.digest.clone()>
-                        {short_digest(&page.digest).to_owned()}
-                    </code>
-                }
-            })
-        })
-    };
-    view! {
-        <div class="page-head">
-            <h1>
-                <a href=Signal::derive(views)>"Views"</a>
-                <span aria-hidden="true">" / "</span>
-                {name.get_value()}
-            </h1>
-            <p class="page-summary">{part(facts)}</p>
-            <div class="row">
-                <button type="button" class="button" title="Previous change of this view, or of the chosen row (Shift + n)" on:click=move |_| store.find_change(false)>
-                    "◀ change"
-                </button>
-                <button type="button" class="button" title="Next change of this view, or of the chosen row (n)" on:click=move |_| store.find_change(true)>
-                    "change ▶"
-                </button>
-                <button
-                    type="button"
-                    class="button"
-                    aria-pressed=Signal::derive(move || store.address.with(|address| address.is_diff).to_string())
-                    title="Show what differs between mark A and mark B, or the playhead (d)"
-                    on:click=move |_| store.toggle_diff()
-                >
-                    "Diff"
-                </button>
-            </div>
-        </div>
-    }
-}
-
-/// The events that the view could not take in.
-#[component]
-fn Quarantine(
-    /// The view's name.
-    name: StoredValue<String>,
-    /// What is known of it.
-    known: RwSignal<Option<Page>>,
-) -> impl IntoView {
-    let store = expect_context::<Store>();
-    let count = Memo::new(move |_| {
-        let of = |view: &ViewSummary| (view.name == name.get_value()).then_some(view.troubles);
-        store.session.with(|session| session.as_ref()?.views.iter().find_map(of))
-    });
-    let word = move || format!("{} not computed", grouped(count.get().unwrap_or_default()));
-    let held = Memo::new(move |_| {
-        known.with(|page| page.as_ref().map_or_else(Vec::new, |page| page.quarantined.clone()))
-    });
-    let missing = Memo::new(move |_| {
-        known.with(|page| page.as_ref().map_or_else(Vec::new, |page| page.missing.clone()))
-    });
-    let events = move || {
-        held.get()
-            .into_iter()
-            .map(|event| {
-                let open =
-                    move |_| store.address.update(|address| address.event = Some(event.position));
-                view! {
-                    <li>
-                        "event "
-                        <button type="button" class="link" on:click=open>{position(event.position)}</button>
-                        {reason(&event, store)}
-                    </li>
-                }
-            })
-            .collect_view()
-    };
-    let rows = move || {
-        missing
-            .get()
-            .into_iter()
-            .map(|row| view! { <li>{format!("row {}: {}", row.key, row.error)}</li> })
-            .collect_view()
-    };
-    view! {
-        <When is_true=move || held.with(|held| !held.is_empty()) || missing.with(|rows| !rows.is_empty())>
-            <section class="banner" aria-label="Quarantine" tabindex="0">
-                <Badge tone=Signal::stored(Tone::Warn) word=Signal::derive(word) />
-                <span>"What could not be computed waits in quarantine; everything else is right."</span>
-                <ul>{part(events)} {part(rows)}</ul>
-            </section>
-        </When>
-    }
-}
-
-/// Why an event is held: its error, or the event that it waits behind.
-fn reason(event: &QuarantinedEvent, store: Store) -> AnyView {
-    let Some(behind) = event.behind else {
-        return format!(": {}", event.error).into_any();
-    };
-    let open = move |_| store.address.update(|address| address.event = Some(behind));
-    view! {
-        " waits behind event "
-        <button type="button" class="link" on:click=open>{position(behind)}</button>
-    }
-    .into_any()
-}
-
-/// The columns of a view as those of a grid.
+/// Converts the columns of a view to those of a grid.
 fn grid_columns(
     columns: &[Column],
     widths: &[usize],
@@ -296,20 +206,68 @@ fn grid_columns(
     columns.iter().zip(widths).map(column).collect()
 }
 
-fn columns(page: &Page, widths: &[usize], sort: Option<&Sort>) -> Vec<GridColumn> {
-    grid_columns(&page.columns, widths, |name| match sort {
+fn columns(
+    page: &Page,
+    widths: &[usize],
+    sort: Option<&Sort>,
+    measure: Option<&str>,
+    unit: Option<&'static str>,
+) -> Vec<GridColumn> {
+    let mut columns = grid_columns(&page.columns, widths, |name| match sort {
         Some(sort) if sort.column == name && sort.is_descending => Sorting::Descending,
         Some(sort) if sort.column == name => Sorting::Ascending,
         _ => Sorting::Unsorted,
-    })
+    });
+    for column in &mut columns {
+        if Some(column.title.as_str()) == measure {
+            column.width_ch += BESIDE;
+        }
+    }
+    // The key of a view over time has no name of its own.
+    if let (Some(first), Some(unit)) = (columns.first_mut(), unit)
+        && first.title == "key"
+    {
+        unit.clone_into(&mut first.title);
+    }
+    columns
 }
 
-fn grid_rows(page: &Page) -> GridRows {
-    let row = |cells: &Vec<String>| GridRow { cells: cells.clone(), mark: RowMark::Plain };
-    GridRows { first: page.first, rows: page.rows.iter().map(row).collect() }
+fn grid_rows(page: &Page, chart: Option<&ChartPage>, changed: &ChangedCells) -> GridRows {
+    let places: Vec<usize> = (0..page.columns.len())
+        .map(|column| {
+            let cells = page.rows.iter().filter_map(|row| row.get(column));
+            cells.map(|cell| places(cell)).max().unwrap_or(0)
+        })
+        .collect();
+    let shown = |(column, text): (usize, &String)| match page.columns.get(column) {
+        Some(Column { kind: CellKind::Number, .. }) => {
+            figure(text, places.get(column).copied().unwrap_or(0))
+        }
+        _ => text.clone(),
+    };
+    let measure = chart.and_then(|chart| {
+        let longest = chart.bars.iter().map(|bar| bar.value).fold(0.0, f64::max);
+        let column = page.columns.iter().position(|column| column.name == chart.column)?;
+        (0.0 < longest).then_some((column, longest))
+    });
+    let row = |(key, row): (&String, &Vec<String>)| GridRow {
+        cells: row.iter().enumerate().map(shown).collect(),
+        changes: changed.of(key, &page.columns),
+        length: measure.and_then(|(column, longest)| {
+            let value: f64 = row.get(column)?.parse().ok()?;
+            #[expect(
+                clippy::cast_possible_truncation,
+                clippy::cast_sign_loss,
+                reason = "a share in percent"
+            )]
+            Some((column, (value / longest * 100.0).clamp(0.0, 100.0) as u32))
+        }),
+        ..GridRow::default()
+    };
+    GridRows { first: page.first, rows: page.keys.iter().zip(&page.rows).map(row).collect() }
 }
 
-/// Makes room for the titles of columns and for the widest cell of each, by the column's place.
+/// Widens columns to fit their titles and the widest cell of each, which `widest` returns by index.
 fn widen(widths: &mut Vec<usize>, columns: &[Column], widest: impl Fn(usize) -> usize) {
     widths.resize(columns.len(), *WIDTHS.start());
     for (index, (width, column)) in widths.iter_mut().zip(columns).enumerate() {
@@ -323,7 +281,7 @@ fn widest(page: &Page, index: usize) -> usize {
     cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
 }
 
-/// Another column begins with its least; the same one turns, and then is unsorted again.
+/// Returns the next sorting of a column: first ascending, then descending, then none.
 fn next_sort(sort: Option<Sort>, column: String) -> Option<Sort> {
     match sort {
         Some(sort) if sort.column == column && sort.is_descending => None,
@@ -344,6 +302,6 @@ fn empty_words(page: &Page) -> String {
     if 0 < page.total {
         format!("None of its {} has this text.", counted(page.total, "row"))
     } else {
-        format!("No row up to {}.", position(page.position))
+        format!("No row up to event {}.", position(page.position))
     }
 }

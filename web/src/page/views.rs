@@ -9,11 +9,12 @@ use crate::model::format::{grouped, position, short_digest};
 use crate::reactive::{When, part};
 use crate::store::Store;
 
-/// Every view with its size, digest and state.
+/// All views with their sizes, digests and states.
 #[component]
 pub(crate) fn ViewsPage() -> impl IntoView {
     let store = expect_context::<Store>();
     let editor = move || store.address.with(|address| address.on(Page::Definitions).to_string());
+    let builder = move || store.address.with(|address| address.on(Page::Build).to_string());
     let rows = move || {
         store.session.with(|session| {
             session.as_ref().map(|session| {
@@ -28,7 +29,10 @@ pub(crate) fn ViewsPage() -> impl IntoView {
         <div class="page views">
             <div class="page-head">
                 <h1>"Views"</h1>
-                <a class="button" href=Signal::derive(editor)>"Edit the definitions"</a>
+                <div class="page-actions">
+                    <a class="button button-quiet" href=Signal::derive(editor)>"Edit the definitions"</a>
+                    <a class="button button-strong" href=Signal::derive(builder)>"New view"</a>
+                </div>
             </div>
             <div class="table-scroll" tabindex="0" role="region" aria-label="Views">
                 <table class="table">

@@ -1,4 +1,6 @@
-//! Commands that people send.
+//! Sending commands.
+
+use std::collections::BTreeMap;
 
 use everview_core::command::Message as _;
 use everview_core::orders::OrderCommand;
@@ -8,63 +10,67 @@ use leptos::prelude::*;
 use super::Store;
 use crate::dom::now_ms;
 
-/// The form for commands, as somebody left it. One draft serves every kind of command.
+/// The form for commands. All kinds of commands share its fields.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Draft {
-    /// Which command.
+    /// The kind of the command.
     pub(crate) kind: CommandKind,
-    /// A repeated key is answered with the first result.
+    /// The idempotency key. A command with the same key is carried out only once.
     pub(crate) key: String,
     /// The order.
     pub(crate) order: String,
-    /// Who orders.
+    /// The customer.
     pub(crate) customer: String,
-    /// Where it goes.
+    /// The region of the customer.
     pub(crate) region: String,
     /// The article.
     pub(crate) sku: String,
-    /// How many.
+    /// The number of articles.
     pub(crate) quantity: String,
-    /// The price of one, in cents.
+    /// The price of one article, in cents.
     pub(crate) price_cents: String,
-    /// How an order is paid.
+    /// The method of payment.
     pub(crate) method: String,
-    /// Who carries it.
+    /// The carrier.
     pub(crate) carrier: String,
-    /// Why it is taken back.
+    /// The reason for the cancellation.
     pub(crate) reason: String,
+    /// The type of the command for a server, once the user has chosen one.
+    pub(crate) command_type: Option<String>,
+    /// The fields of the command for a server, by name.
+    pub(crate) said: BTreeMap<String, String>,
 }
 
 /// A command of the order domain.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum CommandKind {
-    /// Opens an order.
+    /// Places an order.
     #[default]
     PlaceOrder,
-    /// Adds an article.
+    /// Adds an article to the order.
     AddItem,
-    /// Pays.
+    /// Pays the order.
     PayOrder,
-    /// Sends off.
+    /// Ships the order.
     ShipOrder,
-    /// Takes back.
+    /// Cancels the order.
     CancelOrder,
 }
 
 /// A command that was sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SentCommand {
-    /// Counts the commands of this page.
+    /// The number among the commands of this page, from 1.
     pub(crate) number: usize,
-    /// Its key.
+    /// The idempotency key.
     pub(crate) key: String,
-    /// The order.
-    pub(crate) order: String,
-    /// What it was.
-    pub(crate) command: OrderCommand,
-    /// What became of it, once that is known.
+    /// The stream, such as an order.
+    pub(crate) stream: String,
+    /// The type.
+    pub(crate) command_type: String,
+    /// The outcome, once it is known.
     pub(crate) outcome: Option<CommandOutcome>,
-    /// How long that took, in milliseconds.
+    /// The time until the outcome, in milliseconds.
     pub(crate) took_ms: Option<u64>,
 }
 
@@ -82,16 +88,18 @@ impl Default for Draft {
             method: "card".into(),
             carrier: "post".into(),
             reason: "changed my mind".into(),
+            command_type: None,
+            said: BTreeMap::new(),
         }
     }
 }
 
 impl CommandKind {
-    /// Every kind, in the order of an order's life.
+    /// All kinds, in the order in which an order needs them.
     pub(crate) const ALL: [Self; 5] =
         [Self::PlaceOrder, Self::AddItem, Self::PayOrder, Self::ShipOrder, Self::CancelOrder];
 
-    /// Its name.
+    /// Returns its name.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::PlaceOrder => "PlaceOrder",
@@ -102,7 +110,7 @@ impl CommandKind {
         }
     }
 
-    /// The data of one, as JSON text.
+    /// Returns example data, as JSON text.
     pub(crate) fn example(self) -> String {
         let draft = Draft { kind: self, ..Draft::default() };
         draft.command().map(|command| command.data()).unwrap_or_default()
@@ -110,11 +118,11 @@ impl CommandKind {
 }
 
 impl Draft {
-    /// The command that is written.
+    /// Returns the command of the form.
     ///
     /// # Errors
     ///
-    /// Which field is no number.
+    /// Returns a message if the order has no name, or a field is not a number.
     pub(crate) fn command(&self) -> Result<OrderCommand, String> {
         if self.order.trim().is_empty() {
             return Err("Name the order.".into());
@@ -137,11 +145,13 @@ impl Draft {
     }
 }
 
-fn number(text: &str, field: &str) -> Result<i64, String> {
+/// Reads a whole number from a field.
+pub(crate) fn number(text: &str, field: &str) -> Result<i64, String> {
     text.trim().parse().map_err(|_| format!("The {field} must be a whole number, found “{text}”."))
 }
 
-/// A key that nobody else has: the time, and chance for two pages at the same time.
+/// Returns a new idempotency key: the time, and a random number in case another page makes a key at
+/// the same time.
 pub(crate) fn fresh_key() -> String {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "both fit")]
     let (time, chance) = (js_sys::Date::now() as u64, (js_sys::Math::random() * 65_536.0) as u64);
@@ -149,19 +159,20 @@ pub(crate) fn fresh_key() -> String {
 }
 
 impl Store {
-    /// Sends the command that is written. The form stays as it is, but for the key: once a command
-    /// is decided, the next one has a key of its own.
-    pub(crate) fn dispatch(self, command: OrderCommand) {
-        let (key, order) =
+    /// Sends a command with the stream and the key of the form. `data` is JSON text. Once the
+    /// command is decided, the form gets a new key.
+    pub(crate) fn dispatch(self, command_type: &str, data: String) {
+        let (key, stream) =
             self.draft.with_untracked(|draft| (draft.key.clone(), draft.order.trim().to_owned()));
         let number = self.sent.with_untracked(Vec::len) + 1;
         let request = Request::Dispatch {
             key: key.clone(),
-            stream: order.clone(),
-            command_type: command.type_name().into(),
-            data: command.data(),
+            stream: stream.clone(),
+            command_type: command_type.into(),
+            data,
         };
-        let sent = SentCommand { number, key, order, command, outcome: None, took_ms: None };
+        let command_type = command_type.into();
+        let sent = SentCommand { number, key, stream, command_type, outcome: None, took_ms: None };
         self.sent.update(|all| all.insert(0, sent));
         let begun = now_ms();
         self.ask(request, move |reply| {

@@ -1,4 +1,4 @@
-//! Searches through positions, which the worker makes a stretch at a time.
+//! Searches for positions, which the worker makes in stretches.
 
 use everview_protocol::session::{FindQuery, Goal, Reply, Request};
 use leptos::prelude::*;
@@ -14,12 +14,12 @@ pub(crate) struct Finding {
     query: FindQuery,
     begin: u64,
     what: &'static str,
-    /// How many times it was asked for once more meanwhile, each time from where it leads to.
+    /// The number of times that the user asked again meanwhile, each time from the last result.
     again: u32,
 }
 
 impl Finding {
-    /// How far it has come, in words.
+    /// Returns its progress in words.
     pub(crate) fn words(&self) -> String {
         let done = self.query.from.abs_diff(self.begin);
         let share = percent(done, self.query.to.abs_diff(self.begin));
@@ -27,26 +27,26 @@ impl Finding {
     }
 }
 
-/// What a search came to.
+/// The result of a search, or another message above the time bar.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// Something to know.
+    /// A message.
     Said(String),
-    /// It was not understood: why.
+    /// The condition is invalid, with the reason.
     Problem(String),
 }
 
-/// What somebody looks for with a condition.
+/// The position that a search for a condition returns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Reach {
-    /// The first position of all at which it holds.
+    /// The first of all positions at which it holds.
     First,
     /// The last position up to the playhead at which it holds.
     Last,
 }
 
 impl Store {
-    /// Goes to the first or last position at which a view has a row for which a condition holds.
+    /// Goes to the first or last position at which a row of a view meets a condition.
     pub(crate) fn find_holds(self, view: String, condition: String, reach: Reach) {
         let (from, to, what) = match reach {
             Reach::First => (0, self.head_now(), "the first position at which it holds"),
@@ -56,7 +56,7 @@ impl Store {
         self.find(FindQuery { view, goal, from, to }, what, 0);
     }
 
-    /// Goes to the next or previous change of the view that is shown, or of the chosen row of it.
+    /// Goes to the next or previous change of the open view, or of its selected row.
     pub(crate) fn find_change(self, is_forward: bool) {
         let (page, selected) =
             self.address.with_untracked(|address| (address.page.clone(), address.selected.clone()));
@@ -83,7 +83,7 @@ impl Store {
         self.find(FindQuery { view, goal, from, to }, what, 0);
     }
 
-    /// Gives up the search that is under way.
+    /// Stops the search that is under way.
     pub(crate) fn stop_finding(self) {
         if self.travel().finding.get_untracked().is_some() {
             self.travel().finding.set(None);
@@ -91,7 +91,7 @@ impl Store {
         }
     }
 
-    /// Tells something about the time bar.
+    /// Shows a message above the time bar.
     pub(crate) fn say(self, words: String) {
         self.travel().outcome.set(Some(Outcome::Said(words)));
     }

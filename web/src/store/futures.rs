@@ -1,4 +1,4 @@
-//! Other futures of what is open.
+//! The forks of the open log.
 
 use everview_protocol::session::{ForkState, Reply, Request, WhatIf};
 use leptos::prelude::*;
@@ -7,7 +7,7 @@ use super::Store;
 use crate::model::address::{Marks, Page};
 
 impl Store {
-    /// The future that is looked at, unless that is the log itself.
+    /// Returns the fork that is shown, unless it is the log itself.
     pub(crate) fn fork(self) -> Option<ForkState> {
         self.session.with(|session| {
             let open = session.as_ref()?;
@@ -15,7 +15,7 @@ impl Store {
         })
     }
 
-    /// Makes another future, and looks at it.
+    /// Makes a fork and shows it.
     pub(crate) fn what_if(self, what: WhatIf) {
         self.is_playing.set(false);
         self.notice.set(None);
@@ -27,20 +27,19 @@ impl Store {
         });
     }
 
-    /// Looks at another future, or at the log itself.
+    /// Shows a fork, or the log itself.
     pub(crate) fn look_at(self, fork: Option<u64>) {
         self.is_playing.set(false);
         self.send(Request::LookAt { fork });
     }
 
-    /// Forgets another future and those that were made of it.
+    /// Deletes a fork and all forks that were made from it.
     pub(crate) fn discard_future(self, fork: u64) {
         self.is_playing.set(false);
         self.send(Request::Discard { fork });
     }
 
-    /// Shows what differs between what is looked at and what it was forked from, in the view that is
-    /// open or in the first one.
+    /// Shows the difference between the current fork and its parent, in the open or first view.
     pub(crate) fn compare_futures(self) {
         let first = self.session.with_untracked(|session| {
             session.as_ref().and_then(|open| open.views.first()).map(|view| view.name.clone())

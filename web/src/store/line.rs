@@ -1,4 +1,4 @@
-//! What of the log the time bar shows.
+//! The part of the log that the time bar shows.
 
 use everview_protocol::session::{Reply, Request};
 use leptos::prelude::*;
@@ -8,11 +8,11 @@ use crate::model::axis::{Axis, AxisKind};
 use crate::model::line::{Line, Look, Stretch};
 use crate::reactive::react;
 
-/// How much of what is shown may change before somebody asks again when events happened.
+/// The stretches of the shown part. The times of events are loaded again when one changes.
 const COARSE: u64 = 250;
 
 impl Store {
-    /// All of the log, as it lies on the time bar.
+    /// Returns the axis of the whole log.
     pub(crate) fn axis(self) -> Axis {
         let ends = (self.base(), self.head());
         match self.address.with(|address| address.axis) {
@@ -21,17 +21,17 @@ impl Store {
         }
     }
 
-    /// Where positions lie on the time bar.
+    /// Returns the line of the time bar.
     pub(crate) fn line(self) -> Line {
         Line::new(self.axis(), self.travel().shown.get())
     }
 
-    /// Lets somebody look at another part of the log.
+    /// Shows another part of the log.
     pub(crate) fn look(self, look: Look) {
         self.show(untrack(|| self.line()).looked(look));
     }
 
-    /// Shows so many times as much of the log, around the playhead if that is on the line.
+    /// Zooms by a factor, around the playhead if it is on the line.
     pub(crate) fn zoom(self, times: f64) {
         let (at, line) = (self.playhead.get_untracked(), untrack(|| self.line()));
         let at = if line.shows(at) { line.percent(at) / 100.0 } else { 0.5 };
@@ -43,7 +43,7 @@ impl Store {
         self.address.update(|address| address.zoom = shown.map(Stretch::rounded));
     }
 
-    /// Shows what an address says that somebody followed.
+    /// Shows the part that a newly opened address names.
     pub(super) fn keep_zoom(self) {
         let zoom = Memo::new(move |_| self.address.with(|address| address.zoom));
         react(move || {
@@ -54,17 +54,15 @@ impl Store {
         });
     }
 
-    /// Keeps what is known of when events happened: of all of the log, and more of what is shown.
+    /// Keeps the times of events up to date, in more detail for the shown part.
     pub(super) fn keep_moments(self) {
         let history = self.history();
-        // They look the same until one of the stretches between them has changed.
+        // They are loaded again only when one of the stretches between them has changed.
         let coarse = Memo::new(move |_| {
-            let is_wanted = self.address.with(|address| address.axis) == AxisKind::Clock;
             let zoom = self.travel().shown.get().map(Stretch::rounded);
             let (from, to) = zoom.unwrap_or((0, self.head()));
             let stretch = ((to - from) / COARSE).max(1);
-            is_wanted
-                .then(|| (history.get(), zoom.is_some(), stretch, from / stretch, to / stretch))
+            (history.get(), zoom.is_some(), stretch, from / stretch, to / stretch)
         });
         let turn = StoredValue::new(Turn::Free);
         let want = move || {
@@ -77,14 +75,13 @@ impl Store {
             (Request::Moments { closer }, answer)
         };
         react(move || {
-            if coarse.get().is_some() {
-                self.ask_in_turn(turn, want);
-            }
+            let _ = coarse.get();
+            self.ask_in_turn(turn, want);
         });
     }
 
-    /// Keeps the playhead on the line when it moves off it, and brings it there when somebody moves it.
-    /// One that goes on by itself while somebody looks elsewhere leaves them there.
+    /// Keeps the playhead on the line when it moves off, or when the user moves it. If the user
+    /// looks elsewhere while it moves by itself, the line stays.
     pub(super) fn keep_in_sight(self) {
         let last = StoredValue::new(0);
         let playhead = Memo::new(move |_| self.playhead.get());

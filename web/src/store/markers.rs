@@ -1,4 +1,4 @@
-//! Bookmarks, and breakpoints with the positions at which they stop.
+//! The bookmarks, and the breakpoints with the positions at which they stop.
 
 use everview_protocol::session::{FailoverState, OnsetQuery, Reply, Request};
 use leptos::prelude::*;
@@ -11,31 +11,30 @@ use crate::model::format::position;
 use crate::model::marker::{Marker, MarkerKind, beside, markers};
 use crate::reactive::react;
 
-/// What playing may stop at.
+/// Something at which playing can stop.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Stop {
-    /// Where a condition comes to hold.
+    /// The positions at which a condition becomes true.
     Breakpoint(Breakpoint),
-    /// Where a view sets an event aside, if that is wished for.
+    /// The events that views set aside, if the user wants that.
     Aside,
-    /// Where regions wrote without knowing of each other, if that is wished for.
+    /// The conflicts between regions, if the user wants that.
     Conflict,
 }
 
-/// What playing may stop at, and where that is.
+/// Something at which playing can stop, with the positions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Watched {
-    /// What it is.
     pub(crate) stop: Stop,
-    /// Where it stops, as far as that is known.
+    /// The positions that were found so far.
     pub(crate) scan: Scan,
-    /// What the positions mean: the session's generation, and how often events were taken back.
+    /// The version of the log: the session's generation, and the number of rewinds.
     epoch: (u32, u32),
     is_asked: bool,
 }
 
 impl Store {
-    /// Sets a bookmark at the playhead, or takes it away from there.
+    /// Sets a bookmark at the playhead, or removes it from there.
     pub(crate) fn toggle_bookmark(self) {
         let at = self.playhead.get_untracked();
         self.address.update(|address| address.toggle_bookmark(at));
@@ -46,7 +45,7 @@ impl Store {
         self.say(format!("{words} {}.", position(at)));
     }
 
-    /// Lets somebody write a breakpoint, which begins with what holds for the chosen cell.
+    /// Opens the form for a breakpoint, with a condition that holds for the selected cell.
     pub(crate) fn begin_breakpoint(self) {
         if !self.address.with_untracked(|address| matches!(address.page, Page::View(_))) {
             return self.say("Open a view: a breakpoint is a condition over its rows.".into());
@@ -58,9 +57,8 @@ impl Store {
         focus_later("condition");
     }
 
-    /// Adds a breakpoint.
     pub(crate) fn add_breakpoint(self, breakpoint: Breakpoint) {
-        self.say(format!("Playing stops where this comes to hold: {}.", words(&breakpoint)));
+        self.say(format!("Playing stops where this becomes true: {}.", words(&breakpoint)));
         self.address.update(|address| {
             if !address.breakpoints.contains(&breakpoint) {
                 address.breakpoints.push(breakpoint);
@@ -68,9 +66,9 @@ impl Store {
         });
     }
 
-    /// Everything that is marked, in order.
+    /// Returns all markers, in order.
     pub(crate) fn markers(self) -> Vec<Marker> {
-        // They are not drawn among the markers, so nobody has to be told when there are more.
+        // Faults are not drawn among the markers, so a new one need not redraw them.
         let faults = untrack(|| self.faults());
         self.travel().watched.with(|watched| {
             let hits = watched.iter().map(|known| (known.stop.kind(), &*known.scan.hits));
@@ -79,7 +77,7 @@ impl Store {
         })
     }
 
-    /// Goes to the next marker, or the one before.
+    /// Goes to the next or previous marker.
     pub(crate) fn to_marker(self, is_forward: bool) {
         let at = self.playhead.get_untracked();
         match beside(&untrack(|| self.markers()), at, is_forward) {
@@ -92,7 +90,7 @@ impl Store {
         }
     }
 
-    /// What went wrong in the simulated cluster, and the last event that the client had then.
+    /// Returns the faults in the cluster, each with the last event that the client had then.
     fn faults(self) -> Vec<(u64, String)> {
         self.simulated().cluster.with(|cluster| {
             let Some(cluster) = cluster else { return Vec::new() };
@@ -105,7 +103,7 @@ impl Store {
         })
     }
 
-    /// Those that playing stops at.
+    /// Returns the faults at which playing stops.
     fn faults_in_the_way(self) -> Vec<(u64, String)> {
         let stops = self.travel().stops_at_faults.is_on().get_untracked();
         if stops { untrack(|| self.faults()) } else { Vec::new() }
@@ -119,7 +117,7 @@ impl Store {
         }
     }
 
-    /// The position that playing must not pass, if there is one.
+    /// Returns the position that playing must not pass, if there is one.
     pub(super) fn play_limit(self) -> Option<u64> {
         let (at, head) = (self.playhead.get_untracked(), self.head_now());
         let limits = |watched: &Vec<Watched>| {
@@ -132,7 +130,7 @@ impl Store {
         self.travel().watched.with_untracked(limits).into_iter().chain(fault).chain(end).min()
     }
 
-    /// The breakpoints and faults that stop at a position, in words.
+    /// Returns the reasons for stopping at a position, in words.
     pub(super) fn stops_at(self, at: u64) -> Option<String> {
         let mut stops = self.travel().watched.with_untracked(|watched| {
             let stopping =
@@ -144,7 +142,7 @@ impl Store {
         (!stops.is_empty()).then(|| format!("Stopped at {}: {}.", position(at), stops.join("; ")))
     }
 
-    /// Looks for where playing may stop, whenever there are others or the log has grown.
+    /// Searches for positions at which playing can stop, when there are new reasons or events.
     pub(super) fn keep_watching(self) {
         let version = Memo::new(move |_| {
             self.session.with(|session| {
@@ -176,7 +174,7 @@ impl Store {
         });
     }
 
-    /// Asks for the next stretch of everything that nothing is asked of.
+    /// Searches the next stretch for each reason that has no request under way.
     fn go_on_watching(self) {
         let head = self.head_now();
         for index in 0..self.travel().watched.with_untracked(Vec::len) {
@@ -242,13 +240,13 @@ impl Stop {
     fn words(&self) -> String {
         match self {
             Self::Breakpoint(breakpoint) => words(breakpoint),
-            Self::Aside => "✕ a view set the event aside".into(),
+            Self::Aside => "a view could not use the event".into(),
             Self::Conflict => "≠ regions wrote without knowing of each other".into(),
         }
     }
 }
 
-/// A breakpoint in words.
+/// Returns the text for a breakpoint.
 pub(crate) fn words(breakpoint: &Breakpoint) -> String {
     format!("{}: {}", breakpoint.view, breakpoint.condition)
 }

@@ -10,10 +10,10 @@ use super::Store;
 use crate::dom::on_window;
 use crate::model::address::{Address, SourceLink};
 
-/// How long the address bar may lag behind: browsers refuse to write it much more often.
+/// The time between two changes of the address bar, since browsers refuse more frequent ones.
 const LAG: Duration = Duration::from_millis(250);
 
-/// The part of the page's address after and with `#`.
+/// Returns the part of the page's address from `#` on.
 pub(super) fn hash() -> String {
     location().hash().unwrap_or_default()
 }
@@ -25,9 +25,9 @@ impl Store {
         self.send(Request::Filter(self.address.with_untracked(|address| address.filter.clone())));
     }
 
-    /// Keeps the address bar and the address the same.
+    /// Keeps the address bar and the store's address the same.
     pub(super) fn keep_address(self) {
-        // What the address bar held when it was last read or written.
+        // The address bar's text when it was last read or written.
         let known = StoredValue::new(hash());
         on_window("hashchange", move |_| self.read_address(known));
         let is_due = StoredValue::new(false);
@@ -55,7 +55,7 @@ impl Store {
 
     fn write_address(self, known: StoredValue<String>) {
         if known.with_value(|known| *known != hash()) {
-            // Somebody followed a link whose event is still under way: that is where they go.
+            // The user followed a link, and the browser has not reported it yet. The link wins.
             return self.read_address(known);
         }
         let text = self.address.with_untracked(ToString::to_string);
@@ -69,26 +69,38 @@ impl Store {
                     history.replace_state_with_url(&JsValue::NULL, "", Some(&text))
                 }
             });
-            // A browser that refuses leaves an older address, which still leads to this session.
+            // If the browser refuses, the address bar keeps an older address of the same source.
             drop(written);
             known.set_value(hash());
         }
     }
 
-    /// Goes where an address leads that somebody followed or typed.
+    /// Goes to another place. The browser's Back returns to this one.
+    pub(crate) fn go(self, address: &Address) {
+        self.note_jump();
+        self.visit(address);
+    }
+
+    /// Opens an address that the user followed or typed.
     fn visit(self, address: &Address) {
         let before = self.address.get_untracked();
         if *address == before {
             return;
         }
         self.address.set(address.clone());
-        if address.source != before.source && address.source.is_some() {
+        let is_open = match (&address.source, &before.source) {
+            (Some(wanted), Some(open)) => wanted.is_within(open),
+            (wanted, _) => wanted.is_none(),
+        };
+        if !is_open {
             self.seeks.update_value(|seeks| seeks.wanted = Some(address.clone()));
             match &address.source {
                 Some(SourceLink::Url(url)) => self.open_url(url),
+                Some(SourceLink::Server(url)) => self.connect(url),
                 Some(SourceLink::Capsule(text)) => self.open_capsule(text),
                 Some(SourceLink::File(name)) => self.reopen(name.clone()),
                 Some(SourceLink::Simulation(seed)) => self.simulate(*seed),
+                Some(SourceLink::Played(seed, steps)) => self.replay(*seed, steps, address.at),
                 Some(SourceLink::Scenario(text)) => self.play_scenario(text.clone()),
                 None => {}
             }
@@ -107,19 +119,19 @@ impl Store {
         }
     }
 
-    /// Lets Back lead from what the address says next to what it said before.
+    /// Makes the browser's Back return from the next address to the current one.
     pub(super) fn note_jump(self) {
         self.seeks.update_value(|seeks| seeks.is_jump = true);
     }
 
-    /// Notes which future is looked at, for the address bar.
+    /// Writes the fork that is shown to the address.
     pub(super) fn note_fork(self, fork: Option<u64>) {
         if self.address.with_untracked(|address| address.fork != fork) {
             self.address.update(|address| address.fork = fork);
         }
     }
 
-    /// Notes where the playhead stands, for the address bar.
+    /// Writes the position of the playhead to the address.
     pub(super) fn note_playhead(self, position: u64, is_following: bool) {
         let at = (!is_following).then_some(position);
         if self.address.with_untracked(|address| address.at != at) {

@@ -1,4 +1,4 @@
-//! The cluster as it was.
+//! The past of the cluster.
 
 use everview_protocol::session::{ClusterState, Reply, Request};
 use leptos::prelude::*;
@@ -7,7 +7,7 @@ use super::Store;
 use crate::reactive::react;
 
 impl Store {
-    /// Whether the log's past is looked at, so that the cluster's is too.
+    /// Returns true if the page shows the past of the cluster, because it shows that of its log.
     pub(crate) fn is_past(self) -> bool {
         self.session.with(|session| {
             session.as_ref().is_some_and(|open| {
@@ -16,7 +16,7 @@ impl Store {
         })
     }
 
-    /// The cluster as it is, or as it was where the playhead stands.
+    /// Returns the present cluster, or the one at the playhead.
     pub(crate) fn shown_cluster(self) -> Memo<Option<ClusterState>> {
         let is_past = Memo::new(move |_| self.is_past());
         Memo::new(move |_| {
@@ -29,15 +29,15 @@ impl Store {
         })
     }
 
-    /// Goes to a moment of the cluster, at which the client had a certain event. Back leads to where
-    /// the playhead was.
+    /// Goes to a moment of the cluster at which the client had an event. The browser's Back returns
+    /// to the playhead's last position.
     pub(crate) fn jump_to_moment(self, position: u64, at_ms: u64) {
         self.is_playing.set(false);
         self.simulated().moment.set(Some((position, at_ms)));
         self.jump(position);
     }
 
-    /// Asks how the cluster was, as long as the past is looked at, for one moment at a time.
+    /// Loads the cluster at the playhead while the past is shown, one request at a time.
     pub(super) fn keep_past(self) {
         let is_asked = RwSignal::new(false);
         let wanted = Memo::new(move |_| {
@@ -45,7 +45,7 @@ impl Store {
             let moment = self.simulated().moment.get().filter(|(of, _)| *of == position);
             self.is_past().then_some((position, moment.map(|(_, at_ms)| at_ms)))
         });
-        // Other events may stand at the same positions, and so may another cluster.
+        // After a rewind, or in another cluster, the same position is another event.
         let history = self.history();
         let answered = StoredValue::new(None);
         react(move || {

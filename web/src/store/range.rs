@@ -1,4 +1,4 @@
-//! What can be done with the events between the marks.
+//! Actions on the events between the marks.
 
 use everview_protocol::session::{Reply, Request, Source};
 use leptos::prelude::*;
@@ -16,7 +16,7 @@ impl Store {
         self.address.update(|address| address.marks = Marks { a: Some(from), b: Some(to) });
     }
 
-    /// Takes both marks away.
+    /// Removes both marks.
     pub(crate) fn unmark(self) {
         self.travel().loops.set(false);
         self.note_jump();
@@ -30,13 +30,13 @@ impl Store {
         self.address.update(|address| *address = address.on(Page::Streams));
     }
 
-    /// Where playing begins again, and where it goes back to there.
+    /// Returns the events that playing repeats, if it does.
     pub(super) fn looped(self) -> Option<(u64, u64)> {
         let range = self.address.with_untracked(|address| address.marks.range());
         range.filter(|_| self.travel().loops.get_untracked())
     }
 
-    /// Whether playing goes back to one mark at the other.
+    /// Starts or stops repeating the events between the marks.
     pub(crate) fn toggle_loop(self) {
         let range = self.address.with_untracked(|address| address.marks.range());
         let Some((from, to)) = range else {
@@ -58,6 +58,7 @@ impl Store {
     pub(crate) fn export(self, (from, to): (u64, u64)) {
         let name = self.session.with_untracked(|session| match session.as_ref()?.source {
             Source::File { ref name, .. } => Some(name.clone()),
+            Source::Server { .. } => Some("server".into()),
             _ => None,
         });
         let name = name.unwrap_or_else(|| "simulation".into());
@@ -87,7 +88,7 @@ impl Store {
     }
 }
 
-/// Events on their way to a file.
+/// The state of saving events as a file.
 struct Export {
     file: String,
     history: (u32, u32),

@@ -8,7 +8,7 @@ use crate::model::address::{Bookmark, Breakpoint, Marks, SourceLink};
 use crate::model::share::bytes_from_text;
 
 impl Store {
-    /// What is looked at, to be handed on.
+    /// Returns the place on the page that a capsule contains.
     pub(crate) fn shared_place(self) -> SharedPlace {
         self.address.with_untracked(|address| SharedPlace {
             position: address.at,
@@ -26,7 +26,7 @@ impl Store {
         })
     }
 
-    /// Opens a capsule that came in an address.
+    /// Opens the capsule in an address.
     pub(crate) fn open_capsule(self, text: &str) {
         self.notice.set(None);
         self.mapping.set(None);
@@ -36,7 +36,7 @@ impl Store {
         }
     }
 
-    /// A capsule was opened: whoever opened it sees what was handed on.
+    /// Shows the place that an opened capsule contains.
     pub(super) fn hear_capsule(self, capsule: OpenedCapsule) {
         let SharedPlace { position, marks: [a, b], bookmarks, breakpoints } = capsule.place.clone();
         let source = self.session.with_untracked(|session| {

@@ -1,4 +1,4 @@
-//! What is kept, and what memory may be taken.
+//! The memory budget, which the browser keeps.
 
 use everview_protocol::session::{MemoryState, Reply, Request};
 use gloo::storage::{LocalStorage, Storage as _};
@@ -6,20 +6,20 @@ use leptos::prelude::*;
 
 use super::Store;
 
-/// Where the budget is kept that somebody set.
+/// The key of the budget in the browser's storage.
 const BUDGET: &str = "everview-budget";
 
 impl Store {
-    /// Lets the engine take no more memory than somebody said on an earlier visit.
+    /// Applies the budget that the user set on an earlier visit.
     pub(super) fn restore_budget(self) {
         if let Ok(bytes) = LocalStorage::get::<u64>(BUDGET) {
             self.send(Request::Budget { bytes });
         }
     }
 
-    /// Lets the engine take no more memory than this, from now on.
+    /// Sets the memory budget of the engine.
     pub(crate) fn set_budget(self, bytes: u64, memory: RwSignal<Option<MemoryState>>) {
-        // A browser that keeps nothing forgets it with the page.
+        // If the browser stores nothing, the budget lasts until the page is closed.
         drop(LocalStorage::set(BUDGET, bytes));
         self.ask(Request::Budget { bytes }, move |reply| {
             if let Reply::Memory(state) = reply {

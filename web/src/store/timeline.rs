@@ -10,15 +10,14 @@ use super::Store;
 use crate::dom::{focus_later, now_ms};
 use crate::model::address::{Mark, Page, Pane};
 
-/// How often a playing playhead moves: about once a frame.
+/// The time between two movements of a playing playhead: about one frame.
 const TICK: Duration = Duration::from_millis(16);
 
-/// A second.
 const SECOND_MS: i64 = 1_000;
 
 impl Store {
-    /// Moves the playhead. Wishes that come faster than the worker answers are dropped but for the
-    /// last one.
+    /// Moves the playhead. Of the positions that come faster than the worker answers, only the last
+    /// is sent.
     pub(crate) fn seek(self, position: u64) {
         let head = self.session.with_untracked(|session| session.as_ref().map(|open| open.head));
         let position = head.map_or(position, |head| position.min(head));
@@ -28,7 +27,7 @@ impl Store {
         self.send_seek(now);
     }
 
-    /// Moves the playhead to another place. Back leads to where it was.
+    /// Moves the playhead to another place. The browser's Back returns to where it was.
     pub(crate) fn jump(self, position: u64) {
         self.note_jump();
         self.seek(position);
@@ -49,7 +48,7 @@ impl Store {
         self.seeks.try_update_value(|seeks| seeks.queue.forget()).flatten()
     }
 
-    /// Shows where the worker's playhead stands, now that no seek is under way.
+    /// Shows the position of the worker's playhead, since no seek is under way.
     pub(super) fn show_playhead(self) {
         let stands = self.session.with_untracked(|session| {
             session.as_ref().map(|session| (session.position, session.is_following))
@@ -60,7 +59,7 @@ impl Store {
         }
     }
 
-    /// Sets a mark at the playhead, or takes it away from there.
+    /// Sets a mark at the playhead, or removes it from there.
     pub(crate) fn mark(self, mark: Mark) {
         let position = self.playhead.get_untracked();
         self.note_jump();
@@ -76,17 +75,23 @@ impl Store {
         });
     }
 
-    /// Glues the playhead to the head.
+    /// Keeps the playhead at the head.
     pub(crate) fn follow(self) {
         self.is_playing.set(false);
-        // The last wish wins: an older one that waits would undo this one.
+        // A seek that waits for its turn would undo this.
         self.forget_wish();
         self.send(Request::Follow);
     }
 
-    /// Moves to the next event that the filter lets through.
+    /// Moves to the next or previous event that passes the filter.
     pub(crate) fn step(self, forward: bool) {
-        self.move_by(Request::Step { forward });
+        // Elsewhere, nobody sees the filter.
+        let is_filtered = self.address.with_untracked(|address| address.page == Page::Streams);
+        self.move_by(if is_filtered {
+            Request::Step { forward }
+        } else {
+            Request::StepUnfiltered { forward }
+        });
     }
 
     /// Moves by a second of recorded time.
@@ -97,26 +102,26 @@ impl Store {
 
     fn move_by(self, request: Request) {
         self.is_playing.set(false);
-        // The worker steps from where it stands: a wish that waits for its turn goes first.
+        // The worker steps from its own position, so a seek that waits for its turn is sent first.
         if let Some(position) = self.forget_wish() {
             self.send(Request::Seek { position });
         }
         self.send(request);
     }
 
-    /// Tells why the chosen cell is what it is.
+    /// Explains the value of the selected cell.
     pub(crate) fn show_why(self) {
         let is_chosen = self.address.with_untracked(|address| {
             matches!(address.page, Page::View(_)) && address.selected.is_some()
         });
         if !is_chosen {
-            return self.say("Choose a cell of a view: w tells why it is what it is.".into());
+            return self.say("Choose a cell of a view: w explains its value.".into());
         }
         self.address.update(|address| (address.pane, address.event) = (Some(Pane::Why), None));
         focus_later("drawer");
     }
 
-    /// Closes what lies beside the page: the event first, then what is told of a row.
+    /// Closes the drawer of the event or, if there is none, that of the row.
     pub(crate) fn close(self) {
         self.address.update(|address| {
             if address.event.take().is_none() {
@@ -125,7 +130,7 @@ impl Store {
         });
     }
 
-    /// Goes to the end; from there on once more, it follows.
+    /// Goes to the last event. If the playhead is there already, follows the head.
     pub(crate) fn to_end(self) {
         if self.playhead.get_untracked() == self.head_now() {
             self.follow();
@@ -134,7 +139,7 @@ impl Store {
         }
     }
 
-    /// Plays on from the playhead, or from the start when it is at the end.
+    /// Plays from the playhead, or from the start if it is at the end; or pauses.
     pub(crate) fn toggle_playing(self) {
         let starts = !self.is_playing.get_untracked();
         let at = self.playhead.get_untracked();
@@ -152,7 +157,7 @@ impl Store {
         self.session.with_untracked(|session| session.as_ref().map_or(0, |session| session.head))
     }
 
-    /// Moves the playhead while it plays.
+    /// Moves the playhead while the log plays.
     pub(super) fn keep_playing(self) {
         Effect::new(move |running: Option<Option<IntervalHandle>>| {
             if let Some(handle) = running.flatten() {
@@ -186,7 +191,7 @@ impl Store {
         });
     }
 
-    /// The worker has played from one position to another.
+    /// Stops, repeats or follows the head after the worker has played to a position.
     fn played(self, from: u64, to: u64) {
         if !self.is_playing.get_untracked() {
             return;

@@ -1,53 +1,64 @@
-//! What the engine may take of the computer's memory.
+//! The memory budget of the engine.
 
 use everview_core::{Checkpointed, ColdError, ColdStorage, Engine, Memory};
 use everview_protocol::session::MemoryState;
 
-/// The budget until somebody sets another.
+/// The budget until the user sets another.
 const FIRST_BUDGET: u64 = 512_000_000;
 
-/// How many times something is done before the engine is measured again.
+/// The most memory that an engine can take, whatever its budget: a tab has 4 GiB in all, and a
+/// growing allocation briefly needs its own size again.
+const MOST_MEMORY: u64 = 2_500 << 20;
+
+/// The number of calls between two measurements of the engine.
 const BETWEEN: u32 = 64;
 
-/// A budget, and what was given up for it.
+/// A memory budget, and the file to which engines spill to stay within it.
 #[derive(Debug)]
 pub(super) struct Budget {
     bytes: u64,
+    /// The most memory that an engine can take, whatever the budget.
+    most: u64,
     is_thinned: bool,
     waited: u32,
-    /// Where engines spill to that take more than they may.
+    /// The file to which engines spill.
     storage: Option<ColdStorage>,
 }
 
 impl Default for Budget {
     fn default() -> Self {
-        Self { bytes: FIRST_BUDGET, is_thinned: false, waited: 0, storage: None }
+        Self { bytes: FIRST_BUDGET, most: MOST_MEMORY, is_thinned: false, waited: 0, storage: None }
     }
 }
 
 impl Budget {
-    /// Sets it.
+    /// Sets the budget.
     pub(super) fn set(&mut self, bytes: u64) {
         self.bytes = bytes;
     }
 
-    /// Has a place to spill to from now on.
+    /// Sets the most memory that an engine can take.
+    #[cfg(test)]
+    pub(super) fn have(&mut self, bytes: u64) {
+        self.most = bytes;
+    }
+
+    /// Sets the file to which engines spill.
     pub(super) fn spill_to(&mut self, storage: ColdStorage) {
         self.storage = Some(storage);
     }
 
-    /// Why something cannot be read back that was spilled, if so.
+    /// Returns the error if spilled data cannot be read back.
     pub(super) fn failure(&self) -> Option<&ColdError> {
         self.storage.as_ref()?.failure()
     }
 
-    /// Begins anew with another engine.
-    pub(super) fn begin(&mut self) {
-        self.is_thinned = false;
+    /// Starts again for another engine, which may have spilled already.
+    pub(super) fn begin(&mut self, engine: &Engine) {
+        self.is_thinned = engine.storage().is_some();
     }
 
-    /// Lets an engine that takes more than it may give up what it can do without. Returns whether it
-    /// had to.
+    /// Reduces an engine to its budget, if it can. Returns true if it had to give up something.
     pub(super) fn keep(&mut self, engine: &mut Engine) -> bool {
         if self.bytes < self.state(engine).total()
             && let Some(storage) = self.storage.as_ref().filter(|it| it.failure().is_none())
@@ -59,13 +70,22 @@ impl Budget {
         had_to
     }
 
-    /// The same, but not every time: measuring takes some time too.
-    pub(super) fn keep_now_and_then(&mut self, engine: &mut Engine) -> bool {
+    /// Does the same for an engine that is reading, but not each time, since measuring takes time.
+    ///
+    /// # Errors
+    ///
+    /// Returns the bytes that the engine takes if that is still too much.
+    pub(super) fn keep_now_and_then(&mut self, engine: &mut Engine) -> Result<bool, u64> {
         self.waited += 1;
-        self.waited.is_multiple_of(BETWEEN) && self.keep(engine)
+        if !self.waited.is_multiple_of(BETWEEN) {
+            return Ok(false);
+        }
+        let had_to = self.keep(engine);
+        let taken = self.state(engine).total();
+        if taken <= self.most { Ok(had_to) } else { Err(taken) }
     }
 
-    /// What an engine takes.
+    /// Returns the memory that an engine takes.
     pub(super) fn state(&self, engine: &Engine) -> MemoryState {
         let Memory { log, duplicates, rows, history, dictionary } = engine.memory();
         let checkpoints: Checkpointed = engine.checkpointed();

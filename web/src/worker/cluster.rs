@@ -1,8 +1,9 @@
-//! The simulated cluster that is the source when no file is open.
+//! The simulated cluster, which is the source when no file is open.
 
 mod beliefs;
 mod chaos;
 mod conflicts;
+mod incident;
 mod past;
 mod reader;
 mod seen;
@@ -13,36 +14,42 @@ use everview_cluster::sim::{Script, Simulation, Step, Work};
 use everview_cluster::{FollowerOutput, Ticket};
 use everview_core::command::Command;
 use everview_core::{Definitions, Engine, Outcome, Position, Timestamp};
-use everview_protocol::session::{CommandOutcome, CommandResult, DigestCheck};
+use everview_protocol::session::{CommandOutcome, CommandResult, DigestCheck, StepState};
 
 use chaos::Chaos;
 use past::{Observed, Past};
 use sla::Observer;
 use world::World;
 
-/// How many times faster than its customers' clocks the shop is busy, so that something happens
-/// every second.
+/// The speed of the shop, as a multiple of its customers' clocks, so that there are events every
+/// second.
 const PACE: u32 = 4;
 
-/// How much happened before the page was opened, in events.
+/// The number of events before the page is opened.
 const HISTORY: u64 = 3_000;
 
-/// A step of the time before the page was opened, in milliseconds.
+/// The time step for these events, in milliseconds.
 const HISTORY_STEP: i64 = 1_000;
 
-/// The most milliseconds that are simulated at once: a page that slept does not catch up.
+/// The most milliseconds that are simulated at once: a page that was suspended does not catch up.
 const LONGEST_TICK: i64 = 1_000;
 
-/// How often it is looked whether the client is served, in milliseconds.
+/// The time between two observations of the client, in milliseconds.
 const LOOK: i64 = 50;
 
-/// How long a command may be undecided before that is said, in milliseconds.
+/// The time after the last step of a simulation that is played again, in milliseconds.
+const SETTLED: i64 = 10_000;
+
+/// The longest time between two of its steps, in milliseconds.
+const LONGEST_WAIT: i64 = 3_600_000;
+
+/// The time after which an undecided command is reported, in milliseconds.
 const PATIENCE: i64 = 10_000;
 
-/// How many events of a log that was put in another order are folded anew at once.
+/// The most events that are folded at once after a log was reordered.
 const FOLDED: usize = 5_000;
 
-/// A cluster, what people asked of it, and a fold of its log to compare the client's views with.
+/// A cluster, its undecided commands, and a fold of its log to compare the client's views with.
 pub(super) struct Cluster {
     world: World,
     chaos: Chaos,
@@ -54,14 +61,13 @@ pub(super) struct Cluster {
     observer: Observer,
 }
 
-/// What became of the log that the client has.
+/// The change of the client's log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum News {
-    /// Nothing.
     Nothing,
     /// Events were added.
     Events,
-    /// Events were taken back to this one, and others may have been added.
+    /// Events after this position were removed, and others may have been added.
     Rewind(Position),
 }
 
@@ -70,12 +76,12 @@ struct Asked {
     id: u32,
     ticket: Ticket,
     at: Timestamp,
-    /// The end of the log when it was asked: what was done before is not done again.
+    /// The end of the log when it was sent. Events up to here are from an earlier attempt.
     head: Position,
 }
 
 impl Cluster {
-    /// The cluster of a seed with some history.
+    /// Returns the cluster of a seed, with some history.
     pub(super) fn shop(seed: u64) -> Self {
         let mut script =
             Script { work: Work::Orders { pace: PACE, until: None }, ..Script::default() };
@@ -87,7 +93,26 @@ impl Cluster {
         cluster
     }
 
-    /// The cluster that a scenario tells of, about to start.
+    /// Returns the cluster of a seed after these steps, once it has settled and has an event.
+    pub(super) fn replayed(seed: u64, steps: &[StepState], at: Option<u64>) -> Self {
+        let mut cluster = Self::shop(seed);
+        for step in steps {
+            let until = i64::try_from(step.at_ms).unwrap_or(i64::MAX);
+            let wait = until.saturating_sub(cluster.world.passed_ms());
+            cluster.pass(wait.clamp(0, LONGEST_WAIT), LOOK);
+            // A link may be damaged. What cannot be done is left out.
+            let _ = cluster.inject(&step.text);
+        }
+        cluster.pass(SETTLED, LOOK);
+        let mut left = LONGEST_WAIT / SETTLED;
+        while at.is_some_and(|at| cluster.committed() < Position::new(at)) && 0 < left {
+            cluster.pass(SETTLED, LOOK);
+            left -= 1;
+        }
+        cluster
+    }
+
+    /// Returns the cluster of a scenario, at its start.
     pub(super) fn of(script: Script) -> Self {
         Self {
             world: World::of(&script),
@@ -101,12 +126,12 @@ impl Cluster {
         }
     }
 
-    /// Whether a shop sends it orders.
+    /// Returns true if a shop sends it orders.
     pub(super) const fn is_shop(&self) -> bool {
         self.chaos.is_shop()
     }
 
-    /// The end of the log that cannot be lost any more; of regions, nobody can say where that is.
+    /// Returns the end of the committed log, which regions with a log each do not have.
     fn committed(&self) -> Position {
         match &self.world {
             World::OneLog(simulation) => simulation.committed_log().head(),
@@ -114,7 +139,7 @@ impl Cluster {
         }
     }
 
-    /// What there is to see at this moment.
+    /// Observes the cluster now.
     fn observed(&self) -> Observed {
         match &self.world {
             World::OneLog(simulation) => Observed::OneLog(simulation.status()),
@@ -122,7 +147,7 @@ impl Cluster {
         }
     }
 
-    /// Lets so many milliseconds pass.
+    /// Simulates some milliseconds.
     pub(super) fn advance(&mut self, milliseconds: i64) {
         self.pass(milliseconds.min(LONGEST_TICK), LOOK);
         if let World::PerRegion(regions, reader) = &mut self.world {
@@ -130,7 +155,7 @@ impl Cluster {
         }
     }
 
-    /// Lets time pass, and looks at the client as often as it is told to.
+    /// Simulates some milliseconds, and observes the client every `look_every`.
     fn pass(&mut self, milliseconds: i64, look_every: i64) {
         let to = self.world.now().plus_millis(milliseconds);
         while self.violation.is_none() {
@@ -145,7 +170,7 @@ impl Cluster {
         }
     }
 
-    /// Takes note of how everything is, and whether the page's client is served.
+    /// Records the state of the cluster, and if the page's client is served.
     fn look(&mut self) {
         if let World::PerRegion(regions, reader) = &mut self.world {
             reader.look(regions);
@@ -157,8 +182,8 @@ impl Cluster {
         self.past.note(observed);
     }
 
-    /// Does to an engine what the follower of the cluster says, or what became of the log of the region
-    /// that is read.
+    /// Applies the changes from the cluster's follower to an engine, or those of the region's log
+    /// that the page reads.
     pub(super) fn feed(&mut self, engine: &mut Engine) -> News {
         let start = self.world.start_time();
         let passed = self.world.passed_ms();
@@ -176,7 +201,7 @@ impl Cluster {
                     self.past.relocate(|time| reader.position_at(time));
                 }
                 if matches!(news, News::Rewind(_)) {
-                    // What was folded stands in another order now.
+                    // The witness has folded the events in another order.
                     self.begin_witness(&self.witness.definitions().clone());
                 }
                 news
@@ -184,7 +209,7 @@ impl Cluster {
         }
     }
 
-    /// Begins to compare views of these definitions, which snapshots are of from now on too.
+    /// Compares the views of these definitions from now on, and uses them for snapshots.
     pub(super) fn define(&mut self, definitions: &Definitions) {
         self.begin_witness(definitions);
         if let World::OneLog(simulation) = &mut self.world {
@@ -196,13 +221,13 @@ impl Cluster {
 
     fn begin_witness(&mut self, definitions: &Definitions) {
         self.witness = Engine::default();
-        // The engine of the page has taken them already.
+        // The engine of the page has accepted them already.
         let defined = self.witness.define(definitions);
         debug_assert_eq!(defined, Ok(()));
     }
 
-    /// Compares an engine's views with a fold up to the same position of the committed log, or of the
-    /// merged log of the region that is read.
+    /// Compares an engine's views with a fold of the committed log up to the same position, or of
+    /// the merged log of the region that the page reads.
     pub(super) fn compare(&mut self, engine: &Engine) {
         match &self.world {
             World::OneLog(simulation) => {
@@ -226,11 +251,11 @@ impl Cluster {
         self.witness.seek(self.witness.head());
     }
 
-    /// Sends a command. [`Cluster::decided`] tells what came of it.
+    /// Sends a command. [`Cluster::decided`] returns the result.
     ///
     /// # Errors
     ///
-    /// If each region has a log of its own: they take changes of rows.
+    /// Returns an error if each region has its own log, since those accept only changes of rows.
     pub(super) fn dispatch(&mut self, id: u32, command: Command) -> Result<(), &'static str> {
         let (head, at) = (self.committed(), self.world.now());
         let World::OneLog(simulation) = &mut self.world else {
@@ -241,14 +266,14 @@ impl Cluster {
         Ok(())
     }
 
-    /// What came of commands since this was last asked, by the number of their request.
+    /// Returns the results of commands since the last call, with the numbers of their requests.
     pub(super) fn decided(&mut self) -> Vec<(u32, CommandOutcome)> {
         let World::OneLog(simulation) = &self.world else { return Vec::new() };
         if self.asked.is_empty() {
             return Vec::new();
         }
         let now = simulation.now();
-        // Which server decided it, the client is not told.
+        // The client does not know which server decided it.
         let leader = simulation.status().leader.filter(|_| !self.chaos.has_servers());
         let node = leader.map(|leader| leader.to_string());
         let mut decided = Vec::new();
@@ -265,11 +290,11 @@ impl Cluster {
         decided
     }
 
-    /// Lets happen what a step of a script says, without its time.
+    /// Runs a step of a script now, given without its time.
     ///
     /// # Errors
     ///
-    /// What is wrong with the step.
+    /// Returns what is wrong with the step.
     pub(super) fn inject(&mut self, text: &str) -> Result<(), String> {
         let now = Timestamp::from_millis(self.world.passed_ms());
         let step = Step::parse(now, text).map_err(|problem| problem.to_string())?;
@@ -283,20 +308,20 @@ impl Cluster {
         Ok(())
     }
 
-    /// The script of all that went wrong so far.
+    /// Returns a script of all steps so far.
     pub(super) fn script(&self) -> String {
         self.chaos.script(self.world.passed_ms()).to_string()
     }
 }
 
-/// Does to an engine what the page's follower says; what came of it, and what could not be done.
+/// Applies the follower's changes to an engine. Returns the change and the last problem.
 fn follow(simulation: &mut Simulation, engine: &mut Engine) -> (News, Option<String>) {
     let (mut has_events, mut rewound, mut problem) = (false, None::<Position>, None);
     for change in simulation.drain() {
         match change {
             FollowerOutput::Apply(entry) => {
                 has_events = true;
-                // The follower hands on each event once and in order, so nothing is refused.
+                // The follower passes on each event once and in order, so none is refused.
                 let appended = engine.append(entry.epoch, &entry.event);
                 debug_assert_eq!(appended, Ok(entry.position));
             }
@@ -312,7 +337,7 @@ fn follow(simulation: &mut Simulation, engine: &mut Engine) -> (News, Option<Str
             }
             FollowerOutput::Forget => {
                 rewound = Some(Position::START);
-                // They were taken before.
+                // The engine accepted these definitions before.
                 let cleared = engine.clear();
                 debug_assert_eq!(cleared, Ok(()));
             }

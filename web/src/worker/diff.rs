@@ -1,4 +1,4 @@
-//! What differs between two positions, as the page shows it.
+//! The difference of a view between two positions, for the page.
 
 use everview_core::{Delta, Diff, Position, Row};
 use everview_protocol::session::{DiffCell, DiffPage, DiffQuery, DiffRow, RowChange};
@@ -7,25 +7,25 @@ use super::futures::Futures;
 use super::key::text_from_key;
 use super::rows::{columns, text, whole};
 
-/// The difference that was asked for last, so that scrolling does not compute it again.
+/// The last difference, so that scrolling does not compute it again.
 #[derive(Debug, Default)]
 pub(super) struct DiffCache {
-    /// What is compared, and what differs.
+    /// The view and its positions, and the difference.
     known: Option<(Compared, Diff)>,
 }
 
-/// A view and the positions that are compared; no first one compares with what was forked.
+/// A view and two positions. Without the first one, a fork is compared with its parent.
 type Compared = (String, Option<Position>, Position);
 
 impl DiffCache {
-    /// Forgets it: the positions may mean other events, or the view other rows.
+    /// Forgets the difference, since events or rows may have changed.
     pub(super) fn clear(&mut self) {
         self.known = None;
     }
 
-    /// Some rows that differ; nothing when there is no view of that name.
+    /// Returns some rows that differ, or nothing if there is no such view.
     pub(super) fn page(&mut self, futures: &mut Futures, query: &DiffQuery) -> Option<DiffPage> {
-        // A mark beyond the head moves with it.
+        // A mark after the head moves with it.
         let head = futures.engine().head();
         let within = |at| Position::new(at).min(head);
         let (from, to) = (query.from.map(within), within(query.to));

@@ -1,12 +1,12 @@
-//! Events as a file.
+//! Saving events as a file.
 
 use everview_core::{Log, Position};
 use everview_protocol::session::Exported;
 
-/// How many bytes are put together before other requests are heard.
+/// The size at which a part of the file is sent, so that other requests are handled in between.
 const STRETCH: usize = 1 << 20;
 
-/// The events from one position to another one as lines of CloudEvents, as many as fit into a stretch.
+/// Returns events as lines of CloudEvents, and the position at which the next part begins.
 pub(super) fn export(log: &Log, from: u64, to: u64) -> Exported {
     let to = to.min(log.head().get());
     let mut exported = Exported { text: String::new(), events: 0, next: None };

@@ -1,22 +1,22 @@
-//! Searches through positions, a stretch of the way at a time.
+//! Searches for positions, a stretch at a time.
 //!
-//! Nothing of a search is kept here: whoever looks goes on where the last answer says, and stops by
-//! not asking again.
+//! The worker keeps no state of a search: the page continues from the last answer, and stops by not
+//! asking again.
 
 use everview_core::{Engine, Position, ReadError};
 use everview_protocol::session::{FindQuery, Found, Goal, OnsetQuery, Onsets};
 
 use super::key::key_from_text;
 
-/// How many events are looked at before other requests are heard. A stretch far from the playhead
+/// The events that are searched before other requests are handled. A stretch far from the playhead
 /// also costs the way there, so it should not be too short.
 pub(super) const STRETCH: u64 = 4_096;
 
-/// Looks at a stretch of a search.
+/// Searches one stretch.
 ///
 /// # Errors
 ///
-/// When there is no such view, or the condition is not understood.
+/// Returns an error if there is no such view, or the condition is invalid.
 pub(super) fn find(engine: &mut Engine, query: &FindQuery) -> Result<Found, ReadError> {
     let FindQuery { view, goal, from, to } = query;
     let end = if to < from {
@@ -26,7 +26,7 @@ pub(super) fn find(engine: &mut Engine, query: &FindQuery) -> Result<Found, Read
     };
     let (start, stop) = (Position::new(*from), Position::new(end));
     let (found, next) = match goal {
-        // Both ends of the stretch were looked at.
+        // The search includes both ends of the stretch.
         Goal::Holds { condition } => {
             let found = engine.bisect(view, condition, start, stop)?;
             (found, if to < from { end.saturating_sub(1) } else { end + 1 })
@@ -40,11 +40,11 @@ pub(super) fn find(engine: &mut Engine, query: &FindQuery) -> Result<Found, Read
     Ok(Found { position: found.map(Position::get), next })
 }
 
-/// Looks at a stretch for where a condition comes to hold.
+/// Searches one stretch for the positions at which a condition becomes true.
 ///
 /// # Errors
 ///
-/// When there is no such view, or the condition is not understood.
+/// Returns an error if there is no such view, or the condition is invalid.
 pub(super) fn onsets(engine: &mut Engine, query: &OnsetQuery) -> Result<Onsets, ReadError> {
     let reached = query.after.saturating_add(STRETCH).min(engine.head().get());
     let (after, to) = (Position::new(query.after), Position::new(reached));
@@ -52,10 +52,10 @@ pub(super) fn onsets(engine: &mut Engine, query: &OnsetQuery) -> Result<Onsets, 
     Ok(Onsets { positions: onsets.into_iter().map(Position::get).collect(), reached })
 }
 
-/// The most positions of events set aside that are told at once.
+/// The most positions of events set aside that are returned at once.
 const ASIDE: usize = 4_096;
 
-/// Where views set events aside after a position.
+/// Returns the positions of events that views set aside, after a position.
 pub(super) fn set_aside(engine: &Engine, after: u64) -> Onsets {
     let positions = engine.set_aside(Position::new(after), ASIDE);
     let positions: Vec<u64> = positions.into_iter().map(Position::get).collect();

@@ -1,4 +1,4 @@
-//! The log that is open and its other futures, one of which is looked at.
+//! The open log and its forks, one of which is shown.
 
 use everview_core::command::{Command, CommandBus, Past};
 use everview_core::orders::Orders;
@@ -8,10 +8,10 @@ use everview_core::{
 };
 use everview_protocol::session::{ForkState, WhatIf};
 
-/// The source of events that only another future has.
+/// The source of events that were added to a fork.
 const SOURCE: &str = "/what-if";
 
-/// How the ids of events begin that a command decided on which only another future has.
+/// The beginning of the ids of events from commands that were sent in a fork.
 const COMMAND: &str = "command/what-if-";
 
 /// An engine with its forks.
@@ -19,57 +19,45 @@ const COMMAND: &str = "command/what-if-";
 pub(super) struct Futures {
     root: Engine,
     forks: Forks,
-    /// The fork that is looked at; none looks at the log itself.
+    /// The fork that is shown; `None` for the log itself.
     current: Option<u64>,
-    /// How many events and commands were made up, each of which has a name of its own.
+    /// The number of events and commands that were added to forks, from which their ids are made.
     made_up: u64,
 }
 
-/// Why there is no such future.
+/// The reason why a fork cannot be made.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum WhatIfError {
-    /// There is no event.
+    /// There is no event at the position.
     #[error("there is no event #{position}")]
-    NoEvent {
-        /// Where it should be.
-        position: u64,
-    },
-    /// The log does not take it.
+    NoEvent { position: u64 },
+    /// The log refuses the change.
     #[error(transparent)]
     Fork(#[from] ForkError),
-    /// There is no decision on the command.
+    /// The command cannot be decided.
     #[error(transparent)]
     Undecided(#[from] DispatchError),
-    /// The rules do not allow the command there.
+    /// The rules do not allow the command at this position.
     #[error("the command is rejected after #{after}: {reason}")]
-    Rejected {
-        /// Where.
-        after: u64,
-        /// Why.
-        reason: String,
-    },
-    /// The command has nothing to do there.
+    Rejected { after: u64, reason: String },
+    /// The command would have no effect at this position.
     #[error("the command has nothing to do after #{after}")]
-    Nothing {
-        /// Where.
-        after: u64,
-    },
+    Nothing { after: u64 },
 }
 
 impl Futures {
-    /// Those of an engine, which has none yet.
+    /// Creates the futures of an engine, without forks.
     pub(super) fn new(root: Engine) -> Self {
         Self { root, ..Self::default() }
     }
 
-    /// The engine that is looked at.
+    /// Returns the engine that is shown.
     pub(super) fn engine(&self) -> &Engine {
         self.current
             .and_then(|number| self.forks.get(number))
             .map_or(&self.root, |fork| &fork.engine)
     }
 
-    /// The same, to go about in.
     pub(super) fn engine_mut(&mut self) -> &mut Engine {
         match self.current.and_then(|number| self.forks.get_mut(number)) {
             Some(fork) => &mut fork.engine,
@@ -77,22 +65,21 @@ impl Futures {
         }
     }
 
-    /// The engine of the log itself.
+    /// Returns the engine of the log itself.
     pub(super) fn root(&self) -> &Engine {
         &self.root
     }
 
-    /// The same, to put events into.
     pub(super) fn root_mut(&mut self) -> &mut Engine {
         &mut self.root
     }
 
-    /// The fork that is looked at.
+    /// Returns the fork that is shown.
     pub(super) fn current(&self) -> Option<u64> {
         self.current
     }
 
-    /// Looks at a fork or the log itself. Returns whether there is such a fork.
+    /// Shows a fork or the log itself. Returns false if there is no such fork.
     pub(super) fn look_at(&mut self, number: Option<u64>) -> bool {
         let is_there = number.is_none_or(|number| self.forks.get(number).is_some());
         if is_there {
@@ -101,11 +88,11 @@ impl Futures {
         is_there
     }
 
-    /// Forks what is looked at, and looks at the fork.
+    /// Forks the engine that is shown, and shows the fork.
     ///
     /// # Errors
     ///
-    /// When there is no such event, or the log does not take what comes.
+    /// Returns an error if there is no such event, or the log refuses the change.
     pub(super) fn fork(&mut self, what: &WhatIf) -> Result<(), WhatIfError> {
         let (edit, name) = self.edit(what)?;
         let number = self.forks.fork(&mut self.root, self.current, &name, &[edit])?;
@@ -130,7 +117,7 @@ impl Futures {
                 (Edit::change(Position::new(*position), changed), name)
             }
             WhatIf::Added { after, event_type, stream, data } => {
-                // It happens when the one before it did: none knows better.
+                // It gets the time of the event before it, as there is no better one.
                 let time = log.get(Position::new(*after)).and_then(|event| event.time);
                 self.made_up += 1;
                 let added = NewEvent {
@@ -159,7 +146,7 @@ impl Futures {
         })
     }
 
-    /// Forgets a fork and its own. One that is looked at gives way to what it was forked from.
+    /// Deletes a fork and those made from it. If it was shown, its parent is shown instead.
     pub(super) fn discard(&mut self, number: u64) {
         let parent = self.forks.get(number).and_then(|fork| fork.plan.parent);
         self.forks.discard(number);
@@ -168,18 +155,18 @@ impl Futures {
         }
     }
 
-    /// Makes all forks again, when the views of the log itself are others.
+    /// Makes all forks again after the views of the log itself have changed.
     pub(super) fn make_again(&mut self) {
         let plans = self.plans();
         self.restore(plans);
     }
 
-    /// What the forks are made from.
+    /// Returns the plans from which the forks are made.
     pub(super) fn plans(&self) -> Vec<(u64, ForkPlan)> {
         self.forks.iter().map(|(number, fork)| (number, fork.plan.clone())).collect()
     }
 
-    /// Makes forks, unless the log is not that of which they were made: then there are none.
+    /// Makes forks from plans. If they belong to another log, there are none.
     pub(super) fn restore(&mut self, plans: Vec<(u64, ForkPlan)>) {
         let edits = plans.iter().flat_map(|(_, plan)| &plan.edits);
         let numbers = edits.flat_map(|edit| &edit.events).filter_map(number_of);
@@ -188,7 +175,7 @@ impl Futures {
         self.look_at(self.current.filter(|number| self.forks.get(*number).is_some()));
     }
 
-    /// Every fork in a line, each after its parent.
+    /// Returns all forks, each after its parent.
     pub(super) fn states(&self) -> Vec<ForkState> {
         let state = |(number, fork): (u64, &everview_core::Fork)| ForkState {
             number,
@@ -200,8 +187,8 @@ impl Futures {
         self.forks.iter().map(state).collect()
     }
 
-    /// What differs between a view in what the current fork was forked from and in the fork itself at
-    /// a position. Nothing if no fork is looked at.
+    /// Returns what differs in a view between the parent of the current fork and the fork at a
+    /// position. Returns nothing if no fork is shown.
     pub(super) fn diff_with_parent(
         &mut self,
         view: &str,
@@ -215,9 +202,9 @@ impl Futures {
     }
 }
 
-/// Where somebody is in what a fork was made of who is at a position of the fork.
+/// Returns the position in the parent that corresponds to one in the fork.
 fn before(plan: &ForkPlan, position: Position) -> Position {
-    // How many events a place of the fork lies behind that of its parent, and how many ahead.
+    // The numbers of events that the edits so far dropped and added.
     let (mut behind, mut ahead) = (0, 0);
     for edit in &plan.edits {
         let begin = edit.after.get() + ahead - behind;
@@ -231,7 +218,7 @@ fn before(plan: &ForkPlan, position: Position) -> Position {
     Position::new((position.get() + behind - ahead).min(plan.head.get()))
 }
 
-/// What a command does after a position, as an edit. It happens when the event before it did.
+/// Returns a command's events after a position as an edit, with the time of the event before.
 fn decided(engine: &Engine, after: u64, command: &Command) -> Result<Edit, WhatIfError> {
     let (log, position) = (engine.log(), Position::new(after));
     let mut bus = CommandBus::new();
@@ -250,7 +237,7 @@ fn decided(engine: &Engine, after: u64, command: &Command) -> Result<Edit, WhatI
     }
 }
 
-/// The number of what an event was made up by.
+/// Returns the number from which the id of an added event was made.
 fn number_of(event: &NewEvent) -> Option<u64> {
     if event.source == SOURCE {
         return event.id.parse().ok();

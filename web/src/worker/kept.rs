@@ -1,6 +1,7 @@
-//! What is open as bytes that outlive the page, and back.
+//! Sessions as bytes: for the browser to keep, and as capsules to share.
 //!
-//! The events are kept as the engine stores them; what is said of them is a capsule without events.
+//! A kept session has two parts: the events as the engine stores them, and their description, which
+//! is a capsule without events.
 
 use everview_core::{
     Capsule, CapsuleError, DefineError, Divergence, Engine, Position, StoredError,
@@ -10,36 +11,54 @@ use everview_protocol::session::{OpenedCapsule, SharedCapsule, SharedPlace, Sour
 
 use super::futures::Futures;
 use super::opening::{LIMITS, Opened};
+use crate::model::format::host;
 
-/// The most that a session says of its events.
+/// The most bytes of a description.
 const ABOUT_BYTES: u64 = 64 << 20;
 
-/// How many events are put into a capsule.
+/// The most bytes of all kept sessions together.
+pub(super) const MOST_KEPT: u64 = 1 << 30;
+
+/// The most events that are put into a capsule.
 const MOST_INSIDE: u64 = 100_000;
 
-/// How many bytes they take there.
+/// The most bytes of the events in a capsule.
 const INSIDE_BYTES: usize = 2 << 20;
 
-/// At how many positions a capsule's views are compared.
+/// The number of positions at which the views of a capsule are compared.
 const DIGESTS: u32 = 64;
 
-/// How the name of a session from a capsule begins.
+/// The beginning of the name of a session that was opened from a capsule.
 const CAPSULE_OF: &str = "capsule of ";
 
-/// A session as it is kept.
+/// The parts of a session that the browser has to keep.
 pub(super) struct Parcel {
     /// Its name.
     pub(super) name: String,
-    /// What is said of the events.
+    /// The description of the events.
     pub(super) about: Vec<u8>,
     /// The events, unless they are kept already.
     pub(super) events: Option<Vec<u8>>,
 }
 
-/// Why a session that is kept cannot be opened.
+/// The session is too large to be kept.
+#[derive(Debug, thiserror::Error)]
+#[error("it takes {} MB, and {} MB is the most that is kept", bytes >> 20, MOST_KEPT >> 20)]
+pub(super) struct TooLarge {
+    bytes: u64,
+}
+
+impl TooLarge {
+    /// Returns an error if this is more than can be kept.
+    pub(super) const fn check(bytes: u64) -> Result<(), Self> {
+        if bytes <= MOST_KEPT { Ok(()) } else { Err(Self { bytes }) }
+    }
+}
+
+/// The reason why a kept session or a capsule cannot be opened.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ReopenError {
-    /// What is said of it cannot be read.
+    /// Its description cannot be read.
     #[error(transparent)]
     About(#[from] CapsuleError),
     /// Its events cannot be read.
@@ -51,7 +70,7 @@ pub(super) enum ReopenError {
     /// Its views cannot be defined.
     #[error("its views cannot be defined: {0}")]
     Define(#[from] DefineError),
-    /// It is not what was kept.
+    /// Its views differ from those that were kept.
     #[error("it is not what was kept: {0}")]
     Other(#[from] Divergence),
 }
@@ -71,7 +90,7 @@ impl Parcel {
         Self { name: name.into(), about: capsule.to_bytes(), events }
     }
 
-    /// The name of a session that is kept and how many events it has.
+    /// Reads the name and the number of events from a description.
     pub(super) fn title(about: &[u8]) -> Result<(String, u64), CapsuleError> {
         let capsule = Capsule::from_bytes(about, ABOUT_BYTES)?;
         let events = capsule.head().get();
@@ -79,11 +98,11 @@ impl Parcel {
     }
 }
 
-/// Opens what was kept.
+/// Opens a kept session.
 ///
 /// # Errors
 ///
-/// What of it is damaged, or does not fit the rest.
+/// Returns an error if a part is damaged, or if the views differ from those that were kept.
 pub(super) fn reopen(about: &[u8], events: &[u8]) -> Result<Opened, ReopenError> {
     let capsule = Capsule::from_bytes(about, ABOUT_BYTES)?;
     let mut engine = replay(&capsule, events)?;
@@ -91,12 +110,12 @@ pub(super) fn reopen(about: &[u8], events: &[u8]) -> Result<Opened, ReopenError>
     Ok(opened(capsule, engine, true))
 }
 
-/// Opens a capsule over its events. Its session has a name of its own, so that it never takes the
-/// place of one that somebody keeps.
+/// Opens a capsule with its events. The session gets another name, so that it does not replace the
+/// kept session from which the capsule was made.
 ///
 /// # Errors
 ///
-/// What of it is damaged, or cannot be defined.
+/// Returns an error if a part is damaged, or if the views cannot be defined.
 pub(super) fn uncapsule(
     mut capsule: Capsule,
     events: &[u8],
@@ -155,8 +174,8 @@ fn place_of(capsule: &Capsule) -> SharedPlace {
     }
 }
 
-/// A capsule of what is open, with the events if they are few; nothing if they are many and nobody
-/// else could have them.
+/// Makes a capsule, with the events if they are few. Returns nothing if they are many and their
+/// source is not a file, which others could have.
 pub(super) fn capsule(
     source: &Source,
     definitions: &str,
@@ -171,6 +190,7 @@ pub(super) fn capsule(
     let name = match source {
         Source::Simulation { seed } => format!("seed-{seed}"),
         Source::Scenario { .. } => "scenario".to_owned(),
+        Source::Server { url } => host(url).to_owned(),
         Source::File { name, .. } => name.trim_start_matches(CAPSULE_OF).to_owned(),
     };
     let has_events = events.is_some();

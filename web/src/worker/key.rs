@@ -1,6 +1,6 @@
-//! The key of a row as a text that people can read in an address.
+//! Converts the key of a row to readable text for addresses, and back.
 //!
-//! Values stand side by side: `order-1`, `north,2026`. A text is quoted as in JSON where it would
+//! Values are separated by commas: `order-1`, `north,2026`. A text is quoted as in JSON if it could
 //! be read as something else.
 
 use everview_core::json::{Json, quote};
@@ -9,7 +9,7 @@ use everview_core::{Key, Value};
 #[cfg(test)]
 mod tests;
 
-/// A key as text.
+/// Returns the text of a key.
 pub(super) fn text_from_key(key: &[Value]) -> String {
     key.iter().map(part).collect::<Vec<_>>().join(",")
 }
@@ -27,7 +27,7 @@ fn part(value: &Value) -> String {
     quoted
 }
 
-/// The key that a text stands for. Every text stands for one.
+/// Returns the key for a text. Every text stands for one.
 pub(super) fn key_from_text(text: &str) -> Key {
     let mut values = Vec::new();
     let mut rest = (!text.is_empty()).then_some(text);
@@ -41,7 +41,7 @@ pub(super) fn key_from_text(text: &str) -> Key {
     values.into()
 }
 
-/// Where a quoted text ends that is followed by another value or by nothing.
+/// Returns the end of a quoted text, if another value or nothing follows it.
 fn quoted_end(text: &str) -> Option<usize> {
     let mut is_escaped = false;
     for (at, byte) in text.bytes().enumerate().skip(1) {
@@ -58,7 +58,7 @@ fn quoted_end(text: &str) -> Option<usize> {
     None
 }
 
-/// What stands alone: a literal of JSON, or else a text.
+/// Reads an unquoted value: a JSON literal, or else a text.
 fn plain(text: &str) -> Value {
     let literal = Json::parse(text).ok().filter(|json| !json.text().starts_with(['{', '[']));
     literal.and_then(Value::from_json).unwrap_or_else(|| Value::text(text))

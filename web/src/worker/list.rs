@@ -1,5 +1,6 @@
-//! The list of events: all of them, or those that a filter lets through.
+//! The list of events, optionally filtered.
 
+use everview_core::json::Json;
 use everview_core::{Event, Log, Position};
 use everview_protocol::session::{EventPage, EventRow, Filter, SearchState};
 use memchr::memchr2_iter;
@@ -9,40 +10,43 @@ use crate::model::query::Query;
 #[cfg(test)]
 mod tests;
 
-/// After how many events the clock is looked at.
+/// The number of events between two looks at the clock.
 const STRIDE: u64 = 256;
 
-/// The events that a filter lets through, found a stretch at a time.
+/// The characters of the data in the list, at which it is cut.
+const BRIEF: usize = 160;
+
+/// The events that pass a filter, which are found in stretches.
 #[derive(Debug, Default)]
 pub(super) struct EventList {
     filter: Filter,
     query: Query,
-    /// Positions, in order; unused without a filter.
+    /// The positions of the matches, in order. Unused without a filter.
     matches: Vec<u64>,
     scanned: u64,
     is_stopped: bool,
 }
 
 impl EventList {
-    /// Starts over with a filter.
+    /// Starts again with another filter.
     pub(super) fn narrow(&mut self, mut filter: Filter) {
         filter.text = filter.text.trim().to_lowercase();
         let query = Query::from(&*filter.text);
         *self = Self { filter, query, ..Self::default() };
     }
 
-    /// Starts over with the same filter, over another log.
+    /// Starts again with the same filter, for another log.
     pub(super) fn restart(&mut self) {
         let filter = std::mem::take(&mut self.filter);
         self.narrow(filter);
     }
 
-    /// Stops looking.
+    /// Stops the search.
     pub(super) fn stop(&mut self) {
         self.is_stopped = true;
     }
 
-    /// Forgets what came after an event to which the log was rewound; all, if the log began elsewhere.
+    /// Removes the matches after a rewind. If the start of the log has changed, starts again.
     pub(super) fn rewind(&mut self, log: &Log, base: Position, to: Position) {
         if log.base() != base {
             return self.restart();
@@ -51,12 +55,12 @@ impl EventList {
         self.matches.truncate(self.matches.partition_point(|&position| position <= to.get()));
     }
 
-    /// Whether there is something left to look at.
+    /// Returns true if there are events left to search.
     pub(super) fn is_busy(&self, log: &Log) -> bool {
         !self.filter.is_empty() && !self.is_stopped && self.scanned < log.head().get()
     }
 
-    /// Looks on until everything is looked at or `is_due` says that it is time for something else.
+    /// Searches until all events are searched, or `is_due` returns true.
     pub(super) fn work(&mut self, log: &Log, is_due: &mut dyn FnMut() -> bool) {
         while self.is_busy(log) {
             let head = log.head().get();
@@ -68,7 +72,7 @@ impl EventList {
                     self.matches.push(position);
                 }
             }
-            // After the last of the positions there is nothing to look at.
+            // Nothing can match after the range of positions.
             self.scanned = if until < last { until } else { head };
             if is_due() {
                 return;
@@ -76,7 +80,7 @@ impl EventList {
         }
     }
 
-    /// How far it has come.
+    /// Returns the progress of the search.
     pub(super) fn state(&self, log: &Log) -> SearchState {
         let (base, head) = (log.base().get(), log.head().get());
         let is_filtered = !self.filter.is_empty();
@@ -89,14 +93,14 @@ impl EventList {
         }
     }
 
-    /// Some rows.
+    /// Returns some rows.
     pub(super) fn page(&self, log: &Log, first: u64, count: u32) -> EventPage {
         let last = first.saturating_add(u64::from(count)).min(self.state(log).found);
         let rows = (first..last).filter_map(|place| row(log, self.position(log, place)?)).collect();
         EventPage { first, rows }
     }
 
-    /// The place of the last row at or before a position.
+    /// Returns the index of the last row at or before a position.
     pub(super) fn place(&self, log: &Log, position: u64) -> Option<u64> {
         let rows = if self.filter.is_empty() {
             position.min(log.head().get()).saturating_sub(log.base().get())
@@ -106,7 +110,7 @@ impl EventList {
         rows.checked_sub(1)
     }
 
-    /// The position of the next row after `position`, or of the last one before it.
+    /// Returns the position of the next row after `position`, or of the last one before it.
     pub(super) fn step(&self, log: &Log, position: u64, is_forward: bool) -> Option<u64> {
         if self.filter.is_empty() {
             return if is_forward {
@@ -141,7 +145,7 @@ impl EventList {
     }
 }
 
-/// The row of an event.
+/// Returns the row of an event.
 pub(super) fn row(log: &Log, position: u64) -> Option<EventRow> {
     let event = log.get(Position::new(position))?;
     Some(EventRow {
@@ -151,24 +155,42 @@ pub(super) fn row(log: &Log, position: u64) -> Option<EventRow> {
         event_type: event.event_type.into(),
         stream: event.subject.into(),
         size: event.data.len() as u64,
+        brief: brief(&event.data),
     })
 }
 
-/// The milliseconds from the event before a position to the one there.
+/// Returns the first fields of some data with their values, such as `total 1299 · tags ["new"]`.
+fn brief(data: &str) -> String {
+    let Some(json) = Json::parse(data).ok().filter(|json| json.text().starts_with('{')) else {
+        return data.chars().take(BRIEF).collect();
+    };
+    let mut brief = String::new();
+    for (name, value) in json.members() {
+        if BRIEF <= brief.chars().count() {
+            break;
+        }
+        let sign = if brief.is_empty() { "" } else { " · " };
+        let value = value.text().trim_matches('"').chars().take(BRIEF).collect::<String>();
+        brief.extend([sign, &*name, " ", &*value]);
+    }
+    brief
+}
+
+/// Returns the milliseconds between the event at a position and the one before it.
 pub(super) fn gap(log: &Log, position: Position) -> Option<i64> {
     let before = log.time(position.previous())?;
     Some(log.time(position)?.millis_since(before))
 }
 
-/// The first event after a position that happened so many milliseconds later or, if they are
-/// negative, the last one before it that happened so many earlier; the end of the log without one.
-/// Nothing when the event there has no time.
+/// Returns the first event that is at least `milliseconds` later than the one at a position or, if
+/// they are negative, the last event that is at least as much earlier. Returns the end of the log
+/// if there is none, and nothing if the event has no time.
 pub(super) fn later(log: &Log, position: Position, milliseconds: i64) -> Option<u64> {
     let head = log.head();
     let time = |position: Position| log.time(position);
     let (mut at, begin) = match time(position) {
         Some(time) => (position, time),
-        // Before the first event it is as if that were to happen now.
+        // Before the first event, the time of that event counts.
         None if position == log.base() => (position, time(position.next())?),
         None => return None,
     };
@@ -196,7 +218,7 @@ pub(super) fn later(log: &Log, position: Position, milliseconds: i64) -> Option<
     }
 }
 
-/// Whether a text contains another one, which is in lower case.
+/// Returns true if a text contains another one in lower case, ignoring case.
 pub(super) fn contains(text: &str, lower: &str) -> bool {
     let Some(&first) = lower.as_bytes().first() else { return true };
     if !lower.is_ascii() {

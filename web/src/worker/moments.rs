@@ -1,4 +1,4 @@
-//! When the events of a log happened, at a few positions that tell the most of it.
+//! The times of events at a few positions, chosen to show idle times.
 
 use std::collections::BinaryHeap;
 
@@ -8,14 +8,14 @@ use everview_protocol::session::Moment;
 #[cfg(test)]
 mod tests;
 
-/// How many positions of a stretch are told, at equal distances first.
+/// The number of positions at equal distances with which a stretch begins.
 const EVEN: u64 = 512;
 
-/// How many are told in all. The longest times without one are halved until there are as many, which
-/// finds the two events that a long time lies between without a look at all the others.
+/// The most positions of a stretch. The longest times between positions are halved until there are
+/// as many, which finds the two events around an idle time without looking at all others.
 const MOST: usize = 2_000;
 
-/// Positions of the log in order with the times of their events, and more of them in a stretch. Those
+/// Returns the times of some events of the log in order, and of more events in a stretch. Events
 /// without a time are left out.
 pub(super) fn moments(log: &Log, closer: Option<(u64, u64)>) -> Vec<Moment> {
     let mut all = stretch(log, 1, u64::MAX);

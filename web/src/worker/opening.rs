@@ -1,42 +1,46 @@
-//! A file on its way in.
+//! Opening a file.
 //!
-//! It is read into an engine of its own, so that what is open stays as it is until the whole file is
-//! read: opening can fail or be given up at any time, and nothing is lost. Whoever does not want to
-//! wait so long, or reads from what never ends, is shown what has come and reads the rest into that.
+//! The file is read into an engine of its own, so the open log stays as it is if that fails or is
+//! cancelled. The user can have the events so far shown earlier. The rest is then read into the
+//! engine that is shown.
 
 mod question;
 
 use everview_core::json::Json;
 use everview_core::{
     Capsule, DUPLICATE_WINDOW, Engine, ForkPlan, Format, Limits, Mapping, MappingError, Position,
-    Reader, sample,
+    Reader, RefuseReason, sample,
 };
 use everview_protocol::definitions;
 use everview_protocol::session::{FieldMapping, MappingQuestion, OpeningState, Source};
 
-use super::proposal::{ORDER_PLACED, proposal};
+use super::proposal::proposal_for;
 use super::unpack::{UnpackError, Unpacker};
-use question::{is_cloud_events, mapping_from_fields, question};
+use question::{fields_from_mapping, is_cloud_events, mapping_from_fields, question, unclear_time};
 
-/// How much of a file is looked at before it is read.
+/// The bytes from which the format and the mapping are guessed.
 const SAMPLE_BYTES: usize = 1 << 16;
 
-/// The records that are looked at.
+/// The most records from which the mapping is guessed.
 const SAMPLE_RECORDS: usize = 20;
 
-/// What a file may ask for: a browser has less memory than a server.
+/// The limits for a file. Ten million events take some gigabytes. A tab can hold sixty million if
+/// the engine spills.
 pub(super) const LIMITS: Limits = Limits {
     record_bytes: 16 << 20,
-    input_bytes: 1 << 30,
+    input_bytes: 16 << 30,
     duplicate_window: DUPLICATE_WINDOW,
     kept: 1_000,
     checkpoint_events: 1 << 15,
 };
 
-/// A file that has unpacked to so many bytes is looked at twice.
+/// The advice for files that are too long.
+const ELSEWHERE: &str = "`everview replay` reads files of any length";
+
+/// The unpacked bytes from which on the ratio is checked.
 const SUSPICIOUS_BYTES: u64 = 64 << 20;
 
-/// Events repeat themselves and pack well, but not to this fraction of their size.
+/// The highest ratio of unpacked to packed bytes. Events pack well, but not that well.
 const SUSPICIOUS_RATIO: u64 = 500;
 
 /// A file that is being read.
@@ -45,17 +49,17 @@ pub(super) struct Opening {
     url: Option<String>,
     unpacker: Unpacker,
     is_ended: bool,
-    /// What has come in, as it is stored.
+    /// The number of bytes so far, as they are stored.
     bytes: u64,
     total: Option<u64>,
-    /// What has come of it.
+    /// The number of unpacked bytes so far.
     unpacked: u64,
-    /// The unpacked start of the file, until it is known how to read it.
+    /// The unpacked start of the file, until its format and mapping are known. All of a capsule.
     start: Vec<u8>,
     reading: Option<Reading>,
-    /// Whether its engine has been handed over.
+    /// True if its engine is shown.
     is_shown: bool,
-    /// Milliseconds when it began, for the rate.
+    /// The start time in milliseconds, for the rate.
     begun: f64,
 }
 
@@ -65,67 +69,83 @@ struct Reading {
     definitions: String,
 }
 
-/// What comes next.
+/// The result of [`Opening::step`].
 pub(super) enum Step {
-    /// More of the same.
+    /// There is more to read.
     Again,
     /// More bytes are needed.
     Hungry,
-    /// Somebody has to confirm the mapping first.
+    /// The user has to confirm the mapping first.
     Asks(Box<MappingQuestion>),
     /// Everything is read.
     Done,
 }
 
-/// Why a file could not be opened.
+/// The reason why a file cannot be opened.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum OpeningError {
-    /// It is no whole gzip.
+    /// It cannot be unpacked.
     #[error(transparent)]
     Unpack(#[from] UnpackError),
-    /// There is nothing in it.
+    /// It is empty.
     #[error("it is empty")]
     Empty,
-    /// It is a page or a document, as an address answers with that is not quite right. Its lines would
-    /// be taken for CSV.
+    /// It is HTML or XML, which servers send for wrong addresses. It would be read as CSV.
     #[error("it is HTML or XML; events are read from NDJSON, a JSON array or CSV")]
     Markup,
-    /// There is too much in it.
-    #[error("it goes on after {} MB, which is the most that is opened here", LIMITS.input_bytes >> 20)]
-    TooLong,
-    /// There is next to nothing in it, blown up.
+    /// It has another format.
+    #[error("{0}")]
+    Foreign(RefuseReason),
+    /// It is too long, which is known before it is read.
+    #[error("it has {} MB, and {} MB are the most that is opened here: {ELSEWHERE}", found >> 20, LIMITS.input_bytes >> 20)]
+    TooLong {
+        /// Its size in bytes.
+        found: u64,
+    },
+    /// It is too long, which was not known before: it was packed, or had no length.
+    #[error("it goes on after {} MB, the most that is opened here: {ELSEWHERE}", LIMITS.input_bytes >> 20)]
+    GoesOn,
+    /// Its events take too much memory.
+    #[error("its first {events} events take {} MB of memory, and a tab can hold no more: {ELSEWHERE}", bytes >> 20)]
+    Full {
+        /// The number of events that were read.
+        events: u64,
+        /// The bytes that they take.
+        bytes: u64,
+    },
+    /// It unpacks to far more than events do.
     #[error(
         "it unpacks to more than {SUSPICIOUS_RATIO} times its size, as a file does that is made to do harm"
     )]
     Bomb,
-    /// Nothing in it is an event.
+    /// It contains no events.
     #[error("none of its {refused} records is an event; the first, in line {line}: {reason}")]
     NoEvent {
-        /// How many records there are.
+        /// The number of records.
         refused: u64,
-        /// The line of the first one.
+        /// The line of the first record.
         line: u64,
-        /// Why it is none.
+        /// The reason why the first record is refused.
         reason: String,
     },
-    /// A field of the mapping is none.
+    /// A field of the mapping cannot be read.
     #[error("the mapping is not usable: {0}")]
     Mapping(#[from] MappingError),
 }
 
-/// What was opened.
+/// A log that was opened.
 pub(super) struct Opened {
     pub(super) source: Source,
     pub(super) engine: Engine,
     pub(super) definitions: String,
-    /// Other futures of it.
+    /// The plans of its forks.
     pub(super) forks: Vec<(u64, ForkPlan)>,
-    /// Whether the browser keeps its events already.
+    /// True if the browser keeps its events already.
     pub(super) is_stored: bool,
 }
 
 impl Opening {
-    /// A file of which nothing has come in.
+    /// Begins to open a file. `now` is in milliseconds.
     pub(super) fn new(name: String, url: Option<String>, total: Option<u64>, now: f64) -> Self {
         Self {
             name,
@@ -142,25 +162,25 @@ impl Opening {
         }
     }
 
-    /// Its name.
+    /// Returns the name of the file.
     pub(super) fn name(&self) -> &str {
         &self.name
     }
 
-    /// Takes in bytes.
+    /// Adds bytes of the file.
     pub(super) fn feed(&mut self, bytes: &[u8]) {
         self.bytes += bytes.len() as u64;
         self.unpacker.feed(bytes);
     }
 
-    /// Notes that nothing more comes in.
+    /// Records that the file has ended.
     pub(super) fn end(&mut self) {
         self.is_ended = true;
         self.unpacker.end();
     }
 
-    /// What has been read so far, to be shown already, if there is anything and nobody else took it.
-    /// The rest is read into its engine.
+    /// Returns the events so far, to be shown, with the engine into which the rest is read. Returns
+    /// nothing if there are none, or if they are shown already.
     pub(super) fn show(&mut self) -> Option<Opened> {
         if self.is_clear() {
             self.begin().ok()?;
@@ -175,7 +195,13 @@ impl Opening {
         Some(self.opened(engine, definitions))
     }
 
-    /// Whether the file is too short yet to be sure how to read it, but it seems to be CloudEvents.
+    /// Returns the engine into which the file is read, unless it is shown.
+    pub(super) fn engine(&mut self) -> Option<&mut Engine> {
+        let reading = self.reading.as_mut().filter(|_| !self.is_shown);
+        reading.map(|reading| &mut reading.engine)
+    }
+
+    /// Returns true if the format is not decided yet, but the bytes so far are CloudEvents.
     fn is_clear(&self) -> bool {
         let records = || sample(Format::detect(&self.start), &self.start, 1);
         self.reading.is_none() && records().iter().any(|record| is_cloud_events(record))
@@ -186,17 +212,20 @@ impl Opening {
         Opened { source, engine, definitions, forks: Vec::new(), is_stored: false }
     }
 
-    /// Whether what has been read is shown already.
+    /// Returns true if the events so far are shown.
     pub(super) const fn is_shown(&self) -> bool {
         self.is_shown
     }
 
-    /// Does a small piece of the work. `shown` is the engine that was handed over, if it was.
+    /// Reads a piece of the file. `shown` is the engine that [`Opening::show`] returned, if it did.
     ///
     /// # Errors
     ///
-    /// Why it cannot be opened, or not read to its end.
+    /// Returns an error if the file cannot be opened, or not be read to its end.
     pub(super) fn step(&mut self, shown: Option<&mut Engine>) -> Result<Step, OpeningError> {
+        if let Some(found) = self.total.filter(|total| LIMITS.input_bytes < *total) {
+            return Err(OpeningError::TooLong { found });
+        }
         let Some(piece) = self.unpacker.piece()? else {
             return if self.is_ended { self.end_of_input() } else { Ok(Step::Hungry) };
         };
@@ -209,12 +238,12 @@ impl Opening {
             self.start.extend_from_slice(&piece);
             if Capsule::is_begun(&self.start) {
                 let is_too_long = LIMITS.input_bytes < self.unpacked;
-                return if is_too_long { Err(OpeningError::TooLong) } else { Ok(Step::Again) };
+                return if is_too_long { Err(OpeningError::GoesOn) } else { Ok(Step::Again) };
             }
             return if self.start.len() < SAMPLE_BYTES { Ok(Step::Again) } else { self.begin() };
         };
         shown.unwrap_or(&mut reading.engine).read(&mut reading.reader, &piece);
-        if reading.reader.is_full() { Err(OpeningError::TooLong) } else { Ok(Step::Again) }
+        if reading.reader.is_full() { Err(OpeningError::GoesOn) } else { Ok(Step::Again) }
     }
 
     fn end_of_input(&mut self) -> Result<Step, OpeningError> {
@@ -230,11 +259,14 @@ impl Opening {
         Ok(Step::Done)
     }
 
-    /// Looks at the start of the file, and reads on if it is CloudEvents.
+    /// Decides on the format by the start of the file, and reads on if it is CloudEvents.
     fn begin(&mut self) -> Result<Step, OpeningError> {
         let without_mark = self.start.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&self.start);
         if without_mark.trim_ascii_start().starts_with(b"<") {
             return Err(OpeningError::Markup);
+        }
+        if let Some(reason) = Format::foreign(&self.start) {
+            return Err(OpeningError::Foreign(reason));
         }
         let format = Format::detect(&self.start);
         let mut looked_at = self.start.clone();
@@ -244,47 +276,69 @@ impl Opening {
         }
         let mut records = sample(format, &looked_at, SAMPLE_RECORDS);
         records.retain(|record| Json::parse(record).is_ok_and(|json| json.text().starts_with('{')));
-        // Where nothing can be read there is nothing to ask: why not is told record by record.
+        let asked = question(&self.name, format, &records);
+        // If no record can be read, there is nothing to ask. The reasons are listed for each
+        // record.
         if records.is_empty() || records.iter().any(|record| is_cloud_events(record)) {
-            self.read_as(&Mapping::cloud_events(), format)?;
-            return Ok(Step::Again);
+            return self.read_as(asked, &fields_from_mapping(Mapping::cloud_events()));
         }
-        Ok(Step::Asks(Box::new(question(&self.name, format, &records))))
+        Ok(Step::Asks(Box::new(asked)))
     }
 
-    /// Reads on with a mapping that somebody confirmed.
+    /// Reads on with a mapping that the user confirmed, or asks for the format of its times.
     ///
     /// # Errors
     ///
-    /// When a field of it is none.
-    pub(super) fn confirm(&mut self, mapping: &FieldMapping) -> Result<(), OpeningError> {
-        self.read_as(&mapping_from_fields(mapping), Format::detect(&self.start))
+    /// Returns an error if a field of the mapping cannot be read.
+    pub(super) fn confirm(&mut self, mapping: &FieldMapping) -> Result<Step, OpeningError> {
+        let format = Format::detect(&self.start);
+        let records = sample(format, &self.start, SAMPLE_RECORDS);
+        self.read_as(question(&self.name, format, &records), mapping)
     }
 
-    fn read_as(&mut self, mapping: &Mapping, format: Format) -> Result<(), OpeningError> {
+    /// Reads on, or asks for the format of the times if they can be read in more than one way.
+    fn read_as(
+        &mut self,
+        asked: MappingQuestion,
+        fields: &FieldMapping,
+    ) -> Result<Step, OpeningError> {
+        let (format, mapping) = (Format::detect(&self.start), mapping_from_fields(fields));
+        let times = fields.time_format.as_ref().and_then(|format| format.parse().ok());
         let source = format!("/{}", self.name);
-        let reader = || Reader::new(format, mapping, source.clone(), LIMITS);
+        let reader = || {
+            let reader = Reader::new(format, &mapping, source.clone(), LIMITS)?;
+            Ok::<_, MappingError>(match times {
+                Some(times) => reader.with_time_format(times),
+                None => reader,
+            })
+        };
         let mut glance = Engine::new(LIMITS);
         glance.read(&mut reader()?, &self.start);
-        let definitions = proposal(glance.log().types().any(|(name, _)| name == ORDER_PLACED));
+        if let Some(time) = unclear_time(&glance).filter(|_| times.is_none()) {
+            let guess = FieldMapping { time_format: Some("day-first".into()), ..fields.clone() };
+            let asked = MappingQuestion { guess, unclear_time: Some(time), ..asked };
+            return Ok(Step::Asks(Box::new(asked)));
+        }
+        let longer = self.total.unwrap_or(0) / self.bytes.max(1);
+        let definitions = proposal_for(glance.log(), longer.max(1));
         let mut reading = Reading { engine: Engine::new(LIMITS), reader: reader()?, definitions };
         define(&mut reading);
         reading.engine.read(&mut reading.reader, &self.start);
         self.start = Vec::new();
         self.reading = Some(reading);
-        Ok(())
+        Ok(Step::Again)
     }
 
-    /// The file, once everything is read, if it is a capsule.
+    /// Returns the bytes of the file after its end, if it is a capsule.
     pub(super) fn capsule(&mut self) -> Option<Vec<u8>> {
         Capsule::is_begun(&self.start).then(|| std::mem::take(&mut self.start))
     }
 
-    /// The open file, once everything is read.
+    /// Returns the opened log after the end of the file.
     ///
     /// # Errors
     ///
-    /// When it holds no event.
+    /// Returns an error if the file contains no events.
     pub(super) fn finish(&mut self) -> Result<Opened, OpeningError> {
         let Some(Reading { mut engine, mut reader, definitions }) = self.reading.take() else {
             return Err(OpeningError::Empty);
@@ -302,15 +356,15 @@ impl Opening {
         Ok(self.opened(engine, definitions))
     }
 
-    /// Takes in the last record of what is shown already: it may have no end.
+    /// Reads the last record into the engine that is shown, since the record may lack a line end.
     pub(super) fn finish_into(&mut self, engine: &mut Engine) {
         if let Some(reading) = &mut self.reading {
             engine.finish(&mut reading.reader);
         }
     }
 
-    /// How far it has come at a time in milliseconds. `shown` is the engine that was handed over, if
-    /// it was.
+    /// Returns the progress. `now` is in milliseconds, and `shown` is the engine that
+    /// [`Opening::show`] returned, if it did.
     pub(super) fn state(&self, now: f64, shown: Option<&Engine>) -> OpeningState {
         let own = self.reading.as_ref().map(|reading| &reading.engine);
         let intake = shown.or(own).map(Engine::intake);
@@ -328,7 +382,7 @@ impl Opening {
     }
 }
 
-/// The proposed views; they are this program's own text, and a test holds them to be valid.
+/// Defines the proposed views. They are part of this program, and tests check that they are valid.
 fn define(reading: &mut Reading) {
     if let Ok(definitions) = definitions::parse(&reading.definitions) {
         let defined = reading.engine.define(&definitions);

@@ -1,24 +1,10 @@
-//! Views that make sense before anybody has written one.
+//! The views for a log without definitions.
 
-use everview_core::orders;
+use everview_core::{Log, orders};
+use everview_protocol::definitions::ANY_STREAM;
+use everview_protocol::proposal::propose;
 
-/// Views over any stream: what each stream has come to, and how often each type occurs.
-const ANY: &str = r#"# Any stream: what each one has come to, and how often each type of event occurs.
-
-[views.streams]
-key = "subject"
-[views.streams.on."*"]
-set = { first_time = "COALESCE(first_time, time)", last_type = "type", last_time = "time" }
-add = { events = "1" }
-
-[views.events_by_type]
-key = "type"
-[views.events_by_type.on."*"]
-set = { first_time = "COALESCE(first_time, time)", last_time = "time" }
-add = { events = "1" }
-"#;
-
-/// Views over the changes of rows that regions with a log each make, in the order that all agree on.
+/// The views over the rows of regions with a log each. They read the merged log.
 pub(super) const REGIONS: &str = r#"# Rows as the merged log has them. Every region comes to the same, once it knows the same changes.
 # Which of two changes at once is kept, and why, the page of conflicts tells by the rule of the field.
 
@@ -38,10 +24,22 @@ set = { last_time = "time" }
 add = { writes = "1" }
 "#;
 
-/// The type without which a log is not one of the order domain.
-pub(super) const ORDER_PLACED: &str = "OrderPlaced";
+/// The event type that every log of orders contains.
+const ORDER_PLACED: &str = "OrderPlaced";
 
-/// A definitions file for a log, of the order domain or not.
+/// Returns the definitions for a log. `has_orders` is true if it contains orders.
 pub(super) fn proposal(has_orders: bool) -> String {
-    if has_orders { format!("{}\n\n{ANY}", orders::VIEWS.trim_end()) } else { ANY.into() }
+    if has_orders {
+        format!("{}\n\n{ANY_STREAM}", orders::VIEWS.trim_end())
+    } else {
+        ANY_STREAM.into()
+    }
+}
+
+/// Returns the definitions for a log by what its first events say. It is `longer` times as long.
+pub(super) fn proposal_for(log: &Log, longer: u64) -> String {
+    if log.types().any(|(name, _)| name == ORDER_PLACED) {
+        return proposal(true);
+    }
+    propose(log, longer)
 }

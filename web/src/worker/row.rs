@@ -1,4 +1,4 @@
-//! Why the cells of a row are what they are, and what became of it, as the page shows it.
+//! The explanation of a row's cells and the history of a row, for the page.
 
 use everview_core::json::Json;
 use everview_core::{
@@ -13,17 +13,16 @@ use super::find::STRETCH;
 use super::key::{key_from_text, text_from_key};
 use super::rows::text;
 
-/// How many contributions are listed: nobody reads more.
+/// The most contributions that are listed.
 const CONTRIBUTIONS: usize = 20;
 
-/// How many events are listed.
-const CAUSES: usize = 100;
+/// The most events that are listed.
+const CAUSES: usize = 500;
 
-/// The fields by which the data of events says what it comes from: a command, and the node that
-/// accepted it.
+/// The fields of events' data that name their origin: a command, or the node that accepted it.
 const ORIGINS: [&str; 6] = ["command", "command_id", "commandId", "node", "node_id", "nodeId"];
 
-/// Why a cell is what it is, at the playhead.
+/// Explains the value of a cell at the playhead.
 pub(super) fn why(engine: &mut Engine, query: &WhyQuery) -> Result<WhyPage, WhyError> {
     let view = engine.view(&query.view);
     let columns = view.map_or_else(Vec::new, |view| view.columns().to_vec());
@@ -51,6 +50,7 @@ fn cause(engine: &Engine, cause: &Cause) -> CauseRow {
         position: cause.position.get(),
         time_ms: event.as_ref().and_then(|event| event.time).map(Timestamp::millis),
         event_type: cause.event_type.clone(),
+        stream: event.as_ref().map_or_else(String::new, |event| event.subject.to_string()),
         epoch: cause.epoch.get(),
         origin: event.map_or_else(Vec::new, |event| origin(&event.data)),
         row: SourceRow {
@@ -64,7 +64,7 @@ fn cause(engine: &Engine, cause: &Cause) -> CauseRow {
     }
 }
 
-/// What the data of an event says of where it comes from.
+/// Returns the fields of an event's data that name its origin.
 fn origin(data: &str) -> Vec<(String, String)> {
     let Ok(json) = Json::parse(data) else { return Vec::new() };
     let field = |name: &&str| {
@@ -84,8 +84,8 @@ fn contribution(contribution: &Contribution) -> ContributionRow {
     ContributionRow { amount: amount.map(text), rows: contribution.rows.iter().map(row).collect() }
 }
 
-/// What became of a row: as many changes as are asked for or, in a derived view, those that a
-/// stretch of the way back has; nothing when there is no such view.
+/// Returns the history of a row: as many changes as were asked for or, in a derived view, those in
+/// a stretch of the log. Returns nothing if there is no such view.
 pub(super) fn history(engine: &mut Engine, query: &HistoryQuery) -> Option<HistoryPage> {
     let is_derived = engine.view(&query.view)?.is_derived();
     let (deltas, next) =
@@ -109,7 +109,7 @@ pub(super) fn history(engine: &mut Engine, query: &HistoryQuery) -> Option<Histo
     })
 }
 
-/// Changes to a row, the latest first, and where to look on.
+/// Changes to a row, the latest first, and the position from which to go on.
 type Changes = (Vec<(Position, Delta)>, Option<u64>);
 
 fn table_changes(engine: &mut Engine, query: &HistoryQuery) -> Option<Changes> {
@@ -128,7 +128,7 @@ fn table_changes(engine: &mut Engine, query: &HistoryQuery) -> Option<Changes> {
     Some((all, next))
 }
 
-/// Goes back from change to change, and no further than a stretch.
+/// Goes back from change to change within one stretch.
 fn derived_changes(engine: &mut Engine, query: &HistoryQuery) -> Option<Changes> {
     let (view, key) = (&*query.view, key_from_text(&query.key));
     let delta = |engine: &mut Engine, position: Position| {

@@ -1,4 +1,4 @@
-//! Rows of views as the page shows them: filtered, sorted, and only those that are asked for.
+//! The rows of views for the page: filtered, sorted, and only those that are asked for.
 
 use everview_core::{Engine, Key, Row, Value, View};
 use everview_protocol::session::{
@@ -8,22 +8,21 @@ use everview_protocol::session::{
 use super::key::text_from_key;
 use super::list::contains;
 
-/// How many troubles of a view are told.
+/// The most errors of a view that are sent to the page.
 const TROUBLES: usize = 20;
 
-/// The rows that were asked for last, so that scrolling does not sort again.
+/// The last filtered and sorted rows, so that scrolling does not sort them again.
 #[derive(Debug, Default)]
 pub(super) struct RowCache {
-    sight: Option<Sight>,
+    made_for: Option<CacheKey>,
     rows: Vec<Keyed>,
 }
 
-/// A row with the key that names it.
 type Keyed = (Key, Row);
 
-/// What the kept rows depend on.
+/// The values for which the rows were filtered and sorted.
 #[derive(Debug, PartialEq, Eq)]
-struct Sight {
+struct CacheKey {
     view: String,
     digest: u128,
     sort: Option<Sort>,
@@ -31,12 +30,12 @@ struct Sight {
 }
 
 impl RowCache {
-    /// Forgets the rows: views of the same name and digest may have other columns.
+    /// Forgets the rows, since a view with the same name and digest may have other columns.
     pub(super) fn clear(&mut self) {
         *self = Self::default();
     }
 
-    /// Some rows of a view; nothing when there is none of that name. `definition` is its text.
+    /// Returns some rows of a view, or nothing if there is no such view. `definition` is its text.
     pub(super) fn page(
         &mut self,
         engine: &Engine,
@@ -68,33 +67,39 @@ impl RowCache {
         })
     }
 
+    /// Returns all rows that a query matches, in its order, or nothing if there is no such view.
+    pub(super) fn all(&mut self, engine: &Engine, query: &ViewQuery) -> Option<Vec<Row>> {
+        self.arrange(engine.view(&query.view)?, query);
+        Some(self.rows.iter().map(|(_, row)| row.clone()).collect())
+    }
+
     fn arrange(&mut self, view: View<'_>, query: &ViewQuery) {
-        let sight = Sight {
+        let wanted = CacheKey {
             view: query.view.clone(),
             digest: view.digest().to_u128(),
             sort: query.sort.clone(),
             filter: query.filter.trim().to_lowercase(),
         };
-        if self.sight.as_ref() == Some(&sight) {
+        if self.made_for.as_ref() == Some(&wanted) {
             return;
         }
         let is_wanted =
-            |(_, row): &Keyed| row.iter().any(|value| contains(&text(value), &sight.filter));
+            |(_, row): &Keyed| row.iter().any(|value| contains(&text(value), &wanted.filter));
         let mut rows: Vec<Keyed> = view.keyed(0, usize::MAX).filter(is_wanted).collect();
-        if let Some(sort) = &sight.sort
+        if let Some(sort) = &wanted.sort
             && let Some(column) = view.columns().iter().position(|name| *name == sort.column)
         {
-            // A stable sort: rows that are equal stay in the view's own order.
+            // The sort is stable, so equal rows stay in the order of the view.
             rows.sort_by(|(_, left), (_, right)| {
                 let order = left.get(column).cmp(&right.get(column));
                 if sort.is_descending { order.reverse() } else { order }
             });
         }
-        (self.sight, self.rows) = (Some(sight), rows);
+        (self.made_for, self.rows) = (Some(wanted), rows);
     }
 }
 
-/// Every view in a line.
+/// Returns a summary of each view.
 pub(super) fn summaries(engine: &Engine) -> Vec<ViewSummary> {
     let summary = |view: View<'_>| ViewSummary {
         name: view.name().into(),
@@ -142,7 +147,7 @@ fn missing(view: View<'_>) -> Vec<MissingRow> {
     view.errors().take(TROUBLES).map(row).collect()
 }
 
-/// A value as it is shown; nothing known is a dash.
+/// Returns a value as it is displayed, with a dash for null.
 pub(super) fn text(value: &Value) -> String {
     match value {
         Value::Null => "–".into(),

@@ -1,51 +1,65 @@
-//! Messages and bytes between the browser and what is open.
+//! The worker's connection to the browser: messages, time, files and the network.
 
 mod port;
 mod scratch;
+mod server;
 mod shelf;
 mod stream;
 
 use std::cell::RefCell;
+use std::error::Error;
 use std::rc::Rc;
 
 use everview_core::{Capsule, CapsuleError};
-use everview_protocol::session::{Asked, Keeping, OpeningState, Reply, Request, Told, Update};
+use everview_protocol::session::{
+    Asked, FieldMapping, Keeping, MappingQuestion, OpeningState, Reply, Told, Update,
+};
+use everview_protocol::wire::LinkInput;
 use gloo::timers::callback::Interval;
 use gloo::timers::future::TimeoutFuture;
 use wasm_bindgen_futures::spawn_local;
+use web_sys::{Blob, File};
 
+use super::example::{EXAMPLE, example};
 use super::kept::{self, ReopenError};
-use super::opening::{Opened, Opening, OpeningError, Step};
+use super::opening::{Opened, Opening, Step};
 use super::session::Session;
 use port::Port;
-use shelf::ShelfError;
+use server::AbortOnDrop;
 use stream::{ByteStream, StreamError};
 
-/// How long the worker works before it looks for messages, in milliseconds.
+pub(super) use server::{connect, dispatch};
+
+/// The time after which longer work is interrupted for messages, in milliseconds.
 const SLICE: f64 = 20.0;
 
-/// How often the simulated cluster moves on, and the page hears how far a file has come.
+/// The time between two steps of the simulated cluster, and between two reports on a file that is
+/// being opened.
 const TICK_MS: u32 = 100;
 
-/// The most that a capsule holds.
+/// The most bytes that a capsule unpacks to.
 const CAPSULE_BYTES: u64 = 64 << 20;
 
-/// The worker, as long as it lives.
-struct Shell {
+/// The state of the worker.
+pub(super) struct Shell {
     port: Port,
     session: RefCell<Session>,
-    /// The file that is being opened: whoever opens or cancels takes another number.
+    /// The file that came with the last message.
+    posted: RefCell<Option<File>>,
+    /// The number of the current opening. It grows when another begins, or when it is cancelled.
     opening: RefCell<u32>,
-    /// It, while it is read.
+    /// The file that is being read.
     arriving: RefCell<Option<Task>>,
     /// The file that waits for its mapping.
     waiting: RefCell<Option<Task>>,
+    /// The request for events of the server that is followed.
+    feed: RefCell<Option<AbortOnDrop>>,
     is_working: RefCell<bool>,
     is_keeping: RefCell<bool>,
     last_tick: RefCell<f64>,
 }
 
-/// A file on its way in and where its bytes come from.
+/// A file that is being opened, and the source of its bytes.
 #[derive(Clone)]
 struct Task {
     number: u32,
@@ -53,16 +67,18 @@ struct Task {
     bytes: ByteStream,
 }
 
-/// Listens to the page.
+/// Starts the worker, which answers the page from now on.
 pub(crate) fn start() {
     let port = Port::of_this_worker();
     report_panics();
     let shell = Rc::new(Shell {
         port: port.clone(),
         session: RefCell::new(Session::new()),
+        posted: RefCell::new(None),
         opening: RefCell::new(0),
         arriving: RefCell::new(None),
         waiting: RefCell::new(None),
+        feed: RefCell::new(None),
         is_working: RefCell::new(false),
         is_keeping: RefCell::new(false),
         last_tick: RefCell::new(js_sys::Date::now()),
@@ -73,66 +89,20 @@ pub(crate) fn start() {
     Interval::new(TICK_MS, move || tick(&clock)).forget();
     port.tell(&Told::Update(Update::Ready));
     spawn_local(async move {
-        // Without such a file, all stays in memory.
+        // Without a file to spill to, everything stays in memory.
         if let Ok(storage) = scratch::open().await {
             with(&shell, |session| session.spill_to(storage));
         }
     });
 }
 
-fn hear(shell: &Rc<Shell>, Asked { id, request }: Asked, file: Option<web_sys::File>) {
-    match request {
-        Request::Simulate { seed } => {
-            give_up(shell);
-            with(shell, |session| session.answer(id, Request::Simulate { seed }));
-        }
-        Request::Scenario { text } => {
-            give_up(shell);
-            with(shell, |session| session.answer(id, Request::Scenario { text }));
-        }
-        Request::OpenFile { name } => {
-            if let Some(file) = file {
-                open_file(shell, name, &file);
-            }
-        }
-        Request::OpenUrl { url } => {
-            spawn_local(open_url(Rc::clone(shell), url));
-            shell.port.tell(&Told::Reply { id, reply: Reply::Done });
-        }
-        Request::Reopen { name } => {
-            spawn_local(reopen(Rc::clone(shell), name));
-            shell.port.tell(&Told::Reply { id, reply: Reply::Done });
-        }
-        Request::OpenCapsule { bytes } => {
-            spawn_local(open_capsule(Rc::clone(shell), "the capsule".into(), bytes));
-            shell.port.tell(&Told::Reply { id, reply: Reply::Done });
-        }
-        Request::Kept => spawn_local(tell_kept(Rc::clone(shell), id)),
-        Request::Forget { name } => spawn_local(forget(Rc::clone(shell), id, name)),
-        Request::ConfirmMapping(mapping) => {
-            if let Some(task) = shell.waiting.borrow_mut().take() {
-                let confirmed = task.opening.borrow_mut().confirm(&mapping);
-                match confirmed {
-                    Ok(()) => spawn_local(read(Rc::clone(shell), task)),
-                    Err(error) => fail(shell, task.opening.borrow().name(), &error),
-                }
-            }
-            shell.port.tell(&Told::Reply { id, reply: Reply::Done });
-        }
-        Request::ShowOpening => {
-            let shown =
-                shell.arriving.borrow().as_ref().and_then(|it| it.opening.borrow_mut().show());
-            if let Some(opened) = shown {
-                with(shell, |session| session.open_early(opened));
-                tell_progress(shell);
-            }
-            shell.port.tell(&Told::Reply { id, reply: Reply::Done });
-        }
-        Request::CancelOpening => {
-            give_up(shell);
-            shell.port.tell(&Told::Reply { id, reply: Reply::Done });
-        }
-        request => with(shell, |session| session.answer(id, request)),
+/// Answers a message of the page.
+fn hear(shell: &Rc<Shell>, Asked { id, request }: Asked, file: Option<File>) {
+    shell.posted.replace(file);
+    with(shell, |session| session.answer(id, request));
+    let jobs = shell.session.borrow_mut().take_jobs();
+    for job in jobs {
+        job(shell);
     }
     flush(shell);
     work(shell);
@@ -146,18 +116,20 @@ fn flush(shell: &Shell) {
     with(shell, |session| session.drain().iter().for_each(|told| shell.port.tell(told)));
 }
 
-/// Lets the time pass for the simulated cluster.
+/// Advances the simulated cluster and the connection to a server, and sends the progress of
+/// reading.
 fn tick(shell: &Rc<Shell>) {
     let now = js_sys::Date::now();
     let elapsed = now - shell.last_tick.replace(now);
     #[expect(clippy::cast_possible_truncation, reason = "the time between two ticks fits")]
     with(shell, |session| session.advance(elapsed as i64));
+    server::step(shell, LinkInput::Tick);
     tell_progress(shell);
     flush(shell);
     work(shell);
 }
 
-/// Tells how far the file has come that is being read.
+/// Sends the progress of the file that is being read.
 fn tell_progress(shell: &Shell) {
     if let Some(Task { opening, .. }) = &*shell.arriving.borrow() {
         let session = shell.session.borrow();
@@ -166,7 +138,7 @@ fn tell_progress(shell: &Shell) {
     }
 }
 
-/// Looks for events in slices, so that messages are heard in between.
+/// Does the session's longer work in slices, so that messages are answered in between.
 fn work(shell: &Rc<Shell>) {
     if shell.is_working.replace(true) {
         return;
@@ -190,7 +162,7 @@ fn work(shell: &Rc<Shell>) {
     });
 }
 
-/// Lets the browser keep what is open, until it keeps it as it is.
+/// Keeps the open session in the browser until nothing of it is left to keep.
 fn keep(shell: &Rc<Shell>) {
     if shell.is_keeping.replace(true) {
         return;
@@ -211,77 +183,92 @@ fn keep(shell: &Rc<Shell>) {
     });
 }
 
-async fn tell_kept(shell: Rc<Shell>, id: u32) {
-    let reply =
-        shelf::list().await.map_or_else(|error| Reply::Impossible(error.to_string()), Reply::Kept);
-    shell.port.tell(&Told::Reply { id, reply });
+/// Replies with the sessions that the browser keeps.
+pub(super) fn tell_kept(shell: &Rc<Shell>, id: u32) {
+    let shell = Rc::clone(shell);
+    spawn_local(async move {
+        let kept = shelf::list().await;
+        let reply = kept.map_or_else(|error| Reply::Impossible(error.to_string()), Reply::Kept);
+        shell.port.tell(&Told::Reply { id, reply });
+    });
 }
 
-async fn forget(shell: Rc<Shell>, id: u32, name: String) {
-    let reply = match shelf::forget(&name).await {
-        Ok(()) => {
-            with(&shell, |session| session.note_keeping(&name, Keeping::Deleted));
-            flush(&shell);
-            Reply::Done
-        }
-        Err(error) => Reply::Impossible(error.to_string()),
-    };
-    shell.port.tell(&Told::Reply { id, reply });
+/// Deletes a session that the browser keeps.
+pub(super) fn forget(shell: &Rc<Shell>, id: u32, name: String) {
+    let shell = Rc::clone(shell);
+    spawn_local(async move {
+        let reply = match shelf::forget(&name).await {
+            Ok(()) => {
+                with(&shell, |session| session.note_keeping(&name, Keeping::Deleted));
+                flush(&shell);
+                Reply::Done
+            }
+            Err(error) => Reply::Impossible(error.to_string()),
+        };
+        shell.port.tell(&Told::Reply { id, reply });
+    });
 }
 
-/// Opens what the browser keeps.
-async fn reopen(shell: Rc<Shell>, name: String) {
-    let number = give_up(&shell);
-    let state = OpeningState { name: name.clone(), ..OpeningState::default() };
-    shell.port.tell(&Told::Update(Update::Opening(Some(state))));
-    match shelf::read(&name).await {
-        _ if *shell.opening.borrow() != number => {}
-        Ok((about, events)) => match kept::reopen(&about, &events) {
-            Ok(opened) => place(&shell, opened),
-            Err(error) => fail(&shell, &name, &error),
-        },
-        Err(error) => fail(&shell, &name, &error),
-    }
-}
-
-/// Opens a capsule: over the events in it, or over those of that name that the browser keeps.
-async fn open_capsule(shell: Rc<Shell>, file: String, bytes: Vec<u8>) {
-    let number = give_up(&shell);
-    let capsule = match Capsule::from_bytes(&bytes, CAPSULE_BYTES) {
-        Ok(mut capsule) => match capsule.events.take() {
-            Some(events) => Ok((capsule, events)),
-            None => match shelf::read(&capsule.name).await {
-                Ok((_, events)) => Ok((capsule, events)),
-                Err(_) => Err(CapsuleReason::Elsewhere { name: capsule.name }),
+/// Opens a session that the browser keeps.
+pub(super) fn reopen(shell: &Rc<Shell>, name: String) {
+    let shell = Rc::clone(shell);
+    spawn_local(async move {
+        let number = begin(&shell);
+        let state = OpeningState { name: name.clone(), ..OpeningState::default() };
+        shell.port.tell(&Told::Update(Update::Opening(Some(state))));
+        match shelf::read(&name).await {
+            _ if *shell.opening.borrow() != number => {}
+            Ok((about, events)) => match kept::reopen(&about, &events) {
+                Ok(opened) => place(&shell, opened),
+                Err(error) => fail(&shell, &name, &error),
             },
-        },
-        Err(error) => Err(CapsuleReason::Read(error)),
-    };
-    if *shell.opening.borrow() != number {
-        return;
-    }
-    let opened = capsule.and_then(|(capsule, events)| Ok(kept::uncapsule(capsule, &events)?));
-    match opened {
-        Ok((opened, told)) => {
-            place(&shell, opened);
-            shell.port.tell(&Told::Update(Update::Capsule(told)));
+            Err(error) => fail(&shell, &name, &error),
         }
-        Err(error) => fail(&shell, &file, &error),
-    }
+    });
 }
 
-/// Why a capsule cannot be opened.
+/// Opens a capsule. If its events are not in it, those of a kept session with its name are used.
+/// `file` is the name for error messages.
+pub(super) fn open_capsule(shell: &Rc<Shell>, file: &str, bytes: Vec<u8>) {
+    let (shell, file) = (Rc::clone(shell), file.to_owned());
+    spawn_local(async move {
+        let number = begin(&shell);
+        let capsule = match Capsule::from_bytes(&bytes, CAPSULE_BYTES) {
+            Ok(mut capsule) => match capsule.events.take() {
+                Some(events) => Ok((capsule, events)),
+                None => match shelf::read(&capsule.name).await {
+                    Ok((_, events)) => Ok((capsule, events)),
+                    Err(_) => Err(CapsuleReason::Elsewhere { name: capsule.name }),
+                },
+            },
+            Err(error) => Err(CapsuleReason::Read(error)),
+        };
+        if *shell.opening.borrow() != number {
+            return;
+        }
+        let opened = capsule.and_then(|(capsule, events)| Ok(kept::uncapsule(capsule, &events)?));
+        match opened {
+            Ok((opened, told)) => {
+                place(&shell, opened);
+                shell.port.tell(&Told::Update(Update::Capsule(told)));
+            }
+            Err(error) => fail(&shell, &file, &error),
+        }
+    });
+}
+
+/// The reason why a capsule cannot be opened.
 #[derive(Debug, thiserror::Error)]
 enum CapsuleReason {
     /// It cannot be read.
     #[error(transparent)]
     Read(CapsuleError),
-    /// Its events are not here.
+    /// The browser does not have its events.
     #[error(
         "its events are not in it, but in {name}: open that first, so that this browser has them"
     )]
     Elsewhere {
-        /// Where they are.
+        /// The name of the session with the events.
         name: String,
     },
     /// It cannot be replayed.
@@ -289,32 +276,52 @@ enum CapsuleReason {
     Replay(#[from] ReopenError),
 }
 
-/// Puts what was opened in the place of what is open.
+/// Shows a log that was opened.
 fn place(shell: &Rc<Shell>, opened: Opened) {
     with(shell, |session| session.open(opened));
     flush(shell);
     work(shell);
 }
 
-/// Gives up the file that is being opened.
-fn give_up(shell: &Shell) -> u32 {
+/// Cancels the file that is being opened.
+pub(super) fn give_up(shell: &Shell) {
     *shell.opening.borrow_mut() += 1;
-    // Who waits for the bytes hears that there are no more.
+    // Cancelling ends the wait for more bytes.
     let given_up = [shell.waiting.take(), shell.arriving.take()];
     given_up.iter().flatten().for_each(|task| task.bytes.cancel());
     end_arriving(shell);
     shell.port.tell(&Told::Update(Update::Opening(None)));
+}
+
+/// Cancels the file that is being opened, and returns the number of the next opening.
+fn begin(shell: &Shell) -> u32 {
+    give_up(shell);
     *shell.opening.borrow()
 }
 
-/// Notes that nothing more is read.
 fn end_arriving(shell: &Shell) {
     *shell.arriving.borrow_mut() = None;
     with(shell, Session::end_arriving);
 }
 
-fn open_file(shell: &Rc<Shell>, name: String, file: &web_sys::File) {
-    let number = give_up(shell);
+/// Opens the file that came with the last message.
+pub(super) fn open_file(shell: &Rc<Shell>, name: String) {
+    if let Some(file) = shell.posted.take() {
+        open_blob(shell, name, &file);
+    }
+}
+
+/// Opens a file of made-up orders.
+pub(super) fn open_example(shell: &Rc<Shell>) {
+    let parts = js_sys::Array::of1(&example().into());
+    match web_sys::Blob::new_with_str_sequence(&parts) {
+        Ok(file) => open_blob(shell, EXAMPLE.to_owned(), &file),
+        Err(error) => fail(shell, EXAMPLE, &StreamError::from(error)),
+    }
+}
+
+fn open_blob(shell: &Rc<Shell>, name: String, file: &Blob) {
+    let number = begin(shell);
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a whole number")]
     let total = Some(file.size() as u64);
     let opening = Opening::new(name, None, total, js_sys::Date::now());
@@ -327,25 +334,48 @@ fn open_file(shell: &Rc<Shell>, name: String, file: &web_sys::File) {
     }
 }
 
-async fn open_url(shell: Rc<Shell>, url: String) {
-    let number = give_up(&shell);
-    let name =
-        url.split(['?', '#']).next().unwrap_or(&url).rsplit('/').next().unwrap_or(&url).to_owned();
-    let name = if name.is_empty() { url.clone() } else { name };
-    let opening = Opening::new(name, Some(url.clone()), None, js_sys::Date::now());
-    let state = opening.state(js_sys::Date::now(), None);
-    shell.port.tell(&Told::Update(Update::Opening(Some(state))));
-    match ByteStream::of_url(&url).await {
-        _ if *shell.opening.borrow() != number => {}
-        Ok(bytes) => {
-            let opening = Rc::new(RefCell::new(opening));
-            read(shell, Task { number, opening, bytes }).await;
+/// Opens the file at an address.
+pub(super) fn open_url(shell: &Rc<Shell>, url: String) {
+    let shell = Rc::clone(shell);
+    spawn_local(async move {
+        let number = begin(&shell);
+        let path = url.split(['?', '#']).next().unwrap_or(&url);
+        let name = path.rsplit('/').next().filter(|name| !name.is_empty()).unwrap_or(&url);
+        let opening = Opening::new(name.to_owned(), Some(url.clone()), None, js_sys::Date::now());
+        let state = opening.state(js_sys::Date::now(), None);
+        shell.port.tell(&Told::Update(Update::Opening(Some(state))));
+        match ByteStream::of_url(&url).await {
+            _ if *shell.opening.borrow() != number => {}
+            Ok(bytes) => {
+                let opening = Rc::new(RefCell::new(opening));
+                read(shell, Task { number, opening, bytes }).await;
+            }
+            Err(error) => fail(&shell, opening.name(), &error),
         }
-        Err(error) => fail(&shell, opening.name(), &error),
+    });
+}
+
+/// Reads the waiting file with a mapping that the user confirmed.
+pub(super) fn confirm(shell: &Rc<Shell>, mapping: &FieldMapping) {
+    let Some(task) = shell.waiting.take() else { return };
+    let confirmed = task.opening.borrow_mut().confirm(mapping);
+    match confirmed {
+        Ok(Step::Asks(question)) => ask(shell, task, *question),
+        Ok(_) => spawn_local(read(Rc::clone(shell), task)),
+        Err(error) => fail(shell, task.opening.borrow().name(), &error),
     }
 }
 
-/// Reads a file to its end, or until it has to be asked about.
+/// Shows the events that were read so far. The rest is added to them.
+pub(super) fn show_opening(shell: &Shell) {
+    let shown = shell.arriving.borrow().as_ref().and_then(|it| it.opening.borrow_mut().show());
+    if let Some(opened) = shown {
+        with(shell, |session| session.open_early(opened));
+        tell_progress(shell);
+    }
+}
+
+/// Reads a file to its end, or until the user has to confirm its mapping.
 async fn read(shell: Rc<Shell>, mut task: Task) {
     *shell.arriving.borrow_mut() = Some(task.clone());
     let mut slice = js_sys::Date::now();
@@ -368,11 +398,9 @@ async fn read(shell: Rc<Shell>, mut task: Task) {
             },
             Ok(Step::Asks(question)) => {
                 *shell.arriving.borrow_mut() = None;
-                shell.port.tell(&Told::Update(Update::Mapping(*question)));
-                *shell.waiting.borrow_mut() = Some(task);
-                return;
+                return ask(&shell, task, *question);
             }
-            Ok(Step::Done) => return finish(shell, &task.opening).await,
+            Ok(Step::Done) => return finish(&shell, &task.opening),
             Err(error) => {
                 task.bytes.cancel();
                 return fail_reading(&shell, &task, &error);
@@ -381,57 +409,54 @@ async fn read(shell: Rc<Shell>, mut task: Task) {
     }
 }
 
-/// Puts a file that was read to its end in the place of what is open, unless it is shown already.
-async fn finish(shell: Rc<Shell>, opening: &RefCell<Opening>) {
+/// Asks the user how to read a file, which waits for the answer.
+fn ask(shell: &Shell, task: Task, question: MappingQuestion) {
+    shell.port.tell(&Told::Update(Update::Mapping(question)));
+    *shell.waiting.borrow_mut() = Some(task);
+}
+
+/// Shows a file that was read to its end, unless it is shown already.
+fn finish(shell: &Rc<Shell>, opening: &RefCell<Opening>) {
     let name = opening.borrow().name().to_owned();
     let capsule = opening.borrow_mut().capsule();
     if let Some(bytes) = capsule {
-        return open_capsule(shell, name, bytes).await;
+        return open_capsule(shell, &name, bytes);
     }
     if opening.borrow().is_shown() {
-        with(&shell, |session| session.finish_arriving(&mut opening.borrow_mut()));
-        end_arriving(&shell);
+        with(shell, |session| session.finish_arriving(&mut opening.borrow_mut()));
+        end_arriving(shell);
         shell.port.tell(&Told::Update(Update::Opening(None)));
-        flush(&shell);
-        return work(&shell);
+        flush(shell);
+        return work(shell);
     }
-    end_arriving(&shell);
+    end_arriving(shell);
     let opened = opening.borrow_mut().finish();
     match opened {
-        Ok(opened) => place(&shell, opened),
-        Err(error) => fail(&shell, &name, &error),
+        Ok(opened) => place(shell, opened),
+        Err(error) => fail(shell, &name, &error),
     }
 }
 
-/// Says why a file is not read on.
-fn fail_reading(shell: &Rc<Shell>, task: &Task, error: &dyn Reason) {
+/// Reports that a file cannot be read to its end.
+fn fail_reading(shell: &Rc<Shell>, task: &Task, error: &dyn Error) {
     end_arriving(shell);
     let opening = task.opening.borrow();
     tell_failure(shell, opening.name(), opening.is_shown(), error);
-    // What is shown stays, and the browser may keep it.
+    // If the events so far are shown, they stay, and the browser keeps them.
     work(shell);
 }
 
-/// Something that can be said in a sentence.
-trait Reason: std::fmt::Display {}
-
-impl Reason for OpeningError {}
-impl Reason for ReopenError {}
-impl Reason for CapsuleReason {}
-impl Reason for ShelfError {}
-impl Reason for StreamError {}
-
-fn fail(shell: &Shell, name: &str, error: &dyn Reason) {
+fn fail(shell: &Shell, name: &str, error: &dyn Error) {
     tell_failure(shell, name, false, error);
 }
 
-fn tell_failure(shell: &Shell, name: &str, is_shown: bool, error: &dyn Reason) {
+fn tell_failure(shell: &Shell, name: &str, is_shown: bool, error: &dyn Error) {
     let (name, reason) = (name.to_owned(), error.to_string());
     shell.port.tell(&Told::Update(Update::Opening(None)));
     shell.port.tell(&Told::Update(Update::OpeningFailed { name, reason, is_shown }));
 }
 
-/// Tells the page of a panic, which ends the worker.
+/// Reports panics to the page, since they end the worker.
 fn report_panics() {
     std::panic::set_hook(Box::new(|panic| {
         let message = panic.to_string();

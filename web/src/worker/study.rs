@@ -1,54 +1,83 @@
-//! A study of designs, a year at a time.
+//! A study of designs, which runs one year at a time.
 
-use everview_cluster::availability::Objective;
-use everview_cluster::study::{self, Configuration, Measuring, Study, StudyConfig, Summary};
-use everview_protocol::session::{DesignState, DesignVerdict, StudyRow, StudyState};
+use std::time::Duration;
 
-/// How many failures of each kind are simulated, to draw from: as many as `everview study` does.
+use everview_cluster::availability::{AvailabilityError, Objective};
+use everview_cluster::study::{
+    self, Configuration, Measuring, Recovery, Study, StudyConfig, Summary,
+};
+use everview_protocol::session::{DesignState, DesignVerdict, StudyQuery, StudyRow, StudyState};
+
+/// The number of failures of each kind that are simulated, the same as in `everview study`.
 const FAILURES: u32 = 50;
 
-/// The most years of a design.
+/// The most years for each design.
 const YEARS: u32 = 10_000;
 
-/// A study, and how far it has come.
+/// A study and its progress.
 #[derive(Debug)]
 pub(super) struct StudyRun {
     stage: Stage,
-    years: u32,
+    query: StudyQuery,
+    objective: Objective,
     is_running: bool,
-    /// How far it was when the page was last told.
+    /// The progress when the page was last informed.
     told: Option<u64>,
 }
 
 #[derive(Debug)]
 enum Stage {
-    /// What failures come to is found out first.
+    /// The failures are measured first.
     Measuring(Measuring),
     Years(Box<Study>),
-    /// There is nothing to be studied: why.
+    /// The study failed, with the reason.
     Nothing(String),
 }
 
 impl StudyRun {
-    /// One that is about to begin.
-    pub(super) fn new(years: u32) -> Self {
+    /// Creates a study that has not begun.
+    ///
+    /// # Errors
+    ///
+    /// Returns what is wrong with the objective.
+    pub(super) fn new(query: StudyQuery) -> Result<Self, String> {
+        let availability =
+            query.objective.parse().map_err(|error: AvailabilityError| error.to_string())?;
+        let query = StudyQuery {
+            years: query.years.clamp(1, YEARS),
+            machine_days: query.machine_days.max(1),
+            ..query
+        };
         let stage = Stage::Measuring(Measuring::new(0, FAILURES));
-        Self { stage, years: years.clamp(1, YEARS), is_running: true, told: None }
+        let objective = Objective { availability, ..Objective::default() };
+        Ok(Self { stage, query, objective, is_running: true, told: None })
+    }
+
+    /// Returns the settings, once the failures are measured.
+    fn config(&self, recovery: Recovery) -> StudyConfig {
+        let mut config = StudyConfig {
+            years: self.query.years,
+            objective: self.objective,
+            ..StudyConfig::new(recovery)
+        };
+        config.load.writes_per_second = self.query.writes_per_second;
+        let days = u64::from(self.query.machine_days);
+        config.rates.machine.between_failures = Duration::from_hours(24 * days);
+        config
     }
 
     pub(super) const fn is_running(&self) -> bool {
         self.is_running
     }
 
-    /// Simulates a failure of each kind, or runs a year of a design.
+    /// Simulates a failure, or runs a year of a design.
     pub(super) fn step(&mut self) {
         let next = match &mut self.stage {
             Stage::Measuring(measuring) => match measuring.step() {
                 Ok(true) => return,
                 Ok(false) => {
                     let recovery = measuring.clone().finish();
-                    let config = StudyConfig { years: self.years, ..StudyConfig::new(recovery) };
-                    Study::new(config).map_or_else(
+                    Study::new(self.config(recovery)).map_or_else(
                         |error| Stage::Nothing(error.to_string()),
                         |study| Stage::Years(Box::new(study)),
                     )
@@ -68,9 +97,9 @@ impl StudyRun {
         self.is_running = false;
     }
 
-    /// What is new, if enough is that somebody would see it.
+    /// Returns the state of the study, if it has changed visibly.
     pub(super) fn news(&mut self) -> Option<StudyState> {
-        let total = u64::from(self.years) * Configuration::standard().len() as u64;
+        let total = u64::from(self.query.years) * Configuration::standard().len() as u64;
         let (done, summaries, conditions): (_, Vec<Summary>, _) = match &self.stage {
             Stage::Measuring(_) => (0, Vec::new(), Vec::new()),
             Stage::Years(study) => {
@@ -78,12 +107,13 @@ impl StudyRun {
             }
             Stage::Nothing(problem) => (0, Vec::new(), vec![problem.clone()]),
         };
-        // The last hundredth comes once more, when it is over.
+        // The last percent is reported twice, the second time when the study is over.
         let now = done * 100 / total.max(1) * 2 + u64::from(!self.is_running);
         if self.told.replace(now) == Some(now) {
             return None;
         }
-        let objective = Objective::default();
+        let objective = self.objective;
+        let milliseconds = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let design = |one: &Summary| DesignState {
             name: one.name.clone(),
             verdict: match one.verdict {
@@ -91,6 +121,8 @@ impl StudyRun {
                 study::Verdict::MetInMostYears => DesignVerdict::MetInMostYears,
                 study::Verdict::Missed => DesignVerdict::Missed,
             },
+            machines: one.machines,
+            down_ms: milliseconds(one.availability.low.downtime(objective.period)),
         };
         let rows = study::table(&summaries, objective);
         Some(StudyState {
@@ -98,6 +130,7 @@ impl StudyRun {
             total,
             is_running: self.is_running,
             objective: objective.to_string(),
+            allowed_ms: milliseconds(objective.allowed_time()),
             conditions,
             designs: summaries.iter().map(design).collect(),
             rows: rows.into_iter().map(|(label, figures)| StudyRow { label, figures }).collect(),

@@ -5,16 +5,20 @@ use everview_protocol::session::{
 
 mod budget;
 mod capsule;
+mod defining;
+mod followed;
 mod futures;
 mod kept;
 mod regions;
 mod snapshot;
 mod travel;
 
+use everview_core::Position;
+
 use super::opening::{Opened, Opening, OpeningError, Step};
 use super::session::Session;
 
-/// Opens bytes that need no mapping.
+/// Opens a file that needs no mapping.
 fn opened(name: &str, bytes: &[u8]) -> Result<Opened, OpeningError> {
     let mut opening = Opening::new(name.into(), None, None, 0.0);
     opening.feed(bytes);
@@ -29,7 +33,7 @@ fn opened(name: &str, bytes: &[u8]) -> Result<Opened, OpeningError> {
     }
 }
 
-/// A file of `events` events: orders that are placed and given an item.
+/// Returns a file with events of orders, each of which is placed and gets an item.
 fn orders(events: u32) -> String {
     let lines: Vec<String> = (0..events).map(order_event).collect();
     lines.join("\n")
@@ -220,19 +224,8 @@ fn rows_are_sorted_and_filtered() {
     assert_eq!((filtered.matching, filtered.total, filtered.rows.len()), (3, 10, 3));
 }
 
-#[test]
-fn definitions_that_are_wrong_leave_the_views_as_they_are() {
-    let mut session = file(&orders(4));
-    let Reply::Definitions(before) = reply(&mut session, Request::Definitions) else { panic!() };
-    for wrong in ["[views.x", "[views.x]\nsql = \"SELECT nothing FROM orders\""] {
-        let answer = reply(&mut session, Request::Define { text: wrong.into() });
-        assert!(matches!(answer, Reply::Invalid(_)), "{answer:?}");
-    }
-    assert_eq!(reply(&mut session, Request::Definitions), Reply::Definitions(before));
-    assert_eq!(page(&mut session, "orders", None, "").total, 2);
-}
-
-/// How far views are built, and whether one can go back, as it was told last.
+/// Returns the last progress of building views that was sent, and if there are previous
+/// definitions.
 fn told(session: &mut Session) -> (Option<BuildingState>, bool) {
     let told = session.drain().into_iter().rev().find_map(|told| match told {
         Told::Update(Update::Session(state)) => Some((state.building, state.can_go_back)),
@@ -340,7 +333,7 @@ fn a_file_without_an_event_is_not_opened() {
 fn a_gzip_bomb_is_given_up_early() {
     let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::best());
     std::io::Write::write_all(&mut encoder, &vec![b' '; 100 << 20]).unwrap();
-    // What follows has come in, and is no excuse as long as it is not unpacked.
+    // The bytes after the bomb do not count for the ratio before they are unpacked.
     let bomb = [encoder.finish().unwrap(), vec![0; 1 << 20]].concat();
     let error = opened("bomb.gz", &bomb).err().map(|error| error.to_string()).unwrap_or_default();
     assert!(error.starts_with("it unpacks to more than 500 times its size"), "{error}");
@@ -375,7 +368,50 @@ fn a_plain_table_asks_what_is_what_and_is_read_like_that() {
     assert_eq!(opened.engine.log().streams().collect::<Vec<_>>(), [("1", 2)]);
 }
 
-/// The last that was told about the cluster.
+#[test]
+fn times_that_can_be_read_in_two_ways_are_asked_about() {
+    let mut opening = Opening::new("days.ndjson".into(), None, None, 0.0);
+    for day in ["01/02/2026", "03/02/2026"] {
+        let event = format!(
+            r#"{{"specversion":"1.0","id":"{day}","source":"/s","type":"T","time":"{day}"}}"#
+        );
+        opening.feed(format!("{event}\n").as_bytes());
+    }
+    opening.end();
+    let question = loop {
+        match opening.step(None) {
+            Ok(Step::Again) => {}
+            Ok(Step::Asks(question)) => break question,
+            _ => panic!("expected a question"),
+        }
+    };
+    assert_eq!(question.unclear_time.as_deref(), Some("01/02/2026"));
+    let month_first = Some("month-first".to_owned());
+    let said = FieldMapping { time_format: month_first, ..question.guess };
+    assert!(matches!(opening.confirm(&said), Ok(Step::Again)));
+    let opened = opening.finish().unwrap_or_else(|error| panic!("{error}"));
+    let times: Vec<_> =
+        opened.engine.log().after(Position::START).map(|event| event.time).collect();
+    assert_eq!(times, ["2026-01-02", "2026-03-02"].map(|time| time.parse().ok()));
+}
+
+#[test]
+fn events_that_are_newest_first_are_told_and_put_in_order() {
+    let lines: Vec<String> = orders(4).lines().rev().map(str::to_owned).collect();
+    let mut session = file(&lines.join("\n"));
+    let noticed = |session: &mut Session| match reply(session, Request::Noticed) {
+        Reply::Noticed(noticed) => noticed,
+        other => panic!("expected notices, found {other:?}"),
+    };
+    assert!(noticed(&mut session).out_of_order.is_some());
+    let digest = file(&orders(4)).state().digest;
+    assert_ne!(session.state().digest, digest);
+    assert_eq!(reply(&mut session, Request::OrderByTime), Reply::Done);
+    assert_eq!(noticed(&mut session).out_of_order, None);
+    assert_eq!(session.state().digest, digest);
+}
+
+/// Returns the last state of the cluster that was sent.
 fn cluster(session: &mut Session) -> everview_protocol::session::ClusterState {
     session.advance(100);
     let mut states = session.drain().into_iter().filter_map(|told| match told {
@@ -501,7 +537,7 @@ fn whoever_looks_at_the_past_stays_there_while_events_arrive() {
     assert!(matches!(last, Reply::Place(Some(last)) if head <= last), "{last:?}");
 }
 
-/// A file that has not ended, of which so much has come.
+/// Opens a file of which only these bytes have arrived.
 fn arriving(bytes: &str) -> Opening {
     let mut opening = Opening::new("orders.ndjson".into(), Some("http://here".into()), None, 0.0);
     opening.feed(bytes.as_bytes());

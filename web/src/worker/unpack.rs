@@ -1,4 +1,4 @@
-//! Bytes as they are or gzipped, unpacked in bounded pieces.
+//! Unpacks plain or gzipped bytes in pieces of limited size.
 
 use std::io::Write as _;
 
@@ -7,20 +7,20 @@ use flate2::write::MultiGzDecoder;
 #[cfg(test)]
 mod tests;
 
-/// How a gzip file begins.
+/// The first bytes of a gzip file.
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 
-/// The most bytes of a plain input that are handed on at once.
+/// The most bytes of a plain input that are returned at once.
 const PIECE: usize = 1 << 16;
 
-/// Unpacks what comes in, a piece at a time: a few bytes can stand for gigabytes, and whoever asks
-/// shall be able to stop in between.
+/// Unpacks its input in pieces, since a few bytes can stand for gigabytes and the caller must be
+/// able to stop in between.
 #[derive(Debug, Default)]
 pub(super) struct Unpacker {
     packed: Vec<u8>,
-    /// Bytes of `packed` that are unpacked already.
+    /// The number of bytes in `packed` that are unpacked already.
     taken: usize,
-    /// Bytes that were unpacked before those of `packed`.
+    /// The number of bytes that were unpacked before those in `packed`.
     passed: u64,
     form: Option<Form>,
     is_ended: bool,
@@ -32,13 +32,13 @@ enum Form {
     Gzip(Box<MultiGzDecoder<Vec<u8>>>),
 }
 
-/// The input is no whole gzip file.
+/// The input is not a complete gzip file.
 #[derive(Debug, thiserror::Error)]
 #[error("it is gzipped and damaged: {0}")]
 pub(super) struct UnpackError(#[from] std::io::Error);
 
 impl Unpacker {
-    /// Takes in more bytes.
+    /// Adds bytes to the input.
     pub(super) fn feed(&mut self, bytes: &[u8]) {
         self.passed = self.packed_bytes();
         self.packed.drain(..self.taken);
@@ -49,12 +49,12 @@ impl Unpacker {
         }
     }
 
-    /// How many of the bytes that came in are unpacked.
+    /// Returns the number of input bytes that are unpacked.
     pub(super) fn packed_bytes(&self) -> u64 {
         self.passed + self.taken as u64
     }
 
-    /// Notes that nothing more comes in.
+    /// Records that the input is complete.
     pub(super) fn end(&mut self) {
         self.is_ended = true;
         if self.form.is_none() {
@@ -70,11 +70,11 @@ impl Unpacker {
         }
     }
 
-    /// The next piece; nothing when more has to come in first, or everything is unpacked.
+    /// Returns the next piece, or nothing if more input is needed or everything is unpacked.
     ///
     /// # Errors
     ///
-    /// When the bytes are no gzip, or end in the middle of it.
+    /// Returns an error if the input is damaged or ends too early.
     pub(super) fn piece(&mut self) -> Result<Option<Vec<u8>>, UnpackError> {
         let rest = self.packed.get(self.taken..).unwrap_or_default();
         match &mut self.form {
@@ -86,7 +86,7 @@ impl Unpacker {
             }
             Some(Form::Gzip(decoder)) => {
                 if !rest.is_empty() {
-                    // One call unpacks no more than the decoder's own buffer of 32 KiB.
+                    // One call unpacks at most 32 KiB, the size of the decoder's own buffer.
                     self.taken += decoder.write(rest)?;
                 } else if self.is_ended {
                     decoder.try_finish()?;

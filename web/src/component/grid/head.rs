@@ -5,12 +5,9 @@ use leptos::prelude::*;
 use super::{GridColumn, Sorting};
 use crate::reactive::part;
 
-/// How wide the columns are.
+/// The widths of the columns.
 #[component]
-pub(super) fn Widths(
-    /// The columns.
-    columns: Signal<Vec<GridColumn>>,
-) -> impl IntoView {
+pub(super) fn Widths(columns: Signal<Vec<GridColumn>>) -> impl IntoView {
     let width = |column: &GridColumn| {
         let width = format!("{}ch", column.width());
         view! { <col style:width=width /> }
@@ -21,9 +18,8 @@ pub(super) fn Widths(
 /// The row of titles.
 #[component]
 pub(super) fn Head(
-    /// The columns.
     columns: Signal<Vec<GridColumn>>,
-    /// Called with a column's place when its title is pressed.
+    /// Called with the index of a column whose title is pressed.
     on_sort: Option<Callback<usize>>,
 ) -> impl IntoView {
     let titles = move || {

@@ -1,4 +1,4 @@
-//! The rows that are on the screen.
+//! The visible rows.
 
 use leptos::prelude::*;
 
@@ -6,31 +6,28 @@ use super::scroll::Scroll;
 use super::{GridColumn, GridRow, GridRows, RowMark};
 use crate::reactive::part;
 
-/// What is chosen, and what happens when something is.
+/// The chosen row or cell, and the callback to choose another.
 #[derive(Clone, Copy)]
 pub(super) struct Picking {
-    /// The chosen cell, where cells can be chosen.
+    /// The chosen cell, if single cells can be chosen.
     pub(super) cursor: Option<Signal<Option<(u64, usize)>>>,
-    /// The chosen row.
     pub(super) chosen: Signal<Option<u64>>,
-    /// Called with the row's place and the column's.
+    /// Called with the indices of the row and the column.
     pub(super) on_pick: Callback<(u64, usize)>,
 }
 
-/// The rows of the window.
+/// The visible rows.
 #[component]
 pub(super) fn Rows(
-    /// What the grid lists.
+    /// The accessible name of the table, from which ids are made.
     label: &'static str,
-    /// The columns.
     columns: Signal<Vec<GridColumn>>,
-    /// The rows that are known.
+    /// The loaded rows.
     rows: Signal<GridRows>,
-    /// How many rows there are in all.
+    /// The number of rows, loaded or not.
     count: Signal<u64>,
-    /// Which of them are on the screen.
+    /// The scroll position.
     scroll: Scroll,
-    /// What is chosen, and what happens when something is.
     picking: Picking,
 ) -> impl IntoView {
     let numbers = Memo::new(move |_| {
@@ -49,12 +46,12 @@ pub(super) fn Rows(
     view! { <tbody role="rowgroup">{part(visible)}</tbody> }
 }
 
-/// The id of a row's element.
+/// Returns the id of a row's element.
 pub(super) fn row_id(label: &str, place: u64) -> String {
     format!("{}-row-{place}", label.replace(' ', "-").to_lowercase())
 }
 
-/// The id of a cell's element.
+/// Returns the id of a cell's element.
 pub(super) fn cell_id(label: &str, place: u64, column: usize) -> String {
     format!("{}-{column}", row_id(label, place))
 }
@@ -65,7 +62,7 @@ impl GridRows {
     }
 }
 
-/// What a row shows, and which of its cells are numbers.
+/// The text of a row, and which of its cells are numbers.
 struct Content<'a> {
     known: Option<&'a GridRow>,
     numbers: &'a [bool],
@@ -75,7 +72,12 @@ impl Content<'_> {
     fn draw(&self, label: &str, place: u64, picking: Picking) -> impl IntoView + use<> {
         let Picking { cursor, chosen, on_pick } = picking;
         let cells = self.known.map_or_else(|| vec!["…".to_owned()], |row| row.cells.clone());
+        let changes = self.known.map_or_else(Vec::new, |row| row.changes.clone());
+        let length = self.known.and_then(|row| row.length);
         let cell = |(column, (text, &is_number)): (usize, (String, &bool))| {
+            let change = changes.iter().find(|(at, _)| *at == column).map(|(_, by)| by.clone());
+            let is_changed = change.is_some();
+            let length = length.filter(|(at, _)| *at == column).map(|(_, percent)| percent);
             let is_cell =
                 cursor.map(|at| Signal::derive(move || at.get() == Some((place, column))));
             view! {
@@ -83,10 +85,14 @@ impl Content<'_> {
                     role="gridcell"
                     id=cursor.map(|_| cell_id(label, place, column))
                     class:grid-number=is_number
+                    class:grid-changed=is_changed
+                    class:grid-length=length.is_some()
+                    style:--share=length.map(|percent| format!("{percent}%"))
                     class:grid-cell-chosen=move || is_cell.is_some_and(|is_cell| is_cell.get())
                     aria-selected=move || is_cell.map(|is_cell| is_cell.get().to_string())
                     on:click=move |_| on_pick.run((place, column))
                 >
+                    {change.filter(|by| !by.is_empty()).map(|by| view! { <span class="grid-change">{by}</span> })}
                     {text}
                 </td>
             }

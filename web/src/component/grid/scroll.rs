@@ -1,4 +1,4 @@
-//! Keeping the scroll bar and the first row on the screen in step.
+//! Keeps the scroll bar and the first visible row in step.
 
 use leptos::html;
 use leptos::prelude::*;
@@ -8,20 +8,20 @@ use crate::dom::{media, on_resize};
 use crate::model::window::Window;
 use crate::reactive::react;
 
-/// The heights of a row in pixels, as in the style sheet: with a mouse, and under a thumb.
-const ROW_PX: (f64, f64) = (28.0, 44.0);
+/// The height of a row in pixels, as in the style sheet: with a mouse, and on a touch screen.
+const ROW_PX: (f64, f64) = (28.0, 40.0);
 
-/// Where a grid is scrolled to.
+/// The scroll position of a grid.
 ///
-/// The first row on the screen is the truth. The scroll bar follows it, and is asked only when
-/// somebody has moved it: in a long list one of its pixels stands for many rows.
+/// The first visible row decides. The scroll bar follows it, and is read only when the user moves
+/// it, because in a long list one of its pixels stands for many rows.
 #[derive(Clone, Copy)]
 pub(super) struct Scroll {
-    /// The row at the top of the screen.
+    /// The index of the row at the top.
     pub(super) first: RwSignal<u64>,
     pane: NodeRef<html::Div>,
     window: Memo<Window>,
-    /// Where the scroll bar was put last.
+    /// The position to which the scroll bar was last set.
     put: StoredValue<f64>,
 }
 
@@ -59,22 +59,22 @@ impl Scroll {
         scroll
     }
 
-    /// How many whole rows are on the screen.
+    /// Returns the number of rows that are entirely visible.
     pub(super) fn fit(self) -> u64 {
         self.window.get_untracked().fit
     }
 
-    /// How many rows are on the screen, with the one that is cut.
+    /// Returns the number of visible rows, with the one that is cut off.
     pub(super) fn shown(self) -> u64 {
         self.window.get().fit + 1
     }
 
-    /// The height of the scrolled content, for the style.
+    /// Returns the height of the scrolled content as a style.
     pub(super) fn height(self) -> String {
         format!("calc(100% + {}px)", self.window.get().travel())
     }
 
-    /// Somebody has moved the scroll bar, or the page has.
+    /// Reads the scroll bar after the user or the page moved it.
     pub(super) fn scrolled(self, pane: &HtmlElement) {
         let top = f64::from(pane.scroll_top());
         if 1.0 < (top - self.put.get_value()).abs() {
@@ -83,7 +83,7 @@ impl Scroll {
         }
     }
 
-    /// Turns by rows where a pixel of the scroll bar stands for many. Returns whether it did.
+    /// Scrolls by rows if a pixel of the scroll bar stands for many. Returns false if it does not.
     pub(super) fn turn(self, pixels: f64) -> bool {
         let window = self.window.get_untracked();
         if window.is_scaled() && pixels != 0.0 {
@@ -92,12 +92,12 @@ impl Scroll {
         window.is_scaled()
     }
 
-    /// Brings a row on to the screen with the least movement.
+    /// Scrolls a row into view with the least movement.
     pub(super) fn reveal(self, place: u64) {
         self.put(self.window.get_untracked().revealing(self.first.get_untracked(), place));
     }
 
-    /// Brings a row to the middle, unless it is on the screen.
+    /// Scrolls a row to the middle, unless it is visible.
     pub(super) fn centre(self, place: u64) {
         self.put(self.window.get_untracked().centring(self.first.get_untracked(), place));
     }

@@ -10,7 +10,7 @@ fn some_text(rng: &mut Rng) -> String {
 }
 
 fn some_address(rng: &mut Rng) -> Address {
-    let page = match rng.below(9) {
+    let page = match rng.below(10) {
         0 => Page::Overview,
         1 => Page::Streams,
         2 => Page::Views,
@@ -19,14 +19,17 @@ fn some_address(rng: &mut Rng) -> Address {
         5 => Page::Commands,
         6 => Page::Chaos,
         7 => Page::Settings,
+        8 => Page::Build,
         _ => Page::Cluster(Section::ALL[usize::try_from(rng.below(8)).unwrap()]),
     };
-    let source = match rng.below(6) {
+    let source = match rng.below(8) {
         0 => None,
         4 => Some(SourceLink::Capsule(some_text(rng))),
         1 => Some(SourceLink::Simulation(rng.next_u64())),
+        6 => Some(SourceLink::Played(rng.next_u64(), vec![(7, "kill A for 5 s".into())])),
         2 => Some(SourceLink::Scenario(format!("seed 7\nat 1 s kill {}\n", some_text(rng)))),
         3 => Some(SourceLink::File(some_text(rng))),
+        5 => Some(SourceLink::Server(format!("http://127.0.0.1:4300/{}", some_text(rng)))),
         _ => Some(SourceLink::Url(format!("https://example.org/{}", some_text(rng)))),
     };
     let filter = Filter {
@@ -66,6 +69,8 @@ fn some_address(rng: &mut Rng) -> Address {
         event: (rng.below(2) == 0).then(|| rng.next_u64()),
         sort,
         rows: if rng.below(2) == 0 { String::new() } else { some_text(rng) },
+        incident: (rng.below(2) == 0).then(|| rng.next_u64()),
+        form: ViewForm::ALL[usize::try_from(rng.below(3)).unwrap()].0,
     }
 }
 
@@ -106,7 +111,7 @@ fn a_link_to_a_cell_and_what_is_marked_reads_like_it() {
 }
 
 #[test]
-fn a_bookmark_is_set_in_its_place_and_where_it_is_taken_away() {
+fn a_bookmark_is_set_in_order_and_removed_by_the_second_press() {
     let mut address = Address::default();
     for position in [9, 3, 5, 9] {
         address.toggle_bookmark(position);
@@ -116,7 +121,7 @@ fn a_bookmark_is_set_in_its_place_and_where_it_is_taken_away() {
 }
 
 #[test]
-fn what_is_not_understood_is_left_out() {
+fn unknown_parts_of_an_address_are_ignored() {
     assert_eq!(Address::from("#/nowhere?at=x&colour=red&src=sim:x"), Address::default());
     assert_eq!(Address::from(""), Address::default());
     assert_eq!(Address::from("#/streams?q=100%").filter.text, "100%");
@@ -132,7 +137,7 @@ fn another_page_keeps_the_session_and_forgets_the_order_of_rows() {
 }
 
 #[test]
-fn a_mark_is_set_moved_and_where_it_stands_taken_away() {
+fn a_mark_is_set_moved_and_removed() {
     let mut marks = Marks::default();
     marks.toggle(Mark::A, 5);
     marks.toggle(Mark::B, 0);

@@ -1,10 +1,10 @@
-//! An address to text and back.
+//! Writes an address as text, and reads it back.
 
 use core::fmt::{self, Write as _};
 
 use everview_protocol::session::Sort;
 
-use super::{Address, Bookmark, Breakpoint, Page, Pane, Section, Selected, SourceLink};
+use super::{Address, Bookmark, Breakpoint, Page, Pane, Section, Selected, SourceLink, ViewForm};
 use crate::model::axis::AxisKind;
 
 impl fmt::Display for Address {
@@ -15,6 +15,7 @@ impl fmt::Display for Address {
             Page::Views => f.write_str("#/views")?,
             Page::View(name) => write!(f, "#/views/{}", encoded(name))?,
             Page::Definitions => f.write_str("#/definitions")?,
+            Page::Build => f.write_str("#/build")?,
             Page::Commands => f.write_str("#/commands")?,
             Page::Cluster(Section::Map) => f.write_str("#/cluster")?,
             Page::Cluster(section) => write!(f, "#/cluster/{}", section.path())?,
@@ -59,6 +60,10 @@ impl Address {
         add("zoom", self.zoom.map(range_text));
         add("sort", self.sort.as_ref().map(sort_text));
         add("rows", Some(self.rows.clone()).filter(|text| !text.is_empty()));
+        let form = ViewForm::ALL.into_iter().find(|(form, ..)| *form == self.form);
+        let form = form.filter(|_| self.form != ViewForm::default());
+        add("incident", self.incident.map(|at| at.to_string()));
+        add("as", form.map(|(_, name, _)| name.to_owned()));
         fields
     }
 
@@ -87,13 +92,18 @@ impl Address {
             "zoom" => self.zoom = range_from_text(&value),
             "sort" => self.sort = Some(sort_from_text(&value)),
             "rows" => self.rows = value,
+            "incident" => self.incident = value.parse().ok(),
+            "as" => {
+                let form = ViewForm::ALL.into_iter().find(|(_, name, _)| *name == value);
+                self.form = form.map_or_else(ViewForm::default, |(form, ..)| form);
+            }
             _ => {}
         }
     }
 }
 
 impl Address {
-    /// Keeps the bookmarks in order, and one at a position.
+    /// Adds a bookmark in its order, unless the position has one.
     fn add_bookmark(&mut self, text: &str) {
         let (position, name) = text.split_once(':').unwrap_or((text, ""));
         let Ok(position) = position.parse() else { return };
@@ -123,7 +133,7 @@ fn range_text((from, to): (u64, u64)) -> String {
     format!("{from}..{to}")
 }
 
-/// Positions from one to another one, such as `100..200`.
+/// Reads a range of positions, such as `100..200`.
 fn range_from_text(text: &str) -> Option<(u64, u64)> {
     let (from, to) = text.split_once("..")?;
     Some((from.parse().ok()?, to.parse().ok()?))
@@ -134,7 +144,8 @@ fn breakpoint_from_text(text: &str) -> Option<Breakpoint> {
     Some(Breakpoint { view: decoded(view), condition: condition.into() })
 }
 
-/// Reads as much as it understands: somebody may have typed it, or kept it from an older version.
+/// Ignores everything that is unknown: a user may have typed the text, or an older version written
+/// it.
 impl From<&str> for Address {
     fn from(text: &str) -> Self {
         let text = text.trim_start_matches('#').trim_start_matches('/');
@@ -155,6 +166,7 @@ fn page_from_path(path: &str) -> Page {
         ("views", "") => Page::Views,
         ("views", name) => Page::View(decoded(name)),
         ("definitions", _) => Page::Definitions,
+        ("build", _) => Page::Build,
         ("commands", _) => Page::Commands,
         ("cluster", path) => {
             let section = Section::ALL.into_iter().find(|section| section.path() == path);
@@ -183,8 +195,13 @@ impl fmt::Display for SourceLink {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Simulation(seed) => write!(f, "sim:{seed}"),
+            Self::Played(seed, steps) => {
+                write!(f, "sim:{seed}")?;
+                steps.iter().try_for_each(|(at, text)| write!(f, ";{at}:{text}"))
+            }
             Self::Scenario(text) => write!(f, "script:{text}"),
             Self::Url(url) => f.write_str(url),
+            Self::Server(url) => write!(f, "server:{url}"),
             Self::File(name) => write!(f, "file:{name}"),
             Self::Capsule(text) => write!(f, "capsule:{text}"),
         }
@@ -195,8 +212,22 @@ fn source_from_text(text: &str) -> Option<SourceLink> {
     if let Some(script) = text.strip_prefix("script:") {
         return Some(SourceLink::Scenario(script.into()));
     }
-    if let Some(seed) = text.strip_prefix("sim:") {
-        return seed.parse().ok().map(SourceLink::Simulation);
+    if let Some(text) = text.strip_prefix("sim:") {
+        let mut parts = text.split(';');
+        let seed = parts.next()?.parse().ok()?;
+        let step = |part: &str| {
+            let (at, text) = part.split_once(':')?;
+            Some((at.parse().ok()?, text.to_owned()))
+        };
+        let steps: Vec<_> = parts.filter_map(step).collect();
+        return Some(if steps.is_empty() {
+            SourceLink::Simulation(seed)
+        } else {
+            SourceLink::Played(seed, steps)
+        });
+    }
+    if let Some(url) = text.strip_prefix("server:") {
+        return Some(SourceLink::Server(url.into()));
     }
     if let Some(name) = text.strip_prefix("file:") {
         return Some(SourceLink::File(name.into()));
@@ -207,7 +238,7 @@ fn source_from_text(text: &str) -> Option<SourceLink> {
     (!text.is_empty()).then(|| SourceLink::Url(text.into()))
 }
 
-/// Percent-encodes what has a meaning in an address, and what is not ASCII.
+/// Percent-encodes characters with a meaning in addresses, and those that are not ASCII.
 fn encoded(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for byte in text.bytes() {
@@ -223,14 +254,14 @@ fn encoded(text: &str) -> String {
             | b'/'
             | b','
             | b'@' => out.push(char::from(byte)),
-            // Writing to a text cannot fail.
+            // Writing to a String cannot fail.
             _ => drop(write!(out, "%{byte:02X}")),
         }
     }
     out
 }
 
-/// Undoes [`encoded`]; what is no encoding stays as it is.
+/// Reverses [`encoded`]. Malformed escapes stay as they are.
 fn decoded(text: &str) -> String {
     let bytes = text.as_bytes();
     let mut out = Vec::with_capacity(bytes.len());

@@ -36,7 +36,7 @@ fn times(times: &[(u64, i64)], head: u64) -> Axis {
 fn events_lie_where_the_time_was() {
     let axis = times(&[(1, 0), (50, 1_000), (100, 4_000)], 100);
     assert_eq!(axis.idle(), []);
-    // A quarter of the time is half of the events; a fiftieth of the line is shared evenly.
+    // Half of the events are in a quarter of the time; a fiftieth of the line is shared evenly.
     assert!((axis.share(50.0) - (0.25 * 0.98 + 0.01)).abs() < 1e-9);
     assert_eq!(times(&[], 100), Axis::even((0, 100)));
     assert_eq!(times(&[(1, 7), (100, 7)], 100), Axis::even((0, 100)));
@@ -49,7 +49,7 @@ fn idle_times_are_short_whatever_their_length() {
     assert_eq!(axis.idle(), [Idle { after: 60, ms: 3 * 3_600_000 - 60_000 }]);
     assert!((axis.share(61.0) - axis.share(60.0) - 0.04).abs() < 0.001);
     assert!((axis.share(60.0) - 0.48).abs() < 0.01);
-    // Even times are not idle, however long, and neither is what many events lie in.
+    // Times of equal length are not idle, however long, and neither are times with many events.
     let even: Vec<(u64, i64)> =
         (1_u64..=10).map(|day| (day, day.cast_signed() * 24 * HOUR)).collect();
     assert_eq!(times(&even, 10).idle(), []);
@@ -57,12 +57,12 @@ fn idle_times_are_short_whatever_their_length() {
 }
 
 #[test]
-fn what_came_after_the_last_moment_that_is_known_is_on_the_axis() {
+fn events_after_the_last_known_time_are_on_the_axis() {
     let axis = times(&[(1, 0), (80, 9_000)], 100);
     assert_eq!([axis.share(80.0), axis.share(90.0), axis.share(100.0)], [0.8, 0.9, 1.0]);
 }
 
-/// An axis of whatever kind.
+/// Returns a strategy for axes of any kind.
 pub(crate) fn some_axis() -> impl Strategy<Value = Axis> {
     let moment = (1_u64..200_000, -9_000_000_i64..9_000_000_000_000);
     let moments = proptest::collection::btree_map(1_u64..5_000_000, moment, 0..40);
@@ -70,7 +70,7 @@ pub(crate) fn some_axis() -> impl Strategy<Value = Axis> {
         (0_u64..9_000, 1_u64..5_000_000)
             .prop_map(|(base, events)| Axis::even((base, base + events))),
         (moments, 1_u64..5_000_000).prop_map(|(moments, head)| {
-            // Pairs of neighbours, so that some times are idle.
+            // Neighbouring positions, so that some times are idle.
             let pairs = moments.iter().flat_map(|(&at, &(quick, slow))| {
                 [(at, slow), (at + 1, slow.saturating_add(quick.cast_signed()))]
             });

@@ -32,7 +32,8 @@ fn a_breakpoint_that_is_not_understood_stops_nothing() {
 
 #[test]
 fn a_condition_over_cells_is_written_as_sql() {
-    let cell = |column, text, is_number, matters| Cell { column, text, is_number, matters };
+    let cell =
+        |column, text, is_number, matters| ConditionCell { column, text, is_number, matters };
     let cells = [
         cell("subject", "o'1", false, true),
         cell("region", "north", false, false),

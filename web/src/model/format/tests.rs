@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn thousands_stand_apart() {
+fn thousands_are_separated() {
     let texts: Vec<String> = [0, 999, 1_000, 12_345, 1_204_332].map(grouped).into();
     assert_eq!(texts, ["0", "999", "1,000", "12,345", "1,204,332"]);
 }
@@ -45,7 +45,7 @@ fn a_part_of_nothing_is_nothing() {
 }
 
 #[test]
-fn one_thing_is_not_plural() {
+fn a_single_thing_is_singular() {
     assert_eq!(counted(1, "event"), "1 event");
     assert_eq!(counted(2_000, "event"), "2,000 events");
 }

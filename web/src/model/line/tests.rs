@@ -47,7 +47,7 @@ fn no_fewer_than_a_few_events_are_shown() {
     assert_eq!(Line::new(Axis::even((0, 15)), None).looked(zoom), None);
     let shown = Some(Stretch { from: 3.0, to: 15.0 });
     assert_eq!(Line::new(Axis::even((0, 1_000)), shown).looked(zoom), shown);
-    // What was shown may be gone, when the log was rewound.
+    // The shown part may be gone after the log was rewound.
     assert!(Line::new(Axis::even((0, 12)), shown).is_whole());
 }
 
@@ -71,7 +71,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_on_the_line_is_found_where_it_is_drawn(line in some_line(), share in 0.0_f64..=1.0) {
+    fn a_position_is_found_where_it_is_drawn(line in some_line(), share in 0.0_f64..=1.0) {
         let position = line.position(share);
         if line.shows(position) {
             prop_assert_eq!(line.position(line.percent(position) / 100.0), position);
@@ -79,7 +79,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_under_the_pointer_stays_there(line in some_line(), at in 0.0_f64..=1.0, times in 0.1_f64..1.0) {
+    fn zooming_keeps_the_position_under_the_pointer(line in some_line(), at in 0.0_f64..=1.0, times in 0.1_f64..1.0) {
         let shown = line.looked(Look::Zoom { at, times });
         let zoomed = Line::new(line.axis.clone(), shown);
         let before = line.position(at);
@@ -88,7 +88,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_brought_on_to_the_line_is_there(line in some_line(), share in 0.0_f64..=1.0) {
+    fn a_revealed_position_is_on_the_line(line in some_line(), share in 0.0_f64..=1.0) {
         let position = line.position(share * 3.0 - 1.0);
         let revealed = Line::new(line.axis.clone(), line.revealing(position));
         prop_assert!(revealed.shows(position));

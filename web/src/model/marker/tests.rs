@@ -38,7 +38,7 @@ fn a_million_markers_are_drawn_as_a_few() {
 }
 
 #[test]
-fn what_is_not_on_the_line_is_not_drawn_and_what_is_at_its_ends_is() {
+fn only_markers_on_the_line_and_at_its_ends_are_drawn() {
     let address =
         Address::from("#/?bookmark=99&bookmark=100&bookmark=500&bookmark=1000&bookmark=1001");
     let all = markers(&address, hits(&[&[100, 101, 999, 1_000]]), 1..9);

@@ -1,6 +1,6 @@
 use super::*;
 
-/// Plays for so many frames of 20 ms, and tells where each frame came to.
+/// Plays frames of 20 ms, and returns the position after each.
 fn played(pace: Pace, frames: u32, gap: impl Fn(u64) -> Option<i64>) -> Vec<u64> {
     let mut playback = Playback::default();
     let mut at = 0;
@@ -21,7 +21,7 @@ fn a_second_of_frames_plays_exactly_the_speed() {
 
 #[test]
 fn events_are_played_as_far_apart_as_they_happened() {
-    // 10 ms, 100 ms, and three at once after 40 ms.
+    // The first after 10 ms, one after 100 ms, and three at once after 40 ms.
     let gap = |position: u64| {
         [10, 100, 40, 0, 0, 9_999].get(usize::try_from(position).ok()? - 1).copied()
     };
@@ -54,7 +54,7 @@ fn a_tab_that_slept_does_not_jump() {
 }
 
 #[test]
-fn what_is_due_in_one_place_is_not_due_in_another() {
+fn time_due_at_one_position_is_not_played_at_another() {
     let mut playback = Playback::default();
     let gap = |_| Some(100);
     assert_eq!(playback.advance(99, (0, Pace::Time(100)), gap), 0);

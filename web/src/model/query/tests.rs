@@ -10,7 +10,7 @@ fn positions_are_read_wherever_they_stand() {
     assert_eq!(query(" two  words "), (None, "two  words".into()));
     assert_eq!(query("pos:7..20"), (Some((7, 20)), String::new()));
     assert_eq!(query("green  pos:7..20 tea"), (Some((7, 20)), "green tea".into()));
-    // The last one counts; what is no range is looked for.
+    // The last range counts, and a malformed one is part of the text.
     assert_eq!(query("pos:1..2 pos:3..4 pos:x..5"), (Some((3, 4)), "pos:x..5".into()));
 }
 

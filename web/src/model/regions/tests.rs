@@ -1,6 +1,8 @@
-use everview_protocol::session::{ObserverCondition, RegionState, RegionsState};
+use everview_protocol::session::{
+    ConflictState, ObserverCondition, RegionState, RegionsState, VersionState,
+};
 
-use super::{accepting, conflicts};
+use super::{accepting, conflicts, told};
 
 fn regions(conditions: &[ObserverCondition]) -> RegionsState {
     let region = |(number, condition): (u8, &ObserverCondition)| RegionState {
@@ -32,4 +34,29 @@ fn open_conflicts_are_told_apart() {
     assert_eq!(conflicts(&with(0, 0)), "No conflict yet");
     assert_eq!(conflicts(&with(1, 0)), "1 conflict, none of them open");
     assert_eq!(conflicts(&with(4, 2)), "4 conflicts, 2 of them open");
+}
+
+#[test]
+fn a_conflict_is_told_by_who_wrote_what() {
+    let version = |(region, value, is_overruled): (u8, &str, bool)| VersionState {
+        value: value.into(),
+        region,
+        number: 1,
+        time: String::new(),
+        knew: String::new(),
+        is_overruled,
+    };
+    let conflict = |versions: &[(u8, &str, bool)], is_open| ConflictState {
+        row: "mine".into(),
+        field: Some("note".into()),
+        versions: versions.iter().copied().map(version).collect(),
+        rule: String::new(),
+        reason: String::new(),
+        is_open,
+        settled: None,
+    };
+    let won = conflict(&[(2, "n14", true), (1, "n17", false)], false);
+    assert_eq!(told(&won), "Region 2 wrote n14; region 1 wrote n17 later and won.");
+    let open = conflict(&[(1, "10", false), (2, "12", false)], true);
+    assert_eq!(told(&open), "Region 1 wrote 10; region 2 wrote 12. Nobody has decided yet.");
 }

@@ -3,7 +3,7 @@ use everview_protocol::session::Source;
 
 use super::SCENARIOS;
 
-/// The state that a scenario is there to show.
+/// Returns the state that a scenario is meant to show.
 fn shows(title: &str) -> Sometimes {
     match title {
         "The leader dies" | "The leader's store fails" => Sometimes::DecidedElsewhere,
@@ -12,7 +12,7 @@ fn shows(title: &str) -> Sometimes {
         "A link fails in one direction" => Sometimes::NoQuorum,
         "Links get slow and lose messages" => Sometimes::WronglySuspected,
         "The leader's clock is set back" => Sometimes::LeaseOverlaps,
-        "The leader stands still" => Sometimes::WokeDeposed,
+        "The leader freezes" => Sometimes::WokeDeposed,
         "The leader's disk stalls" => Sometimes::SyncHeldUp,
         "An asynchronous replica is promoted" => Sometimes::AcknowledgedLost,
         "A client is away for too long" => Sometimes::ClientStarted,
@@ -22,7 +22,7 @@ fn shows(title: &str) -> Sometimes {
     }
 }
 
-/// What playing it reaches.
+/// Returns the states that a scenario reaches.
 fn coverage(script: &Script) -> Result<Coverage, Violation> {
     if script.is_regional() {
         let mut regions = script.regions(None);

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn while_a_seek_is_under_way_only_the_last_wish_is_kept() {
+fn during_a_seek_only_the_last_position_is_kept() {
     let mut queue = SeekQueue::default();
     assert_eq!(queue.want(10), Some(10));
     assert_eq!(queue.want(11), None);

@@ -1,4 +1,4 @@
-//! What was done so far, what is to come, and all of it as a script.
+//! The steps that were done, those to come, and all of them as a script.
 
 use everview_protocol::session::{ChaosState, ClusterState, FaultState, Reply, Request, StepState};
 use leptos::prelude::*;
@@ -10,10 +10,7 @@ use crate::store::Store;
 
 /// The steps, the latest first, with those to come before them.
 #[component]
-pub(crate) fn Done(
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+pub(crate) fn Done(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let store = expect_context::<Store>();
     let chaos = Memo::new(move |_| {
         cluster.with(|cluster| {
@@ -35,13 +32,13 @@ pub(crate) fn Done(
     let done =
         move || chaos.with(|chaos| chaos.done.iter().map(|one| row(one, store)).collect_view());
     view! {
-        <section class="card" aria-label="What was done">
-            <h2>"What was done"</h2>
+        <section class="card" aria-label="Steps so far">
+            <h2>"Steps so far"</h2>
             <p class="scenario-about">{part(about)}</p>
             <p>{part(more)}</p>
             <When
                 is_true=move || !is_empty()
-                otherwise=|| view! { <p class="empty">"Nothing yet. The cluster runs undisturbed."</p> }
+                otherwise=|| view! { <p class="empty">"None yet."</p> }
             >
                 <div class="table-scroll" tabindex="0" role="region" aria-label="Steps">
                     <table class="table" id="steps">
@@ -92,7 +89,7 @@ fn row(fault: &FaultState, store: Store) -> impl IntoView + use<> {
                 <button
                     type="button"
                     class="link"
-                    title="Move the playhead to what the client had then"
+                    title="Go to this moment"
                     on:click=move |_| store.jump_to_moment(at, at_ms)
                 >
                     {position(at)}
@@ -102,7 +99,7 @@ fn row(fault: &FaultState, store: Store) -> impl IntoView + use<> {
     }
 }
 
-/// All that was done, as a script that can be played again.
+/// The steps that were done, as a script that can be played again.
 #[component]
 fn ScriptSoFar() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -120,7 +117,7 @@ fn ScriptSoFar() -> impl IntoView {
                 <textarea
                     id="script-so-far"
                     class="scenario-text"
-                    aria-label="Script of what was done"
+                    aria-label="Script of the steps so far"
                     readonly
                     rows="8"
                     wrap="off"
@@ -132,12 +129,12 @@ fn ScriptSoFar() -> impl IntoView {
     };
     view! {
         <p class="row">
-            <button type="button" class="button" on:click=load>"Show it as a script"</button>
+            <button type="button" class="button" on:click=load>"Show as a script"</button>
             <span class="hint">
                 {Signal::derive(move || if store.is_regional() {
-                    "What you restored is not in it, the faults and the writes are."
+                    "It has the faults and the writes, but not the values that you restored."
                 } else {
-                    "Commands that you sent are not in it, the faults and the shop's orders are."
+                    "It has the faults and the shop's orders, but not the commands that you sent."
                 })}
             </span>
         </p>

@@ -1,30 +1,30 @@
-//! Letting one thing go wrong now.
+//! Injecting a fault now.
 
 use everview_protocol::session::{ClusterState, Reply, Request};
 use leptos::prelude::*;
 
 use super::Lab;
-use crate::model::fault::{FaultDraft, Kind, Needs, kinds};
+use crate::model::fault::{FaultDraft, FaultKind, Needs, kinds};
 use crate::page::cluster::regions::{names_of, regions_of};
 use crate::reactive::part;
 use crate::store::Store;
 
-/// What is wanted often, in one press: what it says, and what it does.
+/// Common faults, each with the text of its button and its step.
 const QUICK: [(&str, &str); 9] = [
     ("Kill the leader for 10 s", "kill leader for 10 s"),
     ("Freeze the leader for 10 s", "freeze leader for 10 s"),
     ("Cut the leader off for 10 s", "isolate leader for 10 s"),
     ("Lose zone 1 for 20 s", "zone-outage 1 for 20 s"),
     ("Slow A to B by 400 ms for 20 s", "slow A B by 400 for 20 s"),
-    ("Set the leader's clock on by 5 s", "skew leader by 5000"),
+    ("Set the leader's clock ahead by 5 s", "skew leader by 5000"),
     ("Stall the leader's disk for 5 s", "stall-disk leader for 5 s"),
     ("Lose all of the leader's messages to this page for 5 s", "cut leader client for 5 s"),
     ("Mend everything", "mend"),
 ];
 
-/// The same where each region has a log of its own.
+/// Common faults of regions with a log each.
 const QUICK_REGIONS: [(&str, &str); 8] = [
-    ("Part A from the others for 10 s", "partition A for 10 s"),
+    ("Cut A off from the others for 10 s", "partition A for 10 s"),
     ("Lose region 1 for 20 s", "region-outage 1 for 20 s"),
     ("Kill B for 10 s", "kill B for 10 s"),
     ("Freeze A for 10 s", "freeze A for 10 s"),
@@ -34,12 +34,9 @@ const QUICK_REGIONS: [(&str, &str); 8] = [
     ("Mend everything", "mend"),
 ];
 
-/// A form for a fault, and buttons for those that are wanted often.
+/// A form for a fault, and buttons for common ones.
 #[component]
-pub(crate) fn Inject(
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+pub(crate) fn Inject(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let (store, lab) = (expect_context::<Store>(), expect_context::<Lab>());
     let problem = RwSignal::new(None::<String>);
     let inject = move |text: String| {
@@ -80,11 +77,11 @@ pub(crate) fn Inject(
     let kind = Memo::new(move |_| lab.fault.with(|draft| draft.kind.clone()));
     let fields = move || {
         kind.track();
-        let who = Who { nodes: nodes.get(), servers: servers.get(), sites: sites.get() };
-        fields(lab, &who, lab.fault.with_untracked(FaultDraft::kind))
+        let targets = Targets { nodes: nodes.get(), servers: servers.get(), sites: sites.get() };
+        fields(lab, &targets, lab.fault.with_untracked(FaultDraft::kind))
     };
     let options = move || {
-        let is_there = |kind: &Kind| !is_regional.get() || kind.is_of_regions();
+        let is_there = |kind: &FaultKind| !is_regional.get() || kind.is_of_regions();
         kinds().into_iter().filter(is_there).map(|known| kind_option(&known, lab)).collect_view()
     };
     let line = move || lab.fault.with(FaultDraft::line);
@@ -101,7 +98,7 @@ pub(crate) fn Inject(
                             on:change:target=move |event| {
                                 let kind = event.target().value();
                                 lab.fault.update(|draft| {
-                                    // What was written was meant for another kind.
+                                    // These values were meant for another kind.
                                     *draft = FaultDraft {
                                         kind,
                                         amount: String::new(),
@@ -126,21 +123,21 @@ pub(crate) fn Inject(
     }
 }
 
-fn kind_option(kind: &Kind, lab: Lab) -> impl IntoView + use<> {
+fn kind_option(kind: &FaultKind, lab: Lab) -> impl IntoView + use<> {
     let name = kind.name;
     let is_chosen = move || lab.fault.with(|draft| draft.kind == name);
     view! { <option value=name prop:selected=is_chosen>{format!("{name}: {}", kind.words)}</option> }
 }
 
-/// Who can be hit.
-struct Who {
+/// The possible targets of a fault.
+struct Targets {
     nodes: Vec<String>,
     servers: Vec<String>,
-    /// The sites of regions with a log each; then nobody leads, and there is nobody else.
+    /// The sites of regions with a log each, which have no leader and no other targets.
     sites: Vec<String>,
 }
 
-impl Who {
+impl Targets {
     fn with_nodes(&self, others: &[&str]) -> Vec<String> {
         let is_led = self.sites.is_empty();
         let others = others.iter().filter(|_| is_led).map(|&name| name.to_owned());
@@ -158,20 +155,20 @@ impl Who {
     }
 }
 
-/// What the kind needs to be told.
-fn fields(lab: Lab, who: &Who, kind: Kind) -> Vec<AnyView> {
+/// Returns the fields for the arguments of a kind of fault.
+fn fields(lab: Lab, targets: &Targets, kind: FaultKind) -> Vec<AnyView> {
     let mut fields = match kind.needs {
-        Needs::Node => vec![choice(lab, &TARGET, "Whom", who.machines())],
-        Needs::Server => vec![choice(lab, &TARGET, "Whom", who.servers.clone())],
-        Needs::Heir => vec![choice(lab, &TARGET, "Whom", who.with_nodes(&[]))],
+        Needs::Node => vec![choice(lab, &TARGET, "Target", targets.machines())],
+        Needs::Server => vec![choice(lab, &TARGET, "Target", targets.servers.clone())],
+        Needs::Heir => vec![choice(lab, &TARGET, "Target", targets.with_nodes(&[]))],
         Needs::Link => {
             vec![
-                choice(lab, &TARGET, "From", who.everybody()),
-                choice(lab, &OTHER, "To", who.everybody()),
+                choice(lab, &TARGET, "From", targets.everybody()),
+                choice(lab, &OTHER, "To", targets.everybody()),
             ]
         }
         Needs::Group => vec![input(lab, &TEXT, "Nodes, such as A C", "A")],
-        Needs::Number => vec![input(lab, &TEXT, "Its number", "1")],
+        Needs::Number => vec![input(lab, &TEXT, "Number", "1")],
         Needs::Nothing => Vec::new(),
     };
     if let Some(amount) = kind.amount {
@@ -183,35 +180,43 @@ fn fields(lab: Lab, who: &Who, kind: Kind) -> Vec<AnyView> {
     fields
 }
 
-/// A field of the fault that is being put together.
-struct Field {
+/// A field of the composed fault.
+struct FaultField {
     id: &'static str,
     get: fn(&FaultDraft) -> &String,
     set: fn(&mut FaultDraft, String),
 }
 
-const TARGET: Field = Field {
+const TARGET: FaultField = FaultField {
     id: "fault-target",
     get: |draft| &draft.target,
     set: |draft, text| draft.target = text,
 };
-const OTHER: Field =
-    Field { id: "fault-other", get: |draft| &draft.other, set: |draft, text| draft.other = text };
-const TEXT: Field =
-    Field { id: "fault-text", get: |draft| &draft.text, set: |draft, text| draft.text = text };
-const AMOUNT: Field = Field {
+const OTHER: FaultField = FaultField {
+    id: "fault-other",
+    get: |draft| &draft.other,
+    set: |draft, text| draft.other = text,
+};
+const TEXT: FaultField =
+    FaultField { id: "fault-text", get: |draft| &draft.text, set: |draft, text| draft.text = text };
+const AMOUNT: FaultField = FaultField {
     id: "fault-amount",
     get: |draft| &draft.amount,
     set: |draft, text| draft.amount = text,
 };
-const SECONDS: Field = Field {
+const SECONDS: FaultField = FaultField {
     id: "fault-seconds",
     get: |draft| &draft.seconds,
     set: |draft, text| draft.seconds = text,
 };
 
-fn choice(lab: Lab, field: &'static Field, label: &'static str, names: Vec<String>) -> AnyView {
-    // Somebody who was chosen for another kind of fault may not be one for this.
+fn choice(
+    lab: Lab,
+    field: &'static FaultField,
+    label: &'static str,
+    names: Vec<String>,
+) -> AnyView {
+    // The target of another kind of fault may be impossible for this one.
     let is_known = lab.fault.with_untracked(|draft| names.contains((field.get)(draft)));
     if let (false, Some(first)) = (is_known, names.first()) {
         lab.fault.update(|draft| (field.set)(draft, first.clone()));
@@ -238,7 +243,12 @@ fn choice(lab: Lab, field: &'static Field, label: &'static str, names: Vec<Strin
     .into_any()
 }
 
-fn input(lab: Lab, field: &'static Field, label: &'static str, usual: &'static str) -> AnyView {
+fn input(
+    lab: Lab,
+    field: &'static FaultField,
+    label: &'static str,
+    usual: &'static str,
+) -> AnyView {
     view! {
         <div class="command-field">
             <label for=field.id>{label}</label>

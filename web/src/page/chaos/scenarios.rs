@@ -1,4 +1,4 @@
-//! Scenarios that come with the dashboard, and whatever somebody writes.
+//! The scenarios that come with the dashboard, and those that the user writes.
 
 use everview_protocol::session::Source;
 use leptos::prelude::*;
@@ -8,7 +8,7 @@ use crate::model::scenario::SCENARIOS;
 use crate::reactive::part;
 use crate::store::Store;
 
-/// A list to choose from and the text of what is chosen, which can be changed and played.
+/// A choice of scenarios, and the text of the chosen one, which can be changed and played.
 #[component]
 pub(crate) fn Scenarios() -> impl IntoView {
     let (store, lab) = (expect_context::<Store>(), expect_context::<Lab>());
@@ -39,7 +39,7 @@ pub(crate) fn Scenarios() -> impl IntoView {
                     <option value="" disabled prop:selected=is_own>"as written below"</option>
                 </select>
                 <button type="button" class="button button-strong" on:click=play>
-                    "Play from its start"
+                    "Play from the start"
                 </button>
                 <button type="button" class="button" on:click=move |_| store.simulate(42)>
                     "Back to the shop, seed 42"
@@ -58,7 +58,7 @@ pub(crate) fn Scenarios() -> impl IntoView {
                 on:input:target=move |event| lab.scenario.set(event.target().value())
             ></textarea>
             <p class="hint">
-                "The same script is the same history on every machine. Its address is a link to it, and "
+                "The same script gives the same history on every machine. While it plays, the address of this page links to it. "
                 <code>"cargo xtask simulate --scenario FILE"</code>
                 " plays it without a browser."
             </p>

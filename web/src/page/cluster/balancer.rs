@@ -1,4 +1,4 @@
-//! The servers as the balancer sees them.
+//! The servers from the point of view of the load balancer.
 
 use everview_protocol::session::{
     BalancerState, ClusterState, ObserverCondition, Request, ServerState, Standing,
@@ -6,16 +6,13 @@ use everview_protocol::session::{
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
-use crate::model::format::{counted, duration, position};
+use crate::model::format::{duration, grouped, position};
 use crate::reactive::{When, part};
 use crate::store::Store;
 
-/// A box for each server, named by its zone; nothing where there are none.
+/// A box for each server, if there are any.
 #[component]
-pub(crate) fn Servers(
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+pub(crate) fn Servers(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let names = names(cluster);
     let boxes = move || {
         names.get().into_iter().map(|name| view! { <ServerBox name cluster /> }).collect_view()
@@ -50,14 +47,9 @@ fn server_of(
     })
 }
 
-/// One server in its zone.
+/// A server in its zone.
 #[component]
-fn ServerBox(
-    /// Its name.
-    name: String,
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+fn ServerBox(name: String, cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let name = StoredValue::new(name);
     let server = server_of(cluster, name);
     let of = move |text: fn(&ServerState) -> String| {
@@ -87,37 +79,28 @@ fn ServerBox(
     }
 }
 
-/// Whether a server's machine runs.
+/// Shows if the machine of a server runs.
 #[component]
-fn ConditionBadge(
-    /// The server.
-    server: Memo<Option<ServerState>>,
-) -> impl IntoView {
+fn ConditionBadge(server: Memo<Option<ServerState>>) -> impl IntoView {
     let shown = move || {
         let condition = server.with(|server| server.as_ref().map(|one| one.condition));
         match condition {
-            Some(ObserverCondition::Running) => (Tone::Ok, "●", "runs"),
-            Some(ObserverCondition::Frozen) => (Tone::Warn, "‖", "stands still"),
-            Some(ObserverCondition::Down) | None => (Tone::Crit, "✕", "down"),
+            Some(ObserverCondition::Running) => (Tone::Ok, "runs"),
+            Some(ObserverCondition::Frozen) => (Tone::Warn, "frozen"),
+            Some(ObserverCondition::Down) | None => (Tone::Crit, "down"),
         }
     };
     view! {
         <Badge
             tone=Signal::derive(move || shown().0)
-            glyph=Signal::derive(move || shown().1)
-            word=Signal::derive(move || shown().2.to_owned())
+            word=Signal::derive(move || shown().1.to_owned())
         />
     }
 }
 
-/// Kills a node or a server, or brings it back.
+/// A button that kills a node or server, or restarts it.
 #[component]
-pub(super) fn Kill(
-    /// Its name.
-    name: StoredValue<String>,
-    /// Whether it is down.
-    is_down: Memo<bool>,
-) -> impl IntoView {
+pub(super) fn Kill(name: StoredValue<String>, is_down: Memo<bool>) -> impl IntoView {
     let store = expect_context::<Store>();
     let press = move |_| {
         let verb = if is_down.get_untracked() { "restart" } else { "kill" };
@@ -133,7 +116,7 @@ pub(super) fn Kill(
             class="button"
             class:button-danger=move || !is_down.get()
             disabled=move || store.is_past()
-            title=move || store.is_past().then_some("What was is as it was: go to the head first")
+            title=move || store.is_past().then_some("The past cannot be changed: go to the latest event first")
             on:click=press
         >
             {Signal::derive(words)}
@@ -141,12 +124,9 @@ pub(super) fn Kill(
     }
 }
 
-/// How commands are spread, and how each server does.
+/// The strategy of the load balancer, and the state of each server.
 #[component]
-pub(crate) fn BalancerPart(
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+pub(crate) fn BalancerPart(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let names = names(cluster);
     let rows =
         move || names.get().into_iter().map(|name| view! { <Row name cluster /> }).collect_view();
@@ -156,7 +136,7 @@ pub(crate) fn BalancerPart(
     let nothing = || {
         view! {
             <p class="empty">
-                "This cluster has no servers: commands go straight to the leader. The scenario “Servers share the work” on the page Chaos has some."
+                "This cluster has no servers: commands go straight to the leader. To see servers, play the scenario “Servers share the work” on the Chaos page."
             </p>
         }
     };
@@ -188,14 +168,9 @@ pub(crate) fn BalancerPart(
     }
 }
 
-/// A server in the table.
+/// A row of the table of servers.
 #[component]
-fn Row(
-    /// Its name.
-    name: String,
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+fn Row(name: String, cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let store = expect_context::<Store>();
     let name = StoredValue::new(name);
     let server = server_of(cluster, name);
@@ -220,7 +195,7 @@ fn Row(
         let weight = event_target_value(&event);
         store.send(Request::Inject { text: format!("weigh {} by {weight}", name.get_value()) });
     };
-    // Remembered, so that a slider that somebody moves is left alone.
+    // A memo, so that a slider is left alone while the user moves it.
     let weight =
         Memo::new(move |_| server.with(|one| one.as_ref().map_or(1, |one| one.weight)).to_string());
     view! {
@@ -253,31 +228,28 @@ fn Row(
 }
 
 fn spread(balancer: &BalancerState) -> String {
-    let refused = match balancer.shed {
-        0 => "None was refused".to_owned(),
-        shed => format!("{} refused, to be sent again", counted(shed, "time")),
-    };
     format!(
-        "Sends each command {}. {refused} because the servers that serve had too much to do.",
+        "Sends each command {}. Refused while the servers were busy, to be sent again: {}.",
         match balancer.strategy.as_str() {
             "round-robin" => "to the next server in turn",
-            "weighted" => "to the next server in turn, the more often the more it weighs",
+            "weighted" => "to the servers in turn, more often to those with more weight",
             "least-loaded" => "to the server with the least to do for its weight",
-            _ => "to the server where others about the same stream go",
+            _ => "to the server that gets all commands of the same stream",
         },
+        grouped(balancer.shed),
     )
 }
 
-/// How a server is to the balancer, with a sign.
+/// Returns the state of a server for the load balancer, with a symbol.
 fn standing(server: &ServerState) -> String {
     match server.standing {
-        Standing::Serving => "● serves".to_owned(),
-        Standing::WarmingUp { percent } => format!("◔ warms up, {percent} %"),
+        Standing::Serving => "serves".to_owned(),
+        Standing::WarmingUp { percent } => format!("warming up, {percent} %"),
         Standing::Ejected { left_ms } => {
-            format!("⊘ left out for its answers, {} more", duration(left_ms))
+            format!("ejected because of its answers, {} left", duration(left_ms))
         }
-        Standing::Unwell => "✕ health checks fail".to_owned(),
-        Standing::Draining => format!("▼ drains, {} to end", server.in_flight),
-        Standing::Drained => "○ drained: it can be stopped".to_owned(),
+        Standing::Unwell => "health checks fail".to_owned(),
+        Standing::Draining => format!("draining, {} left", server.in_flight),
+        Standing::Drained => "drained: it can be stopped".to_owned(),
     }
 }

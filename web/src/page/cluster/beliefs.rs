@@ -1,4 +1,4 @@
-//! What each node and client believes of the nodes: beside each other, so that it shows who is wrong.
+//! The beliefs of each node and client about the nodes, side by side, so that wrong ones show.
 
 use everview_protocol::session::{
     BeliefState, BelievedRole, ClusterState, ObserverCondition, ObserverState,
@@ -8,12 +8,9 @@ use leptos::prelude::*;
 use crate::model::format::duration;
 use crate::reactive::part;
 
-/// A row for each observer, a column for each node.
+/// A row for each observer, and a column for each node.
 #[component]
-pub(crate) fn Beliefs(
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+pub(crate) fn Beliefs(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let heads = move || {
         cluster.with(|cluster| {
             let nodes = cluster.iter().flat_map(|now| &now.nodes);
@@ -31,7 +28,7 @@ pub(crate) fn Beliefs(
         <section>
             <h2>"Beliefs"</h2>
             <p class="hint">
-                "Each row is one observer, each column the node it has an opinion of. They need not agree: an epoch tells whose leader is the later one."
+                "Each row is one observer, each column the node it has an opinion of. They need not agree: the leader with the highest epoch is the latest."
             </p>
             <div class="table-scroll" tabindex="0" role="region" aria-label="Beliefs">
                 <table class="table" id="beliefs">
@@ -51,13 +48,12 @@ pub(crate) fn Beliefs(
 fn row(observer: &ObserverState, nodes: usize) -> AnyView {
     let condition = match observer.condition {
         ObserverCondition::Running => "",
-        ObserverCondition::Frozen => " (stands still)",
+        ObserverCondition::Frozen => " (frozen)",
         ObserverCondition::Down => " (down)",
     };
     let cells = match observer.condition {
         ObserverCondition::Down => {
-            view! { <td colspan=nodes.to_string()>"believes nothing: it does not run"</td> }
-                .into_any()
+            view! { <td colspan=nodes.to_string()>"no beliefs while it is down"</td> }.into_any()
         }
         _ => observer.beliefs.iter().map(cell).collect_view().into_any(),
     };

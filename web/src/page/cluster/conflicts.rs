@@ -1,4 +1,4 @@
-//! Regions with a log each: what two of them wrote without knowing of each other, and how it ended.
+//! Regions with a log each, and the conflicts between concurrent writes.
 
 use everview_protocol::session::{
     ConflictState, ConflictsState, RegionRow, RegionsRequest, Reply, Request, VersionState,
@@ -8,20 +8,20 @@ use leptos::prelude::*;
 use super::regions::{RegionBoxes, names_of};
 use crate::component::badge::{Badge, Tone};
 use crate::model::format::{counted, grouped};
-use crate::model::regions::agreement;
+use crate::model::regions::{agreement, told};
 use crate::reactive::{When, part};
 use crate::store::Store;
 
-/// The fields that can be written, with what decides between two at once.
+/// The fields of a row, with the rule that resolves their conflicts.
 const FIELDS: [(&str, &str); 5] = [
     ("note", "note: the last writer wins"),
-    ("stock", "stock: what is added counts"),
-    ("tags", "tags: what is put in counts, -x takes x out"),
+    ("stock", "stock: all additions count"),
+    ("tags", "tags: all additions count, -x removes x"),
     ("bid", "bid: the highest is kept"),
     ("price", "price: a person decides"),
 ];
 
-/// The regions, a way to part them and to write, their conflicts and their rows.
+/// The regions with buttons to disturb them, a form to write, the conflicts and the rows.
 #[component]
 pub(crate) fn Conflicts() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -64,7 +64,7 @@ pub(crate) fn Conflicts() -> impl IntoView {
         <When is_true=move || store.is_regional() && store.is_past()>
             <p class="banner past" role="status">
                 <span aria-hidden="true">"◀"</span>
-                "You are looking at the past. What stands here is of now: of conflicts and rows no past is kept."
+                "You are looking at the past. Conflicts and rows are shown as they are now."
             </p>
         </When>
         <section class="stack" aria-label="Regions">
@@ -72,7 +72,7 @@ pub(crate) fn Conflicts() -> impl IntoView {
             <RegionBoxes regions followed=Signal::derive(observer) is_source=false />
             <p class="row">
                 {part(buttons)}
-                <button type="button" class="button" on:click=restart>"Begin anew"</button>
+                <button type="button" class="button" on:click=restart>"Start over"</button>
             </p>
             <WriteForm ask names />
             <p class="problem" role="alert">{part(move || problem.get())}</p>
@@ -82,7 +82,7 @@ pub(crate) fn Conflicts() -> impl IntoView {
             <When
                 is_true=has_conflicts
                 otherwise=|| {
-                    view! { <p class="empty">"None yet. Part the regions: both sides go on writing."</p> }
+                    view! { <p class="empty">"None yet. Cut a region off: both sides go on writing."</p> }
                 }
             >
                 <ConflictTable state ask />
@@ -95,12 +95,15 @@ pub(crate) fn Conflicts() -> impl IntoView {
     }
 }
 
-/// What makes conflicts likely, in one press: what it says, and what it does.
+/// Returns steps that make conflicts likely, each with the text of its button.
 fn steps(names: &[String]) -> Vec<(String, String)> {
     let (Some(first), Some(last)) = (names.first(), names.last()) else { return Vec::new() };
     let second = names.get(1).unwrap_or(last);
     vec![
-        (format!("Part {first} from the others for 10 s"), format!("partition {first} for 10 s")),
+        (
+            format!("Cut {first} off from the others for 10 s"),
+            format!("partition {first} for 10 s"),
+        ),
         (format!("Kill {second} for 10 s"), format!("kill {second} for 10 s")),
         (format!("Set {last}'s clock back by 5 s"), format!("skew {last} by -5000")),
         ("Mend everything".to_owned(), "mend".to_owned()),
@@ -122,10 +125,10 @@ fn agree(state: &ConflictsState) -> AnyView {
     .into_any()
 }
 
-/// A write that somebody makes in a region.
+/// A form for a write in a region.
 #[component]
 fn WriteForm(
-    /// Asks for it.
+    /// Sends a request to the regions.
     ask: Callback<RegionsRequest>,
     /// The names of the regions' sites.
     names: Memo<Vec<String>>,
@@ -195,12 +198,12 @@ fn choice<'a>(
     .into_any()
 }
 
-/// The conflicts as one region knows them.
+/// The conflicts that one region knows.
 #[component]
 fn ConflictTable(
     /// The regions.
     state: RwSignal<Option<ConflictsState>>,
-    /// Asks for what was overruled.
+    /// Sends a request to the regions, to restore a value.
     ask: Callback<RegionsRequest>,
 ) -> impl IntoView {
     let list = Memo::new(move |_| {
@@ -225,11 +228,11 @@ fn ConflictTable(
                         <th scope="col">"what"</th>
                         <th scope="col">"versions, in the agreed order"</th>
                         <th scope="col">"rule"</th>
-                        <th scope="col">"why"</th>
+                        <th scope="col">"what happened"</th>
                     </tr>
                 </thead>
                 <tbody>
-                    // A row that stays as it is keeps the focus.
+                    // A row that does not change keeps the focus.
                     <For each=move || list.get() key=|one| format!("{one:?}") let(one)>
                         {conflict(&one, ask)}
                     </For>
@@ -248,14 +251,19 @@ fn conflict(state: &ConflictState, ask: Callback<RegionsRequest>) -> impl IntoVi
     let open = state.is_open.then(|| {
         view! { <Badge tone=Signal::stored(Tone::Warn) word=Signal::stored("open".to_owned()) /> }
     });
-    let settled =
-        state.settled.as_ref().map(|by| format!(" Written over since, knowing of all, by {by}."));
+    let settled = state
+        .settled
+        .as_ref()
+        .map(|by| format!(" Overwritten since by {by}, who knew all versions."));
     view! {
         <tr>
             <th scope="row">{what} " " {open}</th>
             <td><ul class="versions">{versions}</ul></td>
             <td>{state.rule.clone()}</td>
-            <td>{state.reason.clone()} {settled}</td>
+            <td>
+                <p>{told(state)}</p>
+                <p class="hint">{state.reason.clone()} {settled}</p>
+            </td>
         </tr>
     }
 }
@@ -286,7 +294,7 @@ fn version(state: &VersionState, ask: Callback<RegionsRequest>) -> impl IntoView
     }
 }
 
-/// The time of day of a hybrid time: the simulated regions begin in 1970.
+/// Returns the time of day of a hybrid time, since the simulated regions begin in 1970.
 fn clock(time: &str) -> String {
     time.split_once('T').map_or_else(|| time.to_owned(), |(_, clock)| clock.replace('Z', ""))
 }

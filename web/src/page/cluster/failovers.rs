@@ -1,100 +1,92 @@
-//! The failovers, taken apart.
+//! The failovers on one scale, and one of them as a story.
 
-use everview_protocol::session::{ClusterState, FailoverState, Phase};
+use everview_protocol::session::{ClusterState, FailoverState};
 use leptos::prelude::*;
 
-use crate::component::badge::{Badge, Tone};
-use crate::model::format::{duration, percent};
+use super::incident::Incident;
+use crate::model::axis::float;
+use crate::model::format::{counted, duration};
+use crate::model::incident::cause;
 use crate::reactive::{When, part};
 use crate::store::Store;
 
-/// Every change of leader, the latest first, with how long each part of it took.
+/// All failovers, the latest first, beside the one that the address names or the latest.
 #[component]
-pub(crate) fn Failovers(
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+pub(crate) fn Failovers(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let store = expect_context::<Store>();
-    let failovers = Memo::new(move |_| {
-        cluster.with(|cluster| cluster.as_ref().map_or_else(Vec::new, |now| now.failovers.clone()))
+    // The list has the present too, so that a place in the past does not hide what came later.
+    let present = store.simulated().cluster;
+    let all = Memo::new(move |_| {
+        present.with(|now| {
+            let of = |failover: &FailoverState| {
+                let faults = now.iter().flat_map(|now| now.chaos.faults());
+                (failover.clone(), cause(failover, faults))
+            };
+            now.iter().flat_map(|now| &now.failovers).map(of).collect::<Vec<_>>()
+        })
     });
-    let rows = move || failovers.get().iter().map(|one| row(one, store)).collect_view();
+    let told = Memo::new(move |_| {
+        let wanted = store.address.with(|address| address.incident);
+        all.with(|all| {
+            let it = all.iter().find(|(failover, _)| Some(failover.at_ms) == wanted);
+            it.or(all.first()).cloned()
+        })
+    });
+    let longest = move || {
+        all.with(|all| all.iter().filter_map(|(one, _)| one.total_ms).max().unwrap_or(1).max(1))
+    };
+    let chosen = move || told.with(|told| told.as_ref().map(|(one, _)| one.at_ms));
+    let rows = move || {
+        let (longest, chosen) = (longest(), chosen());
+        all.get().into_iter().map(|one| row(&one, longest, chosen, store)).collect_view()
+    };
+    let title = move || all.with(|all| counted(all.len() as u64, "failover"));
     view! {
-        <section>
-            <h2>"Failovers"</h2>
-            <When
-                is_true=move || failovers.with(|failovers| !failovers.is_empty())
-                otherwise=|| view! { <p class="empty">"None yet. Kill the leader and watch."</p> }
-            >
-                <div class="table-scroll" tabindex="0" role="region" aria-label="Failovers">
-                    <table class="table" id="failovers">
-                        <thead>
-                            <tr>
-                                <th scope="col">"leader"</th>
-                                <th scope="col" class="number">"epoch"</th>
-                                <th scope="col" class="number">"took"</th>
-                                <th scope="col">"parts"</th>
-                                <th scope="col" class="number">"at (simulated)"</th>
-                            </tr>
-                        </thead>
-                        <tbody>{part(rows)}</tbody>
-                    </table>
-                </div>
-            </When>
-        </section>
+        <When
+            is_true=move || all.with(|all| !all.is_empty())
+            otherwise=|| view! { <p class="empty">"No failover yet. Switch off the leader on the map, and watch."</p> }
+        >
+            <div class="incident-page">
+                <section class="incidents" aria-label="Failovers">
+                    <h2>{Signal::derive(title)}</h2>
+                    <p class="hint">"All on one scale: a longer bar took longer. Filled: until the others noticed."</p>
+                    <ol id="failovers">{part(rows)}</ol>
+                </section>
+                {part(move || told.get().map(|(failover, cause)| view! { <Incident failover cause cluster /> }))}
+            </div>
+        </When>
     }
 }
 
-fn row(failover: &FailoverState, store: Store) -> impl IntoView + use<> {
-    let (position, at_ms) = (failover.position, failover.at_ms);
+fn row(
+    (failover, cause): &(FailoverState, String),
+    longest: u64,
+    chosen: Option<u64>,
+    store: Store,
+) -> impl IntoView + use<> {
+    let at = failover.at_ms;
     let change = match &failover.to {
+        Some(to) if *to == failover.from => format!("{to} came back"),
         Some(to) => format!("{} → {to}", failover.from),
         None => format!("{} → ?", failover.from),
     };
-    let took = match failover.total_ms {
-        Some(total) => view! { {duration(total)} }.into_any(),
-        None => {
-            view! { <Badge tone=Signal::stored(Tone::Warn) word=Signal::stored("under way".to_owned()) /> }
-                .into_any()
-        }
+    let noticed = failover.phases.first().map_or(0, |phase| phase.ms);
+    let share = |ms: u64| format!("{:.1}%", float(ms) / float(longest) * 100.0);
+    let total = failover.total_ms;
+    let choose = move |_| {
+        store.address.update(|address| address.incident = Some(at));
     };
     view! {
-        <tr>
-            <th scope="row">{change}</th>
-            <td class="number">{failover.epoch.map_or_else(|| "?".to_owned(), |epoch| epoch.to_string())}</td>
-            <td class="number">{took}</td>
-            <td>{phases(&failover.phases)}</td>
-            <td class="number">
-                <button
-                    type="button"
-                    class="link"
-                    title="Look at the cluster as it was then"
-                    on:click=move |_| store.jump_to_moment(position, at_ms)
-                >
-                    {duration(at_ms)}
-                </button>
-            </td>
-        </tr>
-    }
-}
-
-/// The parts as a bar, and as words in it and below it.
-fn phases(phases: &[Phase]) -> impl IntoView + use<> {
-    let total = phases.iter().map(|phase| phase.ms).sum::<u64>();
-    let bars = phases
-        .iter()
-        .map(|phase| {
-            let width = format!("{}%", percent(phase.ms, total));
-            view! { <span class="phase" style:width=width></span> }
-        })
-        .collect_view();
-    let words = phases
-        .iter()
-        .map(|phase| format!("{} {}", phase.name, duration(phase.ms)))
-        .collect::<Vec<_>>()
-        .join(" · ");
-    view! {
-        <div class="phases" aria-hidden="true">{bars}</div>
-        <span>{words}</span>
+        <li>
+            <button type="button" class="incident" aria-current=(chosen == Some(at)).then_some("true") on:click=choose>
+                <b>{change}</b>
+                <span class="number">{total.map_or_else(|| "under way".to_owned(), duration)}</span>
+                <span class="incident-bar" style:width=share(total.unwrap_or(longest)) aria-hidden="true">
+                    <span style:width=format!("{:.1}%", float(noticed) / float(total.unwrap_or(longest).max(1)) * 100.0)></span>
+                </span>
+                <small>{cause.clone()}</small>
+                <small class="number">{duration(at)}</small>
+            </button>
+        </li>
     }
 }

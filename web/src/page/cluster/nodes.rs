@@ -1,94 +1,15 @@
-//! The nodes, as a picture of zones and as a table.
+//! The nodes as a table.
 
 use everview_protocol::session::{ClusterState, NodeRole, NodeState};
 use leptos::prelude::*;
 
-use super::balancer::Kill;
 use crate::component::badge::{Badge, Tone};
 use crate::model::format::{duration, position};
-use crate::reactive::{When, part};
+use crate::reactive::part;
 
-/// A box for each node, named by its zone. A known node never leaves.
+/// The nodes as a table.
 #[component]
-pub(crate) fn Zones(
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
-    let names = Memo::new(move |_| {
-        cluster.with(|cluster| {
-            cluster
-                .iter()
-                .flat_map(|now| &now.nodes)
-                .map(|node| node.name.clone())
-                .collect::<Vec<_>>()
-        })
-    });
-    let boxes = move || {
-        names.get().into_iter().map(|name| view! { <NodeBox name cluster /> }).collect_view()
-    };
-    view! { <div class="zones">{part(boxes)}</div> }
-}
-
-/// One node in its zone.
-#[component]
-fn NodeBox(
-    /// Its name.
-    name: String,
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
-    let name = StoredValue::new(name);
-    let node = Memo::new(move |_| {
-        cluster.with(|cluster| {
-            let nodes = cluster.iter().flat_map(|now| &now.nodes);
-            nodes.into_iter().find(|node| name.with_value(|name| *name == node.name)).cloned()
-        })
-    });
-    let of =
-        move |text: fn(&NodeState) -> String| move || node.with(|node| node.as_ref().map(text));
-    let role = move || node.with(|node| node.as_ref().map_or(NodeRole::Down, |node| node.role));
-    let is_down = Memo::new(move |_| role() == NodeRole::Down);
-    let is_followed = move || {
-        cluster.with(|cluster| {
-            cluster
-                .as_ref()
-                .is_some_and(|now| name.with_value(|name| now.followed.as_ref() == Some(name)))
-        })
-    };
-    view! {
-        <section class="zone" class:zone-down=is_down aria-label=of(|node| format!("Zone {}", node.zone))>
-            <h2 class="zone-name">{of(|node| format!("zone {}", node.zone))}</h2>
-            <p class="node-name">
-                {name.get_value()}
-                " "
-                <Badge
-                    tone=Signal::derive(move || tone(role()))
-                    glyph=Signal::derive(move || glyph(role()))
-                    word=Signal::derive(move || word(role()).to_owned())
-                />
-            </p>
-            <dl class="facts">
-                <dt>"epoch"</dt>
-                <dd>{of(|node| node.epoch.to_string())}</dd>
-                <dt>"log"</dt>
-                <dd>{of(|node| position(node.position))}</dd>
-                <dt>"last heartbeat"</dt>
-                <dd>{of(heartbeat)}</dd>
-            </dl>
-            <p class="zone-followed">
-                <When is_true=is_followed>"this page follows it"</When>
-            </p>
-            <Kill name is_down />
-        </section>
-    }
-}
-
-/// The same as a table.
-#[component]
-pub(crate) fn NodeTable(
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+pub(crate) fn NodeTable(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let rows = move || {
         cluster.with(|cluster| cluster.iter().flat_map(|now| &now.nodes).map(row).collect_view())
     };
@@ -121,8 +42,7 @@ fn row(node: &NodeState) -> impl IntoView + use<> {
             <th scope="row">{node.name.clone()}</th>
             <td>{node.zone.clone()}</td>
             <td>
-                <span aria-hidden="true">{glyph(node.role)}" "</span>
-                {word(node.role)}
+                <Badge tone=Signal::stored(tone(node.role)) word=Signal::stored(word(node.role).to_owned()) />
             </td>
             <td class="number">{node.epoch}</td>
             <td class="number">{position(node.position)}</td>
@@ -144,35 +64,23 @@ fn heartbeat(node: &NodeState) -> String {
     node.heartbeat_age_ms.map_or_else(|| "never".to_owned(), |age| format!("{} ago", duration(age)))
 }
 
-fn tone(role: NodeRole) -> Tone {
+pub(super) const fn tone(role: NodeRole) -> Tone {
     match role {
         NodeRole::Leader => Tone::Info,
-        NodeRole::Standby => Tone::Idle,
+        NodeRole::Standby => Tone::Ok,
         NodeRole::Candidate | NodeRole::Suspect | NodeRole::Fenced | NodeRole::Frozen => Tone::Warn,
         NodeRole::Down => Tone::Crit,
     }
 }
 
-fn glyph(role: NodeRole) -> &'static str {
+pub(super) const fn word(role: NodeRole) -> &'static str {
     match role {
-        NodeRole::Leader => "★",
-        NodeRole::Candidate => "◐",
-        NodeRole::Standby => "○",
-        NodeRole::Suspect => "▲",
-        NodeRole::Fenced => "⊘",
-        NodeRole::Frozen => "‖",
-        NodeRole::Down => "✕",
-    }
-}
-
-fn word(role: NodeRole) -> &'static str {
-    match role {
-        NodeRole::Leader => "leader",
-        NodeRole::Candidate => "taking over",
-        NodeRole::Standby => "standby",
-        NodeRole::Suspect => "suspected",
-        NodeRole::Fenced => "fenced",
-        NodeRole::Frozen => "stands still",
-        NodeRole::Down => "down",
+        NodeRole::Leader => "leads",
+        NodeRole::Candidate => "takes over",
+        NodeRole::Standby => "follows",
+        NodeRole::Suspect => "is silent",
+        NodeRole::Fenced => "is shut out",
+        NodeRole::Frozen => "is frozen",
+        NodeRole::Down => "is off",
     }
 }

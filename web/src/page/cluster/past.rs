@@ -1,4 +1,4 @@
-//! Says that the cluster is shown as it was, and when that was.
+//! A banner over the page when it shows the cluster's past.
 
 use everview_protocol::session::PastCluster;
 use leptos::prelude::*;
@@ -8,15 +8,12 @@ use crate::model::format::{duration, position};
 use crate::reactive::{When, part};
 use crate::store::Store;
 
-/// How finely the time between two events is looked at, in milliseconds: as often as the cluster was.
+/// The step of the slider in milliseconds, which is how often the cluster is observed.
 const STEP_MS: u64 = 50;
 
-/// Which moment is shown, with a slider over the time in which no further event came.
+/// The moment that is shown, with a slider over the time until the next event.
 #[component]
-pub(super) fn PastBanner(
-    /// The part of the page.
-    section: Section,
-) -> impl IntoView {
+pub(super) fn PastBanner(section: Section) -> impl IntoView {
     let store = expect_context::<Store>();
     let is_past = Memo::new(move |_| store.is_past());
     let past = move || store.simulated().past.get();
@@ -24,7 +21,7 @@ pub(super) fn PastBanner(
         Section::Availability => {
             "You are looking at the past. This is a total until now.".to_owned()
         }
-        _ => past().map_or_else(|| "The past is looked up…".to_owned(), |past| told(&past)),
+        _ => past().map_or_else(|| "Looking up the past…".to_owned(), |past| past_words(&past)),
     };
     let span = Memo::new(move |_| {
         let past = store.simulated().past.get()?;
@@ -33,11 +30,13 @@ pub(super) fn PastBanner(
     });
     let slider = move || {
         span.get().filter(|_| section != Section::Availability).map(|(at, from, until)| {
-            let now = move || past().map_or(from, |past| past.state.now_ms);
+            // The cluster was not observed at every moment, and the slider stays where it is put.
+            let chosen = move || store.simulated().moment.get().filter(|(of, _)| *of == at);
+            let now = move || chosen().map_or(from, |(_, at_ms)| at_ms.clamp(from, until));
             let choose = move |text: String| {
                 if let Ok(chosen) = text.parse() {
                     store.simulated().moment.set(Some((at, chosen)));
-                    // What is shown may be of a later event, where the one asked for left no moment.
+                    // The page may show a later event, if no moment of the chosen one is known.
                     if store.playhead.get_untracked() != at {
                         store.seek(at);
                     }
@@ -65,15 +64,15 @@ pub(super) fn PastBanner(
                 <span aria-hidden="true">"◀"</span>
                 <span id="past-words">{part(words)}</span>
                 {part(slider)}
-                <button type="button" class="button" on:click=move |_| store.follow()>"To the head"</button>
+                <button type="button" class="button" on:click=move |_| store.follow()>"To the latest"</button>
             </section>
         </When>
     }
 }
 
-fn told(past: &PastCluster) -> String {
+fn past_words(past: &PastCluster) -> String {
     let at = position(past.position);
-    // What one region made early, another one may have got late.
+    // An event that one region made early may arrive late at another.
     let of_event = match past.state.regions {
         Some(_) => format!("when {at} was the last event made, here or there"),
         None => format!("when this page had {at}"),

@@ -1,4 +1,4 @@
-//! Regions with a log each: how they are, what gets from one to the other, and what each one knows.
+//! Regions with a log each: their state, the links between them, and what each one knows.
 
 use everview_protocol::session::{
     ClusterState, LinkState, ObserverCondition, RegionState, RegionsState,
@@ -11,12 +11,12 @@ use crate::component::badge::{Badge, Tone};
 use crate::model::format::{counted, duration, grouped, short_digest};
 use crate::reactive::{When, part};
 
-/// The regions of a cluster in which each has a log.
+/// Returns the regions of a cluster in which each has its own log.
 pub(crate) fn regions_of(cluster: Memo<Option<ClusterState>>) -> Memo<Option<RegionsState>> {
     Memo::new(move |_| cluster.with(|cluster| cluster.as_ref().and_then(|now| now.regions.clone())))
 }
 
-/// The names of their sites, in order.
+/// Returns the names of the regions' sites, in order.
 pub(crate) fn names_of(regions: Memo<Option<RegionsState>>) -> Memo<Vec<String>> {
     Memo::new(move |_| {
         regions.with(|regions| {
@@ -29,12 +29,11 @@ pub(crate) fn names_of(regions: Memo<Option<RegionsState>>) -> Memo<Vec<String>>
 /// A box for each region.
 #[component]
 pub(crate) fn RegionBoxes(
-    /// The regions.
     regions: Memo<Option<RegionsState>>,
-    /// The one that this page reads, if it reads one.
+    /// The region whose log this page reads, if any.
     #[prop(into)]
     followed: Signal<Option<String>>,
-    /// Whether they are the source, so that they can be killed here.
+    /// True if the regions are the source of the page, so that they can be killed here.
     #[prop(into)]
     is_source: Signal<bool>,
 ) -> impl IntoView {
@@ -46,16 +45,15 @@ pub(crate) fn RegionBoxes(
     view! { <div class="zones">{part(boxes)}</div> }
 }
 
-/// One region.
+/// A region.
 #[component]
 fn RegionBox(
     /// The name of its site.
     name: String,
-    /// The regions.
     regions: Memo<Option<RegionsState>>,
-    /// The one that this page reads.
+    /// The region whose log this page reads, if any.
     followed: Signal<Option<String>>,
-    /// Whether they are the source.
+    /// True if the regions are the source of the page.
     is_source: Signal<bool>,
 ) -> impl IntoView {
     let name = StoredValue::new(name);
@@ -82,14 +80,13 @@ fn RegionBox(
                 " "
                 <Badge
                     tone=Signal::derive(move || shown().0)
-                    glyph=Signal::derive(move || shown().1)
-                    word=Signal::derive(move || shown().2.to_owned())
+                    word=Signal::derive(move || shown().1.to_owned())
                 />
             </p>
             <dl class="facts">
                 <dt>"changes"</dt>
                 <dd>{of(|one| grouped(one.changes))}</dd>
-                <dt>"wait for a cause"</dt>
+                <dt title="Changes that wait for an earlier one">"waiting"</dt>
                 <dd>{of(|one| grouped(one.held_back))}</dd>
                 <dt>"views there"</dt>
                 <dd><code title=of(|one| one.digest.clone())>{of(digest)}</code></dd>
@@ -104,7 +101,7 @@ fn RegionBox(
     }
 }
 
-/// What runs shows something.
+/// Returns the digest of a region's views, unless it is down.
 fn digest(region: &RegionState) -> String {
     match region.condition {
         ObserverCondition::Down => "–".to_owned(),
@@ -112,20 +109,17 @@ fn digest(region: &RegionState) -> String {
     }
 }
 
-fn condition(condition: Option<ObserverCondition>) -> (Tone, &'static str, &'static str) {
+const fn condition(condition: Option<ObserverCondition>) -> (Tone, &'static str) {
     match condition {
-        Some(ObserverCondition::Running) => (Tone::Ok, "●", "takes writes"),
-        Some(ObserverCondition::Frozen) => (Tone::Warn, "‖", "stands still"),
-        Some(ObserverCondition::Down) | None => (Tone::Crit, "✕", "down"),
+        Some(ObserverCondition::Running) => (Tone::Ok, "takes writes"),
+        Some(ObserverCondition::Frozen) => (Tone::Warn, "frozen"),
+        Some(ObserverCondition::Down) | None => (Tone::Crit, "down"),
     }
 }
 
-/// Whether all know the same, and how the links are.
+/// The regions, and the links between them.
 #[component]
-pub(super) fn RegionMap(
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+pub(super) fn RegionMap(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let regions = regions_of(cluster);
     let followed =
         move || cluster.with(|cluster| cluster.as_ref().and_then(|now| now.followed.clone()));
@@ -142,7 +136,7 @@ pub(super) fn RegionMap(
     }
 }
 
-/// What each region knows of the others' changes.
+/// The changes of the other regions that each region has.
 #[component]
 pub(super) fn Knowledge(
     /// The cluster.
@@ -153,27 +147,24 @@ pub(super) fn Knowledge(
             regions=regions_of(cluster)
             id="knowledge"
             title="Version vectors"
-            hint="Each row is one region, each column the region whose changes it has taken in, up to that number. Changes that did not know of each other and touched the same are conflicts."
+            hint="Each row is a region, each column the region whose changes it has received, up to that number. Concurrent changes to the same row or field are conflicts."
             corner="region / knows of"
             cell=known_cell
         />
     }
 }
 
-/// A table of what each region has to do with each.
+/// A table with a row and a column for each region.
 #[component]
 fn Matrix(
-    /// The regions.
     regions: Memo<Option<RegionsState>>,
-    /// Its id.
     id: &'static str,
-    /// What it is.
     title: &'static str,
-    /// How to read it.
+    /// An explanation of the table.
     hint: &'static str,
-    /// What rows and columns are.
+    /// The meaning of rows and columns.
     corner: &'static str,
-    /// What stands in a cell: of all regions, the row's and the column's.
+    /// Returns the content of a cell, for the regions of the row and the column.
     cell: fn(&RegionState, &RegionState) -> AnyView,
 ) -> impl IntoView {
     let names = names_of(regions);
@@ -244,7 +235,7 @@ fn known_cell(region: &RegionState, of: &RegionState) -> AnyView {
     let behind = known(of).saturating_sub(known(region));
     let word = match (is_self, behind) {
         (true, _) => "its own".to_owned(),
-        (false, 0) => "all there are".to_owned(),
+        (false, 0) => "up to date".to_owned(),
         (false, behind) => format!("{} behind", grouped(behind)),
     };
     view! {
@@ -258,10 +249,7 @@ fn known_cell(region: &RegionState, of: &RegionState) -> AnyView {
 
 /// The regions as a table.
 #[component]
-pub(super) fn RegionTable(
-    /// The cluster.
-    cluster: Memo<Option<ClusterState>>,
-) -> impl IntoView {
+pub(super) fn RegionTable(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let regions = regions_of(cluster);
     let rows = move || {
         regions.with(|regions| regions.iter().flat_map(|now| &now.regions).map(row).collect_view())
@@ -277,7 +265,7 @@ pub(super) fn RegionTable(
                             <th scope="col">"region"</th>
                             <th scope="col">"state"</th>
                             <th scope="col" class="number">"changes"</th>
-                            <th scope="col" class="number">"wait for a cause"</th>
+                            <th scope="col" class="number">"waiting for an earlier change"</th>
                             <th scope="col" class="number">"its clock"</th>
                         </tr>
                     </thead>
@@ -289,15 +277,12 @@ pub(super) fn RegionTable(
 }
 
 fn row(region: &RegionState) -> impl IntoView + use<> {
-    let (_, glyph, word) = condition(Some(region.condition));
+    let (tone, word) = condition(Some(region.condition));
     view! {
         <tr>
             <th scope="row">{region.name.clone()}</th>
             <td>{region.region}</td>
-            <td>
-                <span aria-hidden="true">{glyph}" "</span>
-                {word}
-            </td>
+            <td><Badge tone=Signal::stored(tone) word=Signal::stored(word.to_owned()) /></td>
             <td class="number">{grouped(region.changes)}</td>
             <td class="number">{grouped(region.held_back)}</td>
             <td class="number">{clock(region.clock_off_ms)}</td>

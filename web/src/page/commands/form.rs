@@ -1,13 +1,14 @@
-//! The form.
+//! The form for commands of the simulated shop.
 
+use everview_core::command::Message as _;
 use leptos::prelude::*;
 
-use crate::component::badge::{Badge, Tone};
-use crate::reactive::{When, part};
-use crate::store::{CommandKind, Draft, Store, fresh_key};
+use super::sending::Sending;
+use crate::reactive::part;
+use crate::store::{CommandKind, Draft, Store};
 
 /// A field of a command.
-struct Field {
+pub(super) struct Field {
     label: &'static str,
     id: &'static str,
     get: fn(&Draft) -> &String,
@@ -20,6 +21,8 @@ const ORDER: Field = Field {
     get: |draft| &draft.order,
     set: |draft, text| draft.order = text,
 };
+/// The stream of a command for a server.
+pub(super) const STREAM: Field = Field { label: "Stream", id: "command-stream", ..ORDER };
 const CUSTOMER: Field = Field {
     label: "Customer",
     id: "command-customer",
@@ -79,10 +82,10 @@ fn fields(kind: CommandKind) -> &'static [&'static Field] {
     }
 }
 
-/// The command that is being written.
+/// The form, with the draft of a command.
 #[component]
 pub(crate) fn CommandForm(
-    /// Why nothing can be sent now, if so.
+    /// The reason why no command can be sent now, if there is one.
     refusal: Signal<Option<&'static str>>,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
@@ -93,7 +96,7 @@ pub(crate) fn CommandForm(
         match store.draft.with_untracked(Draft::command) {
             Ok(command) => {
                 problem.set(None);
-                store.dispatch(command);
+                store.dispatch(command.type_name(), command.data());
             }
             Err(reason) => problem.set(Some(reason)),
         }
@@ -105,58 +108,8 @@ pub(crate) fn CommandForm(
                 {CommandKind::ALL.into_iter().map(|known| kind_button(known, kind, store)).collect_view()}
             </div>
             <div class="command-fields">{part(inputs)}</div>
-            <div class="command-key">
-                <label for="command-key">"Idempotency key"</label>
-                <div class="row">
-                    <input
-                        id="command-key"
-                        type="text"
-                        autocomplete="off"
-                        prop:value=Signal::derive(move || store.draft.with(|draft| draft.key.clone()))
-                        on:input:target=move |event| {
-                            let key = event.target().value();
-                            store.draft.update(|draft| draft.key = key);
-                        }
-                    />
-                    <button
-                        type="button"
-                        class="button"
-                        on:click=move |_| store.draft.update(|draft| draft.key = fresh_key())
-                    >
-                        "New key"
-                    </button>
-                </div>
-                <p class="hint">"Sent twice with the same key, a command is done once."</p>
-            </div>
-            <p class="problem" role="alert">{Signal::derive(move || problem.get())}</p>
-            <div class="row">
-                <button type="submit" class="button button-strong" disabled=move || refusal.get().is_some()>
-                    {Signal::derive(move || format!("Send {}", kind.get().name()))}
-                </button>
-                <Refusal refusal />
-            </div>
+            <Sending refusal problem name=Signal::derive(move || kind.get().name().to_owned()) />
         </form>
-    }
-}
-
-/// Why the button does nothing, and what to do about it.
-#[component]
-fn Refusal(
-    /// Why.
-    refusal: Signal<Option<&'static str>>,
-) -> impl IntoView {
-    let store = expect_context::<Store>();
-    let way_out = move || {
-        let takes_commands = store.is_simulation() && !store.is_regional();
-        let word = if takes_commands { "To the head" } else { "Open the simulation" };
-        let go = move |_| if takes_commands { store.follow() } else { store.simulate(42) };
-        view! { <button type="button" class="button" on:click=go>{word}</button> }
-    };
-    view! {
-        <When is_true=move || refusal.get().is_some()>
-            <Badge tone=Signal::stored(Tone::Idle) word=Signal::derive(move || refusal.get().unwrap_or_default().to_owned()) />
-            {part(way_out)}
-        </When>
     }
 }
 
@@ -173,7 +126,7 @@ fn kind_button(known: CommandKind, kind: Memo<CommandKind>, store: Store) -> imp
     }
 }
 
-fn input(field: &'static Field, store: Store) -> impl IntoView {
+pub(super) fn input(field: &'static Field, store: Store) -> impl IntoView {
     view! {
         <div class="command-field">
             <label for=field.id>{field.label}</label>

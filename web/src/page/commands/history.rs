@@ -1,6 +1,5 @@
-//! What was sent from this page.
+//! The commands that were sent from this page.
 
-use everview_core::command::Message as _;
 use everview_protocol::session::CommandResult;
 use leptos::prelude::*;
 
@@ -9,7 +8,7 @@ use crate::model::format::{duration, position};
 use crate::reactive::{When, part};
 use crate::store::{SentCommand, Store};
 
-/// The commands, the latest first, with what became of them.
+/// The commands with their results, the latest first.
 #[component]
 pub(crate) fn History() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -26,7 +25,7 @@ pub(crate) fn History() -> impl IntoView {
                         <thead>
                             <tr>
                                 <th scope="col">"command"</th>
-                                <th scope="col">"order"</th>
+                                <th scope="col">"stream"</th>
                                 <th scope="col">"result"</th>
                                 <th scope="col">"by"</th>
                                 <th scope="col" class="number">"took"</th>
@@ -43,12 +42,12 @@ pub(crate) fn History() -> impl IntoView {
 
 fn row(sent: SentCommand) -> impl IntoView {
     let (tone, word) = match sent.outcome.as_ref().map(|outcome| &outcome.result) {
-        None => (Tone::Info, "on its way".to_owned()),
+        None => (Tone::Info, "sent".to_owned()),
         Some(CommandResult::Accepted { first, last }) => {
             (Tone::Ok, format!("accepted, {}", places(*first, *last)))
         }
         Some(CommandResult::Repeated { first, last }) => {
-            (Tone::Ok, format!("done before, {}", places(*first, *last)))
+            (Tone::Ok, format!("already done, {}", places(*first, *last)))
         }
         Some(CommandResult::Rejected { reason }) => (Tone::Crit, format!("rejected: {reason}")),
         Some(CommandResult::Unavailable { reason }) => {
@@ -58,8 +57,8 @@ fn row(sent: SentCommand) -> impl IntoView {
     let node = sent.outcome.and_then(|outcome| outcome.node).unwrap_or_default();
     view! {
         <tr>
-            <th scope="row">{sent.command.type_name()}</th>
-            <td>{sent.order}</td>
+            <th scope="row">{sent.command_type}</th>
+            <td>{sent.stream}</td>
             <td><Badge tone=Signal::stored(tone) word=Signal::stored(word) /></td>
             <td>{node}</td>
             <td class="number">{sent.took_ms.map(duration)}</td>

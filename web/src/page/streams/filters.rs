@@ -1,4 +1,4 @@
-//! What the list is narrowed to.
+//! The filters of the list of events.
 
 use leptos::html;
 use leptos::prelude::*;
@@ -9,7 +9,7 @@ use crate::model::format::{grouped, percent};
 use crate::reactive::{When, part};
 use crate::store::Store;
 
-/// A text, a stream, and the types with their counts.
+/// Filters for text, stream and types.
 #[component]
 pub(crate) fn Filters() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -46,12 +46,12 @@ pub(crate) fn Filters() -> impl IntoView {
             />
             {part(stream_chip)}
             <Types />
-            <Search />
+            <SearchProgress />
         </div>
     }
 }
 
-/// The types, with a box for each.
+/// A checkbox for each type, with the number of its events.
 #[component]
 fn Types() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -91,12 +91,11 @@ fn Types() -> impl IntoView {
     }
 }
 
-/// One type.
+/// The checkbox of a type.
 #[component]
 fn TypeBox(
-    /// Its name.
     name: String,
-    /// All of them with their counts.
+    /// All types, with the numbers of their events.
     known: Memo<Vec<everview_protocol::session::TypeCount>>,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
@@ -127,9 +126,9 @@ fn TypeBox(
     }
 }
 
-/// How far the search has come, and a way to stop it.
+/// The progress of the search, and a button to stop it.
 #[component]
-fn Search() -> impl IntoView {
+fn SearchProgress() -> impl IntoView {
     let store = expect_context::<Store>();
     let search = store.search;
     let is_running =
@@ -141,7 +140,7 @@ fn Search() -> impl IntoView {
                 grouped(now.found),
                 grouped(now.head),
                 if now.scanned < now.head {
-                    format!(" · {} % looked at", percent(now.scanned, now.head))
+                    format!(" · {} % searched", percent(now.scanned, now.head))
                 } else {
                     String::new()
                 }

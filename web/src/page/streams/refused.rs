@@ -9,7 +9,7 @@ use crate::model::format::{counted, grouped};
 use crate::reactive::{When, part};
 use crate::store::Store;
 
-/// How many there are; pressed, a list of the first ones with the place and the reason.
+/// The number of refused records, which opens a list of the first ones with places and reasons.
 #[component]
 pub(crate) fn Refused() -> impl IntoView {
     let store = expect_context::<Store>();

@@ -1,26 +1,27 @@
-//! What differs in a view between two positions.
+//! The difference of a view between two positions.
 
 use everview_protocol::session::{
-    DiffCell, DiffPage, DiffQuery, DiffRow, Reply, Request, RowChange,
+    CellKind, Column, DiffCell, DiffPage, DiffQuery, DiffRow, Reply, Request, RowChange,
 };
 use leptos::prelude::*;
 
-use super::selection::{Sight, cursor};
+use super::selection::{VisibleRows, cursor};
 use super::{grid_columns, widen};
-use crate::component::grid::{Grid, GridColumn, GridRow, GridRows, RowMark, Sorting};
+use crate::component::grid::{Grid, GridColumn, GridRow, GridRows, Sorting};
+use crate::model::figure::figure;
 use crate::model::format::{fork_name, grouped, position};
 use crate::reactive::{When, react};
 use crate::store::Store;
 
-/// The widest of the words that say what became of a row.
+/// The width of the longest word for a change, in characters.
 const CHANGE_WIDTH: usize = 10;
 
-/// The rows that differ between mark A and mark B, or the playhead.
+/// A position beyond every head: the largest whole number of JavaScript.
+const LATEST: u64 = (1 << 53) - 1;
+
+/// The rows that differ between mark A and mark B or the playhead.
 #[component]
-pub(super) fn DiffPane(
-    /// The view's name.
-    name: StoredValue<String>,
-) -> impl IntoView {
+pub(super) fn DiffPane(name: StoredValue<String>) -> impl IntoView {
     let store = expect_context::<Store>();
     let known = RwSignal::new(None::<DiffPage>);
     let widths = RwSignal::new(Vec::<usize>::new());
@@ -31,12 +32,15 @@ pub(super) fn DiffPane(
         store.session.with(|session| session.as_ref().map_or(0, |session| session.position))
     });
     let fork = Memo::new(move |_| store.fork());
+    let is_past = Memo::new(move |_| stands.get() < store.head());
     let ends = Memo::new(move |_| {
-        let marks = marks.get();
-        let to = marks.b.unwrap_or_else(|| stands.get());
-        // Without a mark to compare from, another future is compared with what it was made of.
-        let has_from = marks.a.is_some() || fork.with(Option::is_some);
-        has_from.then_some((marks.a, to))
+        let (marks, here) = (marks.get(), stands.get());
+        // Without mark A, a fork is compared with its parent, and the past with the latest rows.
+        if marks.a.is_some() || fork.with(Option::is_some) {
+            return Some((marks.a, marks.b.unwrap_or(here)));
+        }
+        let other = marks.b.unwrap_or(LATEST);
+        is_past.get().then_some((Some(here.min(other)), here.max(other)))
     });
     // A mark beyond the head moves with it. Elsewhere new events change nothing.
     let beyond = Memo::new(move |_| {
@@ -72,15 +76,16 @@ pub(super) fn DiffPane(
         let sides = sides.map(|fork| (fork_name(fork.parent), fork_name(Some(fork.number))));
         known.with(|page| page.as_ref().map(|page| words(page, sides)))
     };
-    let sight =
-        Memo::new(move |_| known.with(|page| page.as_ref().map_or_else(Sight::default, sight)));
-    let cursor = cursor(store, sight.into());
+    let visible = Memo::new(move |_| {
+        known.with(|page| page.as_ref().map_or_else(VisibleRows::default, visible))
+    });
+    let cursor = cursor(store, visible.into());
     view! {
         <p class="search" role="status" id="diff-summary">{Signal::derive(words)}</p>
         <div class="grid-frame">
             <When is_true=move || ends.get().is_none()>
                 <p class="empty">
-                    "Nothing to compare with yet: go to a position and set mark A there, by the button on the time bar or the key a. What differs between A and the playhead, or mark B, shows here."
+                    "Go to an earlier moment to see what has changed since. To compare it with another one than the latest, set mark A there, with the button on the time bar or the key a."
                 </p>
             </When>
             <When is_true=move || known.with(Option::is_some) && count.get() == 0>
@@ -91,9 +96,9 @@ pub(super) fn DiffPane(
     }
 }
 
-fn sight(page: &DiffPage) -> Sight {
+fn visible(page: &DiffPage) -> VisibleRows {
     let names = page.columns.iter().map(|column| Some(column.name.clone()));
-    Sight {
+    VisibleRows {
         first: page.first,
         keys: page.rows.iter().map(|row| row.key.clone()).collect(),
         columns: std::iter::once(None).chain(names).collect(),
@@ -132,23 +137,29 @@ fn grid_rows(page: &DiffPage) -> GridRows {
             RowChange::Changed => "~ changed",
             RowChange::Removed => "− removed",
         };
-        let cells = row.cells.iter().map(cell_text);
+        let cells =
+            row.cells.iter().zip(&page.columns).map(|(cell, column)| cell_text(cell, column));
         GridRow {
             cells: std::iter::once(change.to_owned()).chain(cells).collect(),
-            mark: RowMark::Plain,
+            ..GridRow::default()
         }
     };
     GridRows { first: page.first, rows: page.rows.iter().map(row).collect() }
 }
 
-fn cell_text(cell: &DiffCell) -> String {
+fn cell_text(cell: &DiffCell, column: &Column) -> String {
+    let shown = |text: &str| match column.kind {
+        CellKind::Number => figure(text, 0),
+        CellKind::Text => text.to_owned(),
+    };
     match &cell.before {
-        Some(before) => format!("{before} ▸ {}", cell.text),
-        None => cell.text.clone(),
+        Some(before) => format!("{} ▸ {}", shown(before), shown(&cell.text)),
+        None => shown(&cell.text),
     }
 }
 
 fn widest(page: &DiffPage, index: usize) -> usize {
+    let Some(column) = page.columns.get(index) else { return 0 };
     let cells = page.rows.iter().filter_map(|row| row.cells.get(index));
-    cells.map(|cell| cell_text(cell).chars().count() + 1).max().unwrap_or(0)
+    cells.map(|cell| cell_text(cell, column).chars().count() + 1).max().unwrap_or(0)
 }

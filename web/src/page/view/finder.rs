@@ -1,22 +1,17 @@
-//! Positions at which something is so in the view.
+//! Finding positions at which a row of the view meets a condition.
 
 use everview_protocol::session::{CellKind, ViewPage as Page};
 use leptos::html;
 use leptos::prelude::*;
 
 use crate::model::address::{self, Breakpoint};
-use crate::model::breakpoint::{Cell, condition};
+use crate::model::breakpoint::{ConditionCell, condition};
 use crate::reactive::react;
 use crate::store::{Reach, Store};
 
-/// A condition, and what can be done with it.
+/// A condition, with buttons to find it and to stop there.
 #[component]
-pub(super) fn Finder(
-    /// The view's name.
-    name: StoredValue<String>,
-    /// What is known of the view.
-    known: RwSignal<Option<Page>>,
-) -> impl IntoView {
+pub(super) fn Finder(name: StoredValue<String>, known: RwSignal<Option<Page>>) -> impl IntoView {
     let store = expect_context::<Store>();
     let folder = NodeRef::<html::Details>::new();
     react(move || {
@@ -41,7 +36,15 @@ pub(super) fn Finder(
     };
     view! {
         <details class="finder" node_ref=folder on:toggle:target=move |event| store.travel().is_finder_open.set(event.target().open())>
-            <summary>"Find a position"</summary>
+            <summary>"Find a moment"</summary>
+            <p class="row">
+                <button type="button" class="button" title="Previous change of this view, or of the chosen row (Shift + n)" on:click=move |_| store.find_change(false)>
+                    "Previous change"
+                </button>
+                <button type="button" class="button" title="Next change of this view, or of the chosen row (n)" on:click=move |_| store.find_change(true)>
+                    "Next change"
+                </button>
+            </p>
             <form
                 class="filters"
                 on:submit=move |event| {
@@ -62,23 +65,23 @@ pub(super) fn Finder(
                     on:input:target=move |event| store.travel().condition.set(event.target().value())
                 />
                 <button type="submit" class="button" disabled=is_empty title="The first position at which a row meets it">
-                    "First position"
+                    "When first"
                 </button>
-                <button type="button" class="button" disabled=is_empty title="Run back to the last position at which a row met it" on:click=move |_| find(Reach::Last)>
-                    "Run back to last"
+                <button type="button" class="button" disabled=is_empty title="The last position at which a row met it" on:click=move |_| find(Reach::Last)>
+                    "When last"
                 </button>
                 <button type="button" class="button" disabled=is_empty title="A breakpoint: playing stops where a row comes to meet it" on:click=move |_| stop_there()>
-                    "◆ Stop there"
+                    "Stop there"
                 </button>
             </form>
         </details>
     }
 }
 
-/// What holds for a cell, and for no other row.
+/// Returns a condition that holds for the row and value of the selected cell only.
 fn of_cell(page: &Page, selected: &address::Selected) -> Option<String> {
     let row = page.keys.iter().position(|key| *key == selected.key)?;
-    let cells = page.rows.get(row)?.iter().zip(&page.columns).map(|(text, column)| Cell {
+    let cells = page.rows.get(row)?.iter().zip(&page.columns).map(|(text, column)| ConditionCell {
         column: &column.name,
         text,
         is_number: column.kind == CellKind::Number,

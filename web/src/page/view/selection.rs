@@ -1,4 +1,4 @@
-//! The chosen cell: a row by what names it, so that it stays chosen wherever the row goes.
+//! The selected cell. Its row is known by its key, so it stays selected when the row moves.
 
 use leptos::prelude::*;
 
@@ -7,18 +7,17 @@ use crate::model::address::{Pane, Selected};
 use crate::reactive::react;
 use crate::store::Store;
 
-/// The rows on the screen: what names each, and the columns that can be chosen.
+/// The visible rows by their keys, and the columns that can be selected.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Sight {
-    /// The place of the first row.
+pub(super) struct VisibleRows {
+    /// The index of the first row.
     pub(super) first: u64,
-    /// What names the rows.
     pub(super) keys: Vec<String>,
-    /// The names of the columns; nothing where a column is none of the view's.
+    /// The names of the columns; `None` for a column that is not one of the view's.
     pub(super) columns: Vec<Option<String>>,
 }
 
-impl Sight {
+impl VisibleRows {
     fn selected(&self, (place, column): (u64, usize)) -> Option<Selected> {
         let row = usize::try_from(place.checked_sub(self.first)?).ok()?;
         let column = self.columns.get(column).cloned().flatten();
@@ -32,20 +31,20 @@ impl Sight {
     }
 }
 
-/// Keeps the cell that is chosen in a grid and the one that the address names the same.
-pub(super) fn cursor(store: Store, sight: Signal<Sight>) -> Cursor {
-    // A cell whose row has not come yet.
+/// Connects the selection of a grid with the one in the address.
+pub(super) fn cursor(store: Store, visible: Signal<VisibleRows>) -> Cursor {
+    // A selected cell whose row is not loaded yet.
     let wanted = RwSignal::new(None::<(u64, usize)>);
     react(move || {
         let Some(at) = wanted.get() else { return };
-        if let Some(selected) = sight.with(|sight| sight.selected(at)) {
+        if let Some(selected) = visible.with(|visible| visible.selected(at)) {
             wanted.set(None);
             store.address.update(|address| address.selected = Some(selected));
         }
     });
     let at = Memo::new(move |_| {
         let chosen = store.address.with(|address| address.selected.clone());
-        wanted.get().or_else(|| sight.with(|sight| sight.place(&chosen?)))
+        wanted.get().or_else(|| visible.with(|visible| visible.place(&chosen?)))
     });
     Cursor {
         at: at.into(),

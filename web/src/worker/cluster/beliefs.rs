@@ -1,4 +1,4 @@
-//! What each node and client believes of the nodes, which need not be so.
+//! The beliefs of nodes and clients about the nodes, which may be wrong.
 
 use everview_cluster::sim::{FollowerStatus, NodeStatus, PeerStatus, Status};
 use everview_cluster::{ClientId, Role};
@@ -7,7 +7,7 @@ use everview_protocol::session::{BeliefState, BelievedRole, ObserverCondition, O
 
 use super::seen::condition;
 
-/// What everybody believes, nodes first.
+/// Returns the beliefs of all observers, nodes first.
 pub(super) fn beliefs(status: &Status) -> Vec<ObserverState> {
     let nodes = status.nodes.iter().map(|node| of_node(status, node));
     let clients = status.followers.iter().zip(0..).map(|(follower, number)| {
@@ -31,7 +31,7 @@ fn of_node(status: &Status, observer: &NodeStatus) -> ObserverState {
         peer.map_or_else(|| of_itself(observer), |peer| of_peer(observer, peer))
     };
     let beliefs = match condition {
-        // What it believed is gone with its process.
+        // The beliefs of a process are lost with it.
         ObserverCondition::Down => Vec::new(),
         _ => status.nodes.iter().map(belief).collect(),
     };
@@ -80,7 +80,7 @@ const fn unknown() -> BeliefState {
     }
 }
 
-/// A clock that was set back shows a time before it heard something: that was not in the future.
+/// A clock that was set back may be earlier than the last message, whose age is 0 then.
 fn age(now: Timestamp, heard: Timestamp) -> u64 {
     u64::try_from(now.millis_since(heard)).unwrap_or(0)
 }

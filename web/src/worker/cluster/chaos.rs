@@ -1,4 +1,4 @@
-//! What goes wrong on purpose: the steps of a scenario, and what somebody does by hand.
+//! The steps of a scenario, and those that the user injects.
 
 use everview_cluster::sim::{Action, Edits, Fault, Script, Step, Violation, Work};
 use everview_core::{Position, Timestamp};
@@ -6,24 +6,23 @@ use everview_protocol::session::{ChaosState, FaultState, StepState};
 
 use super::world::World;
 
-/// The most steps to come that are told.
+/// The most future steps that are sent to the page.
 const NEXT: usize = 20;
 
-/// The most steps that were done that are told.
+/// The most past steps that are sent to the page.
 const DONE: usize = 200;
 
-/// How long everybody has to agree after everything was mended, at the end of a script, in
-/// milliseconds.
+/// The time at the end of a script for all to agree after everything was mended, in milliseconds.
 const PEACE: i64 = 10_000;
 
-/// A script that is played, and that grows by what somebody does.
+/// A script that is playing, with the steps that the user adds.
 #[derive(Debug)]
 pub(super) struct Chaos {
-    /// With the steps that happened only.
+    /// The script, with past steps only.
     played: Script,
-    /// The steps to come, the last one first.
+    /// The future steps, in order.
     next: Vec<Step>,
-    /// The page's client had these events when the steps happened and ended.
+    /// The last events that the page's client had when each step began and ended.
     places: Vec<Places>,
 }
 
@@ -35,8 +34,7 @@ struct Places {
 
 impl Chaos {
     pub(super) fn new(mut script: Script) -> Self {
-        let mut next = std::mem::take(&mut script.steps);
-        next.reverse();
+        let next = std::mem::take(&mut script.steps);
         Self { played: script, next, places: Vec::new() }
     }
 
@@ -48,28 +46,30 @@ impl Chaos {
         !self.played.config.servers.is_empty()
     }
 
-    /// Lets time pass, and happen what is due.
+    /// Simulates until a time, and runs the steps that are due.
     pub(super) fn advance(&mut self, world: &mut World, to: Timestamp) -> Result<(), Violation> {
-        let start = world.start_time();
-        let due = |step: &Step| start.plus_millis(step.at.millis());
-        while let Some(at) = self.next.last().map(due).filter(|at| *at <= to) {
-            world.advance(at)?;
-            if let Some(step) = self.next.pop() {
-                self.happen(world, step)?;
-            }
-        }
-        world.advance(to)
+        let until = Timestamp::from_millis(to.millis_since(world.start_time()));
+        let due = self.next.partition_point(|step| step.at <= until);
+        let steps = self.next.drain(..due).collect();
+        let part = Script { steps, until, ..Script::default() };
+        let played = world.play(&part);
+        part.steps.into_iter().for_each(|step| self.record(step));
+        played
     }
 
-    /// Lets a step happen now.
+    /// Runs a step now.
     pub(super) fn happen(&mut self, world: &mut World, step: Step) -> Result<(), Violation> {
         let happened = world.happen(&step);
-        self.played.steps.push(step);
-        self.places.push(Places::default());
+        self.record(step);
         happened
     }
 
-    /// Notes which events the client had when steps happened or ended: those that it has now.
+    fn record(&mut self, step: Step) {
+        self.played.steps.push(step);
+        self.places.push(Places::default());
+    }
+
+    /// Records the client's last event for steps that have just begun or ended.
     pub(super) fn note(&mut self, passed_ms: i64, head: Position) {
         for (step, places) in self.played.steps.iter().zip(&mut self.places).rev().take(DONE) {
             places.begun.get_or_insert(head);
@@ -80,8 +80,7 @@ impl Chaos {
         }
     }
 
-    /// Puts steps where they belong in a log whose events are in the order of the time at which they were
-    /// made.
+    /// Finds the positions of steps again after the log was reordered by the times of its events.
     pub(super) fn relocate(&mut self, passed_ms: i64, position_at: impl Fn(i64) -> Position) {
         for (step, places) in self.played.steps.iter().zip(&mut self.places).rev().take(DONE) {
             places.begun = Some(position_at(step.at.millis()));
@@ -90,7 +89,7 @@ impl Chaos {
         }
     }
 
-    /// All that happened so far, with an end in which all have to agree.
+    /// Returns a script of the steps so far, with time for all to agree at the end.
     pub(super) fn script(&self, passed_ms: i64) -> Script {
         let now = Timestamp::from_millis(passed_ms);
         let end = now.plus_millis(PEACE);
@@ -111,34 +110,34 @@ impl Chaos {
         script
     }
 
-    /// As the page shows it.
+    /// Returns the state for the page.
     pub(super) fn state(&self) -> ChaosState {
         let about = self.played.about.join("\n");
         let latest = self.played.steps.iter().zip(&self.places).rev().take(DONE);
         ChaosState {
             about: (!about.is_empty()).then_some(about),
-            next: self.next.iter().rev().take(NEXT).map(told).collect(),
+            next: self.next.iter().take(NEXT).map(step_state).collect(),
             queued: self.next.len() as u64,
-            done: latest.map(|(step, places)| fault(step, *places)).collect(),
+            done: latest.map(|(step, places)| fault_state(step, *places)).collect(),
         }
     }
 }
 
-/// When a step ends by itself, in milliseconds since the start.
+/// Returns the time at which a step ends by itself, in milliseconds since the start.
 fn end(step: &Step) -> Option<i64> {
     step.for_ms.map(|lasts| step.at.millis().saturating_add(lasts))
 }
 
-fn told(step: &Step) -> StepState {
+fn step_state(step: &Step) -> StepState {
     let line = step.to_string();
-    // All but `at 1.5 s `.
+    // Without the time, such as `at 1.5 s `.
     let text = line.splitn(4, ' ').nth(3).unwrap_or_default().to_owned();
     StepState { at_ms: whole(step.at.millis()), text }
 }
 
-fn fault(step: &Step, places: Places) -> FaultState {
+fn fault_state(step: &Step, places: Places) -> FaultState {
     FaultState {
-        step: told(step),
+        step: step_state(step),
         position: places.begun.unwrap_or_default().get(),
         until_ms: end(step).map(whole),
         until_position: places.ended.map(Position::get),

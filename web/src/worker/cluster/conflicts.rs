@@ -1,4 +1,4 @@
-//! Regions with a log each: what they show, and what two of them wrote without knowing of each other.
+//! Regions with a log each: their state, and the conflicts between their writes.
 
 use everview_cluster::clock::VersionVector;
 use everview_cluster::conflict::{Conflict, Version};
@@ -13,29 +13,29 @@ use super::reader::RegionsSeen;
 use super::seen::{condition, milliseconds};
 use super::world::World;
 
-/// Three regions in which something is written twice a second, to few rows.
+/// Three regions with two writes a second, to few rows.
 const BESIDE: &str = "seed 42\nplaces 1.1 2.2 3.3\nedits every 500 ms in 6 rows until 1800 s\n";
 
-/// The most conflicts that are told.
-const TOLD: usize = 50;
+/// The most conflicts that are sent to the page.
+const MOST_CONFLICTS: usize = 50;
 
 impl Cluster {
-    /// Regions to look at beside what is open.
+    /// Returns regions that run beside the open log.
     pub(crate) fn beside() -> Self {
-        // It is this program's own text, and a test holds it to be valid.
+        // The script is a constant, and a test checks that it is valid.
         Self::of(BESIDE.parse::<Script>().unwrap_or_default())
     }
 
-    /// Whether each region has a log of its own.
+    /// Returns true if each region has its own log.
     pub(crate) const fn is_regional(&self) -> bool {
         matches!(self.world, World::PerRegion(..))
     }
 
-    /// Lets the region that is read write again what was overruled.
+    /// Writes an overruled value again, in the region that the page reads.
     ///
     /// # Errors
     ///
-    /// If it does not run, or does not know of it.
+    /// Returns an error if the region does not run, or does not know the value.
     pub(crate) fn restore(&mut self, region: u8, number: u64) -> Result<(), String> {
         let reader = match &self.world {
             World::PerRegion(_, reader) => reader.at(),
@@ -47,7 +47,7 @@ impl Cluster {
         self.inject(&format!("restore {node} {number} of {region}"))
     }
 
-    /// The last event of each conflict, after a position. There are none in one log.
+    /// Returns the last event of each conflict after a position. One log has no conflicts.
     pub(crate) fn conflicts_after(&self, after: u64) -> Vec<u64> {
         match &self.world {
             World::OneLog(_) => Vec::new(),
@@ -55,7 +55,7 @@ impl Cluster {
         }
     }
 
-    /// What they show and what is or was in conflict.
+    /// Returns the state of the regions, their rows and their conflicts.
     pub(crate) fn conflicts(&self, is_source: bool) -> ConflictsState {
         let World::PerRegion(regions, reader) = &self.world else {
             return ConflictsState::default();
@@ -78,17 +78,21 @@ impl Cluster {
         conflicts.sort_by(|a, b| last(b.1).cmp(&last(a.1)).then(a.0.cmp(b.0)));
         ConflictsState {
             is_source,
-            regions: told_regions(&reader.seen(regions)),
+            regions: regions_state(&reader.seen(regions)),
             observer: reader.at().map(|id| id.to_string()),
             rows: rows.collect(),
-            conflicts: conflicts.iter().take(TOLD).map(|(key, one)| told(key, one)).collect(),
+            conflicts: conflicts
+                .iter()
+                .take(MOST_CONFLICTS)
+                .map(|(key, one)| conflict_state(key, one))
+                .collect(),
             violation: self.violation.clone(),
         }
     }
 }
 
-/// The regions as the page shows them.
-pub(super) fn told_regions(seen: &RegionsSeen) -> RegionsState {
+/// Returns the state of the regions for the page.
+pub(super) fn regions_state(seen: &RegionsSeen) -> RegionsState {
     let running = seen.regions.iter().filter(|one| one.state == MachineState::Up);
     let known: Vec<_> = running.map(|one| &one.seen).collect();
     RegionsState {
@@ -124,12 +128,12 @@ fn region(seen: &RegionsSeen, one: &RegionStatus) -> RegionState {
     }
 }
 
-/// How much of what one has seen another has not.
+/// Returns the number of changes that one region has and another lacks.
 fn lacking(one: &VersionVector, other: &VersionVector) -> u64 {
     one.iter().map(|(region, number)| number.saturating_sub(other.get(region))).sum()
 }
 
-fn told(row: &str, conflict: &Conflict) -> ConflictState {
+fn conflict_state(row: &str, conflict: &Conflict) -> ConflictState {
     let overruled: Vec<_> = conflict.overruled().map(|version| version.change.stamp).collect();
     let version = |version: &Version| VersionState {
         value: version.value.as_ref().map_or_else(|| "the row".to_owned(), ToString::to_string),

@@ -1,4 +1,4 @@
-//! The cluster as it was: what it looked like at moments that have passed, and who led when.
+//! The past of the cluster: its state at earlier moments, and its leaders.
 
 use everview_cluster::sim::{NodeStatus, Status};
 use everview_cluster::{Health, NodeId};
@@ -12,26 +12,26 @@ mod tests;
 /// The most moments that are kept.
 const KEPT: usize = 4_096;
 
-/// Even if nothing changes, this often something is kept, in milliseconds.
+/// The longest time between two kept moments, in milliseconds, even if nothing changes.
 const QUIET: i64 = 1_000;
 
-/// The most terms that are kept: nobody could tell more of them apart on a line.
+/// The most terms that are kept, since more could not be told apart on a line.
 const TERMS: usize = 200;
 
-/// What is kept of the cluster's past.
+/// The recorded past of the cluster.
 #[derive(Debug, Default)]
 pub(super) struct Past {
-    /// In order of time, and so of positions.
+    /// Sorted by time, and so by position.
     moments: Vec<Moment>,
     terms: Vec<Term>,
 }
 
-/// What there is to see at a moment.
+/// The state of the cluster at a moment.
 #[derive(Debug, Clone)]
 pub(super) enum Observed {
-    /// Of nodes that keep one log.
+    /// Nodes that share one log.
     OneLog(Status),
-    /// Of regions with a log each.
+    /// Regions with a log each.
     PerRegion(RegionsSeen),
 }
 
@@ -43,7 +43,7 @@ impl Observed {
         }
     }
 
-    /// How far what the page has can be relied on to be current.
+    /// Returns the health of the page's client: if its data is current.
     pub(super) fn health(&self) -> Option<Health> {
         match self {
             // The page is the first client.
@@ -52,7 +52,7 @@ impl Observed {
         }
     }
 
-    /// The last event that the page's client has.
+    /// Returns the last event that the page's client has.
     fn position(&self) -> Position {
         match self {
             Self::OneLog(status) => {
@@ -62,28 +62,27 @@ impl Observed {
         }
     }
 
-    /// Whether more has changed since then than time and events.
-    fn turned(&self, before: &Self) -> bool {
+    /// Returns true if anything but time and events has changed since `before`.
+    fn differs_from(&self, before: &Self) -> bool {
         match (before, self) {
-            (Self::OneLog(before), Self::OneLog(now)) => turns(before, now),
-            (Self::PerRegion(before), Self::PerRegion(now)) => regions_turn(before, now),
+            (Self::OneLog(before), Self::OneLog(now)) => nodes_differ(before, now),
+            (Self::PerRegion(before), Self::PerRegion(now)) => regions_differ(before, now),
             _ => true,
         }
     }
 }
 
-/// The cluster at a moment.
 #[derive(Debug)]
 pub(super) struct Moment {
     pub(super) observed: Observed,
-    /// The last event that the page's client had, of those that it still has; of regions with a log
-    /// each, the last one that was made until then.
+    /// The last event that the page's client had then and still has. For regions with a log each,
+    /// the last event that was made until then.
     pub(super) position: Position,
-    /// Whether something had changed that is more than time or events.
-    is_turn: bool,
+    /// True if anything but time and events had changed.
+    is_change: bool,
 }
 
-/// A time in which somebody led, or nobody, which lasts until the next one.
+/// A term of a leader, or a time without one. It lasts until the next term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Term {
     pub(super) leader: Option<NodeId>,
@@ -93,10 +92,10 @@ pub(super) struct Term {
 }
 
 impl Past {
-    /// Takes note of the cluster as it is now.
+    /// Records the present state of the cluster.
     pub(super) fn note(&mut self, observed: Observed) {
         let (position, now) = (observed.position(), observed.now());
-        // Events that were taken back are none that somebody could go to.
+        // Events that were removed cannot be shown, so their moments move to the last one left.
         let later = |at: Position| position < at;
         let moments = self.moments.iter_mut().rev().take_while(|moment| later(moment.position));
         moments.for_each(|moment| moment.position = position);
@@ -104,20 +103,20 @@ impl Past {
         terms.for_each(|term| term.position = position);
 
         let last = self.moments.last();
-        let is_turn = last.is_none_or(|last| observed.turned(&last.observed));
+        let is_change = last.is_none_or(|last| observed.differs_from(&last.observed));
         let is_news = last.is_none_or(|last| {
             last.position != position || QUIET <= now.millis_since(last.observed.now())
         });
         if let Observed::OneLog(status) = &observed {
             self.note_term(status, position);
         }
-        if is_turn || is_news {
-            self.moments.push(Moment { observed, position, is_turn });
+        if is_change || is_news {
+            self.moments.push(Moment { observed, position, is_change });
             self.thin();
         }
     }
 
-    /// Puts moments where they belong in a log that was put in another order.
+    /// Finds the positions of moments again after the log was reordered.
     pub(super) fn relocate(&mut self, position_at: impl Fn(Timestamp) -> Position) {
         for moment in &mut self.moments {
             moment.position = position_at(moment.observed.now());
@@ -137,24 +136,24 @@ impl Past {
         self.terms.drain(..surplus);
     }
 
-    /// Gives up moments when there are too many: every second one of those in which only time
-    /// passed, and if that is not enough, the oldest.
+    /// Drops moments if there are too many: half of those at which only time or events had changed
+    /// and, if that is not enough, the oldest.
     fn thin(&mut self) {
         if self.moments.len() <= KEPT {
             return;
         }
         let mut is_kept = false;
         self.moments.retain(|moment| {
-            is_kept ^= !moment.is_turn;
-            moment.is_turn || is_kept
+            is_kept ^= !moment.is_change;
+            moment.is_change || is_kept
         });
         let surplus = self.moments.len().saturating_sub(KEPT / 2);
         let surplus = if self.moments.len() < KEPT { 0 } else { surplus };
         self.moments.drain(..surplus);
     }
 
-    /// The first moment that is known at which the client had an event, or the last one at which it
-    /// had that event and that was no later than `by`.
+    /// Returns the first moment at which the client had an event as its last, or with `by`, the
+    /// last such moment that is not later.
     pub(super) fn at(&self, position: Position, by: Option<Timestamp>) -> Option<&Moment> {
         let (first, end) = self.span(position);
         let span = self.moments.get(first..end)?;
@@ -164,15 +163,15 @@ impl Past {
         span.get(wanted)
     }
 
-    /// Since when the client had an event as its last, and until when, as far as that is known.
+    /// Returns the times at which the client got an event and the next one, as far as known.
     pub(super) fn times(&self, position: Position) -> Option<(Timestamp, Timestamp)> {
         let (first, end) = self.span(position);
         let until = self.moments.get(end).or_else(|| self.moments.last())?;
         Some((self.moments.get(first)?.observed.now(), until.observed.now()))
     }
 
-    /// The moments of an event: those with the first position that is no smaller, since not every
-    /// event has one, or the last moments of all.
+    /// Returns the range of moments of an event. Not every event has one, so it may be that of the
+    /// next event that has, or the last of all.
     fn span(&self, position: Position) -> (usize, usize) {
         let last = self.moments.last().map_or(position, |last| last.position);
         let position = position.min(last);
@@ -181,21 +180,28 @@ impl Past {
         (first, self.moments.partition_point(|moment| moment.position <= known))
     }
 
-    /// The event that the client had at a time.
+    /// Returns the last event that the client had at a time.
     pub(super) fn position_at(&self, time: Timestamp) -> Position {
         let next = self.moments.partition_point(|moment| moment.observed.now() <= time);
         let moment = next.checked_sub(1).and_then(|last| self.moments.get(last));
         moment.map_or_else(Position::default, |moment| moment.position)
     }
 
-    /// Who led when, the oldest first.
+    /// Returns the moments from one time to another, as far as they are kept.
+    pub(super) fn between(&self, from: Timestamp, to: Timestamp) -> &[Moment] {
+        let first = self.moments.partition_point(|moment| moment.observed.now() < from);
+        let end = self.moments.partition_point(|moment| moment.observed.now() <= to);
+        self.moments.get(first..end).unwrap_or_default()
+    }
+
+    /// Returns the terms, the oldest first.
     pub(super) fn terms(&self) -> &[Term] {
         &self.terms
     }
 }
 
-/// Whether more has changed than time and events.
-fn turns(before: &Status, now: &Status) -> bool {
+/// Returns true if anything but time and events has changed.
+fn nodes_differ(before: &Status, now: &Status) -> bool {
     let follows = |status: &Status| {
         let follower = status.followers.first();
         follower.map(|one| (one.node, one.epoch, matches!(one.health, Health::Live)))
@@ -212,7 +218,7 @@ fn turns(before: &Status, now: &Status) -> bool {
         || pairs().any(|(before, now)| suspects(before) != suspects(now))
 }
 
-fn regions_turn(before: &RegionsSeen, now: &RegionsSeen) -> bool {
+fn regions_differ(before: &RegionsSeen, now: &RegionsSeen) -> bool {
     let pairs = before.regions.iter().zip(&now.regions);
     before.at != now.at
         || before.silent_since != now.silent_since

@@ -1,7 +1,7 @@
-//! How the page reads regions that have a log each: the merged log of one of them at a time.
+//! The page's reader for regions with a log each. It reads the merged log of one region at a time.
 //!
-//! There is no network between the page and that region. When it is silent for a while, the page
-//! reads another one.
+//! There is no network between the page and that region. If the region is silent for a while, the
+//! page reads another one.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,31 +16,31 @@ use everview_core::{Engine, Epoch, Position, Timestamp};
 
 use super::News;
 
-/// How long a region may be silent before another one is read, in milliseconds.
+/// The time after which the page stops reading a silent region, in milliseconds.
 const PATIENCE: i64 = 1_000;
 
-/// What the page has of which region's log.
+/// The region that the page reads, and what the page has of its log.
 #[derive(Debug, Default)]
 pub(super) struct Reader {
     at: Option<NodeId>,
-    /// Since when that region is silent, if it is.
+    /// The time since which that region is silent, if it is.
     silent_since: Option<Timestamp>,
     /// The changes that the page has, in the agreed order.
     has: Vec<Arc<Change>>,
     /// The rows as that region knows them.
     rows: Vec<(String, Resolved)>,
-    /// Of which log those are: whose, and its length and last change.
+    /// The log from which the rows were resolved: its region, its length and its last change.
     rows_of: Option<(NodeId, usize, Option<Stamp>)>,
 }
 
-/// Regions as they are at a moment, and how the page reads them then.
+/// The state of the regions at a moment, and the region that the page reads.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct RegionsSeen {
     pub(super) now: Timestamp,
     pub(super) regions: Vec<RegionStatus>,
-    /// The region that is read.
+    /// The region that the page reads.
     pub(super) at: Option<NodeId>,
-    /// Since when it is silent, if it is.
+    /// The time since which it is silent, if it is.
     pub(super) silent_since: Option<Timestamp>,
     /// The last event that was made until then, of those that the page has.
     pub(super) position: Position,
@@ -49,7 +49,7 @@ pub(super) struct RegionsSeen {
 }
 
 impl RegionsSeen {
-    /// How far what the page has can be relied on to be current.
+    /// Returns the health of the page's reader: if its data is current.
     pub(super) fn health(&self) -> Health {
         match (self.at, self.silent_since) {
             (Some(_), None) => Health::Live,
@@ -59,7 +59,7 @@ impl RegionsSeen {
 }
 
 impl Reader {
-    /// Looks whether the region that is read runs, and reads another one when it is silent for long.
+    /// Checks if the region runs, and chooses another one if it is silent for too long.
     pub(super) fn look(&mut self, regions: &Regions) {
         let (now, status) = (regions.now(), regions.status());
         let mut running = status.iter().filter(|one| one.state == MachineState::Up);
@@ -78,7 +78,7 @@ impl Reader {
         }
     }
 
-    /// How the regions are, and how they are read.
+    /// Returns the state of the regions, and the one that the page reads.
     pub(super) fn seen(&self, regions: &Regions) -> RegionsSeen {
         let conflicts = || self.rows.iter().flat_map(|(_, row)| &row.conflicts);
         RegionsSeen {
@@ -92,7 +92,7 @@ impl Reader {
         }
     }
 
-    /// Resolves the rows of the region that is read again, if it has learned something.
+    /// Resolves the rows of the region again if it has new changes.
     pub(super) fn resolve(&mut self, regions: &Regions) {
         let Some((at, site)) = self.at.zip(self.site(regions)) else { return };
         let of = Some((at, site.log().len(), site.log().last().map(|change| change.stamp)));
@@ -102,7 +102,7 @@ impl Reader {
         }
     }
 
-    /// Gives an engine what it lacks of the merged log, and takes back what stands elsewhere in it now.
+    /// Brings an engine up to date with the merged log, which may reorder its last events.
     pub(super) fn feed(&mut self, regions: &Regions, engine: &mut Engine) -> News {
         let Some(site) = self.site(regions) else { return News::Nothing };
         let is_same = |(one, other): &(&Arc<Change>, &Arc<Change>)| one.stamp == other.stamp;
@@ -125,13 +125,13 @@ impl Reader {
         }
     }
 
-    /// The last event that was made until a moment, by the regions' clocks.
+    /// Returns the last event that was made until a time, by the clocks of the regions.
     pub(super) fn position_at(&self, time: Timestamp) -> Position {
         let made = self.has.partition_point(|change| change.stamp.time.wall <= time);
         Position::new(made as u64)
     }
 
-    /// The last event of each conflict, after a position.
+    /// Returns the last event of each conflict after a position.
     pub(super) fn conflicts_after(&self, after: u64) -> Vec<u64> {
         let conflicts = self.rows.iter().flat_map(|(_, row)| &row.conflicts);
         let last = conflicts.filter_map(|one| one.versions.last().map(|last| last.change.stamp));
@@ -140,7 +140,7 @@ impl Reader {
         places.map(|(place, _)| place).filter(|place| after < *place).collect()
     }
 
-    /// Lets an engine take up to so many of the changes that the page has and it lacks.
+    /// Appends up to `most` changes that the page has and the engine lacks.
     pub(super) fn fold(&self, engine: &mut Engine, most: usize) {
         let folded = usize::try_from(engine.head().get()).unwrap_or(usize::MAX);
         for change in self.has.iter().skip(folded).take(most) {
@@ -148,23 +148,23 @@ impl Reader {
         }
     }
 
-    /// The region that is read.
+    /// Returns the region that the page reads.
     pub(super) const fn at(&self) -> Option<NodeId> {
         self.at
     }
 
-    /// The rows as that region knows them.
+    /// Returns the rows as that region knows them.
     pub(super) fn rows(&self) -> &[(String, Resolved)] {
         &self.rows
     }
 
-    /// The site of the region that is read, unless it has no power.
+    /// Returns the site of the region, unless it has no power.
     fn site<'a>(&self, regions: &'a Regions) -> Option<&'a Site> {
         self.at.and_then(|at| regions.site(at))
     }
 }
 
-/// Each region numbers its changes, and a number is given once: nothing is refused.
+/// This is never refused, because each region gives its changes unique numbers.
 fn append(engine: &mut Engine, change: &Change) {
     let appended = engine.append(Epoch::default(), &change.event);
     debug_assert!(appended.is_ok(), "{appended:?}");

@@ -1,4 +1,4 @@
-//! The cluster as the page shows it.
+//! Converts the state of the cluster for the page.
 
 use everview_cluster::balance;
 use everview_cluster::sim::{self, Failover, MachineState, NodeStatus, ServerStatus, Status};
@@ -11,17 +11,17 @@ use everview_protocol::session::{
 
 use super::Cluster;
 use super::beliefs::beliefs;
-use super::conflicts::told_regions;
+use super::conflicts::regions_state;
 use super::past::{Observed, Term};
 use super::world::World;
 
 impl Cluster {
-    /// The cluster at this moment.
+    /// Returns the state of the cluster now.
     pub(crate) fn state(&self) -> ClusterState {
         self.state_of(&self.observed(), self.chaos.state())
     }
 
-    /// The cluster at the moment at which its client had an event, or at a moment until it had the next.
+    /// Returns the state when the client had an event as its last, at `at_ms` if that is given.
     pub(crate) fn state_at(&self, position: u64, at_ms: Option<u64>) -> Option<PastCluster> {
         let start = self.world.start_time();
         let position = Position::new(position);
@@ -83,14 +83,14 @@ impl Cluster {
                 ..state
             },
             Observed::PerRegion(seen) => ClusterState {
-                regions: Some(told_regions(seen)),
+                regions: Some(regions_state(seen)),
                 followed: seen.at.map(|at| at.to_string()),
                 ..state
             },
         }
     }
 
-    /// The failovers that had begun at a moment, the latest first.
+    /// Returns the failovers that had begun at a moment, the latest first.
     fn failovers(&self, now: Timestamp) -> Vec<FailoverState> {
         let World::OneLog(simulation) = &self.world else { return Vec::new() };
         let failovers = simulation.failovers();
@@ -119,7 +119,7 @@ impl Cluster {
     }
 }
 
-/// A failover as far as it had come at a moment.
+/// Returns a failover as it was at a moment.
 fn until(failover: &Failover, now: Timestamp) -> Failover {
     let ends = failover.ends.map(|end| end.filter(|end| *end <= now));
     let is_elected = ends[sim::Phase::Elect as usize].is_some();
@@ -134,6 +134,7 @@ fn until(failover: &Failover, now: Timestamp) -> Failover {
 fn seen(status: &Status, node: &NodeStatus) -> NodeState {
     NodeState {
         name: node.id.to_string(),
+        region: node.place.region.get(),
         zone: node.place.zone.get().to_string(),
         role: role(status, node),
         epoch: node.epoch.get(),
@@ -175,8 +176,8 @@ fn balancer(status: &Status) -> BalancerState {
     }
 }
 
-/// What a node does. One that nobody else follows any more does not count as a leader, whatever it
-/// believes.
+/// Returns the role of a node. A leader that was replaced does not count as one, even if it still
+/// believes to lead.
 fn role(status: &Status, node: &NodeStatus) -> NodeRole {
     match (node.state, node.role) {
         (MachineState::Down, _) => NodeRole::Down,
@@ -194,7 +195,7 @@ fn is_suspected(status: &Status, id: NodeId) -> bool {
     running.flat_map(|node| &node.peers).any(|peer| peer.id == id && peer.is_suspected)
 }
 
-fn stale_since(health: Health) -> Option<Timestamp> {
+pub(super) fn stale_since(health: Health) -> Option<Timestamp> {
     match health {
         Health::Live => None,
         Health::Stale { since } | Health::Reconnecting { since } | Health::Restoring { since } => {

@@ -1,4 +1,4 @@
-//! How available the cluster is, as the page's own client sees it.
+//! The availability of the cluster for the page's own client.
 
 use std::time::Duration;
 
@@ -7,10 +7,10 @@ use everview_cluster::availability::{Alert, Meter, Objective, Seen, Severity, Ta
 use everview_core::Timestamp;
 use everview_protocol::session::{AlertState, SlaState};
 
-/// Looks at the client's follower again and again.
+/// Measures the availability by observing the client's follower.
 ///
-/// Clients are served while they follow a leader that is heard. What was before they first did is
-/// no outage: nothing was promised yet.
+/// The client is served while it follows a leader that it hears. Time before it was first served
+/// does not count as an outage.
 #[derive(Debug)]
 pub(super) struct Observer {
     watch: Watch,
@@ -18,14 +18,14 @@ pub(super) struct Observer {
 }
 
 impl Observer {
-    /// One that remembers minutes for as long as the longest alert looks back.
+    /// Creates an observer that remembers minutes for as long as the longest alert looks back.
     pub(super) fn new() -> Self {
         let longest = Alert::WORKBOOK.into_iter().map(|alert| alert.long).max();
         let meter = Meter::new(Duration::from_mins(1), longest.unwrap_or_default());
         Self { watch: Watch::new(meter), has_begun: false }
     }
 
-    /// Notes how the follower is at a moment.
+    /// Records the state of the follower at a moment.
     pub(super) fn look(&mut self, now: Timestamp, health: Health) {
         self.has_begun |= health == Health::Live;
         let seen = match health {
@@ -37,7 +37,7 @@ impl Observer {
         self.watch.see(now, seen);
     }
 
-    /// What was promised, measured and left at a moment.
+    /// Returns the objective, the measured availability and the rest of the budget at a moment.
     pub(super) fn state(&self, now: Timestamp) -> SlaState {
         let objective = Objective::default();
         let measured = Tally::from(&self.watch);

@@ -1,4 +1,4 @@
-//! What is simulated: nodes that keep one log, or regions with a log each.
+//! The simulated world: nodes that share one log, or regions with a log each.
 
 use everview_cluster::sim::regions::{Regions, deed};
 use everview_cluster::sim::{Action, MachineState, Script, Simulation, Step, Violation};
@@ -6,16 +6,15 @@ use everview_core::Timestamp;
 
 use super::reader::Reader;
 
-/// What is simulated.
 pub(super) enum World {
-    /// Nodes that keep one log, and their clients.
+    /// Nodes that share one log, and their clients.
     OneLog(Box<Simulation>),
-    /// Regions with a log each, and the page's reading of them.
+    /// Regions with a log each, and the page's reader for them.
     PerRegion(Box<Regions>, Reader),
 }
 
 impl World {
-    /// What a script tells of, about to start.
+    /// Returns the world of a script, at its start.
     pub(super) fn of(script: &Script) -> Self {
         if script.is_regional() {
             Self::PerRegion(Box::new(script.regions(None)), Reader::default())
@@ -38,18 +37,20 @@ impl World {
         }
     }
 
-    /// How long after its start it is.
+    /// Returns the time since the start.
     pub(super) const fn passed_ms(&self) -> i64 {
         self.now().millis_since(self.start_time())
     }
 
-    pub(super) fn advance(&mut self, to: Timestamp) -> Result<(), Violation> {
+    /// Runs a part of a script, until the time at which the part ends.
+    pub(super) fn play(&mut self, part: &Script) -> Result<(), Violation> {
         match self {
-            Self::OneLog(simulation) => simulation.advance(to),
-            Self::PerRegion(regions, _) => regions.advance(to),
+            Self::OneLog(simulation) => part.play(simulation),
+            Self::PerRegion(regions, _) => part.play_regions(regions),
         }
     }
 
+    /// Runs a step now.
     pub(super) fn happen(&mut self, step: &Step) -> Result<(), Violation> {
         match self {
             Self::OneLog(simulation) => step.happen(simulation),
@@ -57,7 +58,7 @@ impl World {
         }
     }
 
-    /// Why a step that somebody wants would do nothing here, if it is clear that it would.
+    /// Returns why a step of the user is impossible here, if it is.
     pub(super) fn refusal(&self, step: &Step) -> Option<String> {
         match (self, &step.action) {
             (Self::OneLog(_), Action::Edit { .. } | Action::Restore { .. }) => {

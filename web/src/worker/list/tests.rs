@@ -132,3 +132,14 @@ fn a_filter_of_positions_looks_at_those_alone() {
     }
     assert_eq!(positions(&list(&log, filter("pos:1999..9999")), &log), [1_999, 2_000]);
 }
+
+#[test]
+fn a_row_has_the_first_fields_in_words() {
+    assert_eq!(
+        brief(r#"{"name": "Zoë", "total": 12.5, "tags": ["a"]}"#),
+        "name Zoë · total 12.5 · tags [\"a\"]"
+    );
+    assert_eq!(brief("[1, 2]"), "[1, 2]");
+    let long = format!(r#"{{"text": "{}", "next": 1}}"#, "é".repeat(1_000));
+    assert_eq!(brief(&long), format!("text {}", "é".repeat(BRIEF)));
+}

@@ -3,7 +3,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-/// A log of events that lie so many milliseconds apart.
+/// Returns a log whose events are these milliseconds apart.
 fn log(gaps: impl IntoIterator<Item = i64>) -> Log {
     let mut log = Log::new();
     let mut now = 0;

@@ -1,33 +1,32 @@
-//! What to ask about a file that is not CloudEvents.
+//! The question about a file that is not CloudEvents.
 
 use std::borrow::Cow;
 
 use everview_core::json::Json;
-use everview_core::{Format, Mapping};
+use everview_core::{Engine, Format, Mapping, RefuseReason, TimeProblem};
 use everview_protocol::session::{FieldMapping, InputFormat, MappingQuestion, SampleRecord};
 
-/// The most fields that are offered.
+/// The most fields from which the user can choose.
 const FIELDS: usize = 100;
 
-/// The records that are shown.
+/// The number of records that are shown.
 const SHOWN: usize = 5;
 
 /// The longest text of a field that is shown.
 const LONGEST: usize = 60;
 
-/// Whether a record has what makes an event of CloudEvents.
+/// Returns true if a record is an event of CloudEvents.
 pub(super) fn is_cloud_events(record: &str) -> bool {
-    Json::parse(record)
-        .is_ok_and(|json| ["id", "source", "type"].iter().all(|field| json.get(field).is_some()))
+    Mapping::guess(record) == Some(Mapping::cloud_events())
 }
 
-/// The first records and a guess, for somebody to correct.
+/// Returns the question, with the first records and a guess.
 pub(super) fn question(name: &str, format: Format, records: &[String]) -> MappingQuestion {
     let fields = fields(records);
     let sample = |record: &String| SampleRecord {
         values: fields.iter().map(|(path, _)| value(record, path)).collect(),
     };
-    let guess = records.iter().find_map(|record| Mapping::guess(record)).unwrap_or_default();
+    let guess = Mapping::suggest(records).unwrap_or_default();
     MappingQuestion {
         name: name.into(),
         format: match format {
@@ -36,24 +35,35 @@ pub(super) fn question(name: &str, format: Format, records: &[String]) -> Mappin
             Format::Csv => InputFormat::Csv,
         },
         samples: records.iter().take(SHOWN).map(sample).collect(),
+        unclear_time: None,
         fields: fields.into_iter().map(|(_, field)| field).collect(),
         guess: fields_from_mapping(guess),
     }
 }
 
-/// The mapping that somebody confirmed.
+/// Returns the mapping that the user confirmed.
 pub(super) fn mapping_from_fields(fields: &FieldMapping) -> Mapping {
-    let FieldMapping { id, source, event_type, subject, time, sequence, data } = fields.clone();
+    let FieldMapping { id, source, event_type, subject, time, sequence, data, .. } = fields.clone();
     Mapping { id, source, event_type, subject, time, sequence, data }
 }
 
-fn fields_from_mapping(mapping: Mapping) -> FieldMapping {
+pub(super) fn fields_from_mapping(mapping: Mapping) -> FieldMapping {
     let Mapping { id, source, event_type, subject, time, sequence, data } = mapping;
-    FieldMapping { id, source, event_type, subject, time, sequence, data }
+    FieldMapping { id, source, event_type, subject, time, sequence, data, time_format: None }
 }
 
-/// The paths of the fields that the records have, down to the second level, and how a mapping
-/// writes them.
+/// Returns the first time that can be read in more than one way.
+pub(super) fn unclear_time(read: &Engine) -> Option<String> {
+    read.intake().refusals.iter().find_map(|refused| match &refused.reason {
+        RefuseReason::UnclearTime { found, problem: TimeProblem::EitherOrder, .. } => {
+            Some(found.clone())
+        }
+        _ => None,
+    })
+}
+
+/// Returns the paths of the records' fields down to the second level, each with its text in a
+/// mapping.
 fn fields(records: &[String]) -> Vec<(Vec<String>, String)> {
     let mut paths: Vec<Vec<String>> = Vec::new();
     let mut add = |path: Vec<String>| {
@@ -76,7 +86,7 @@ fn fields(records: &[String]) -> Vec<(Vec<String>, String)> {
     paths.into_iter().map(written).collect()
 }
 
-/// A name as a mapping writes it.
+/// Returns a name as it is written in a mapping.
 fn quoted(name: &str) -> String {
     if name.contains(['.', '"']) {
         format!("\"{}\"", name.replace('"', "\"\""))

@@ -1,4 +1,4 @@
-//! What is shown while the rest of it is still read.
+//! Showing a file while the rest of it is still read.
 
 use everview_protocol::session::OpeningState;
 
@@ -6,44 +6,52 @@ use super::Session;
 use crate::worker::opening::{Opened, Opening, OpeningError, Step};
 
 impl Session {
-    /// Opens what has come of a file.
+    /// Shows the part of a file that was read.
     pub(in crate::worker) fn open_early(&mut self, opened: Opened) {
         self.open(opened);
         self.is_arriving = true;
     }
 
-    /// Reads on into what is shown, or aside where nothing is shown yet.
+    /// Reads on, into the engine that is shown or, before that, into one of its own.
     ///
     /// # Errors
     ///
-    /// Why it cannot be opened, or not read to its end.
+    /// Returns an error if the file cannot be opened, or not be read to its end.
     pub(in crate::worker) fn read_on(
         &mut self,
         opening: &mut Opening,
     ) -> Result<Step, OpeningError> {
-        if !opening.is_shown() {
-            return opening.step(None);
-        }
-        let engine = self.futures.root_mut();
-        let step = opening.step(Some(engine));
-        if self.budget.keep_now_and_then(engine) {
+        let is_shown = opening.is_shown();
+        let step = opening.step(is_shown.then(|| self.futures.root_mut()))?;
+        let engine = if is_shown { Some(self.futures.root_mut()) } else { opening.engine() };
+        let Some(engine) = engine else { return Ok(step) };
+        let kept = self.budget.keep_now_and_then(engine);
+        let events = engine.head().get();
+        let had_to = kept.map_err(|bytes| OpeningError::Full { events, bytes })?;
+        if is_shown && had_to {
             self.previous = None;
         }
-        step
+        Ok(step)
     }
 
-    /// How far a file has come at a time in milliseconds.
+    /// Sets the most memory that an engine can take.
+    #[cfg(test)]
+    pub(in crate::worker) fn have(&mut self, bytes: u64) {
+        self.budget.have(bytes);
+    }
+
+    /// Returns the progress of reading a file. `now` is in milliseconds.
     pub(in crate::worker) fn progress(&self, opening: &Opening, now: f64) -> OpeningState {
         opening.state(now, opening.is_shown().then(|| self.futures.root()))
     }
 
-    /// Takes in the last record of what is shown.
+    /// Reads the last record of the file that is shown.
     pub(in crate::worker) fn finish_arriving(&mut self, opening: &mut Opening) {
         opening.finish_into(self.futures.root_mut());
         self.end_arriving();
     }
 
-    /// Notes that nothing more is read. The browser may keep what has come.
+    /// Records that nothing more is read, so that the browser may keep the session.
     pub(in crate::worker) const fn end_arriving(&mut self) {
         self.is_arriving = false;
     }

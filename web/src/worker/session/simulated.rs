@@ -1,38 +1,60 @@
-//! What is simulated: the cluster of a scenario, regions, studies.
+//! The simulations: the cluster that is the source, regions beside another source, and studies.
 
 use everview_cluster::sim::Script;
 use everview_core::{Engine, Limits};
 use everview_protocol::definitions;
-use everview_protocol::session::{Onsets, RegionsRequest, Reply, Source, Told, Update};
+use everview_protocol::session::{
+    Onsets, RegionsRequest, Reply, Source, StepState, StudyQuery, Told, Update,
+};
 
-use super::super::cluster::{Cluster, News};
-use super::super::opening::Opened;
-use super::super::proposal::{REGIONS, proposal};
 use super::Session;
+use crate::worker::cluster::Cluster;
+use crate::worker::opening::Opened;
+use crate::worker::proposal::{REGIONS, proposal};
+use crate::worker::shell;
+use crate::worker::study::StudyRun;
 
-/// The longest scenario that is taken, in bytes.
+/// The longest scenario, in bytes.
 const SCENARIO: usize = 100_000;
 
-/// What the page of conflicts shows.
+/// The state of the page about conflicts.
 #[derive(Default)]
 pub(super) struct RegionsPage {
-    /// Regions with a log each beside what is open.
+    /// Regions with a log each, which are simulated beside the open log.
     pub(super) beside: Option<Cluster>,
-    /// Whether somebody looks at it.
+    /// True while the page is shown.
     pub(super) is_watched: bool,
 }
 
 impl Session {
-    /// Where regions wrote without knowing of each other, after a position of the log itself.
+    /// Returns the positions of conflicts between regions, after a position of the log itself.
     pub(super) fn conflicts_after(&self, after: u64) -> Onsets {
         let cluster = self.cluster.as_ref().filter(|_| self.futures.current().is_none());
         let positions = cluster.map(|cluster| cluster.conflicts_after(after)).unwrap_or_default();
         Onsets { positions, reached: self.futures.engine().head().get() }
     }
 
-    /// Opens the simulated cluster of a seed.
-    pub(in crate::worker) fn simulate(&mut self, seed: u64) {
-        self.follow_cluster(Source::Simulation { seed }, Cluster::shop(seed));
+    /// Opens the simulated cluster of a seed, unless it is open.
+    pub(in crate::worker) fn simulate(&mut self, seed: u64) -> Reply {
+        self.leave(|shell| shell::give_up(shell));
+        let source = Source::Simulation { seed };
+        if !self.is_open() || self.source != source {
+            self.follow_cluster(source, Cluster::shop(seed));
+        }
+        Reply::Done
+    }
+
+    /// Opens the simulated cluster of a seed, and does to it again what was done.
+    pub(super) fn replay(&mut self, seed: u64, steps: &[StepState], at: Option<u64>) -> Reply {
+        self.leave(|shell| shell::give_up(shell));
+        self.follow_cluster(Source::Simulation { seed }, Cluster::replayed(seed, steps, at));
+        Reply::Done
+    }
+
+    /// Opens the simulated cluster of a scenario.
+    pub(super) fn open_scenario(&mut self, text: String) -> Reply {
+        self.leave(|shell| shell::give_up(shell));
+        self.play_scenario(text)
     }
 
     /// Makes a cluster the source.
@@ -42,7 +64,7 @@ impl Session {
         let definitions =
             if cluster.is_regional() { REGIONS.to_owned() } else { proposal(cluster.is_shop()) };
         if let Ok(parsed) = definitions::parse(&definitions) {
-            // The proposal is this program's own text, and a test holds it to be valid.
+            // The proposal is part of this program, and tests check that it is valid.
             let defined = engine.define(&parsed);
             debug_assert_eq!(defined, Ok(()));
             cluster.define(&parsed);
@@ -52,30 +74,17 @@ impl Session {
         self.cluster = Some(cluster);
     }
 
-    /// Lets milliseconds pass for the cluster that is the source.
+    /// Simulates some milliseconds of the cluster that is the source.
     pub(super) fn advance_cluster(&mut self, milliseconds: i64) {
         let Some(cluster) = &mut self.cluster else { return };
         cluster.advance(milliseconds);
         let engine = self.futures.root_mut();
-        let (base, position) = (engine.log().base(), engine.position());
+        let before = (engine.log().base(), engine.position());
         let news = cluster.feed(engine);
-        if news != News::Nothing {
-            // At the head an engine follows by itself, which is not what somebody wants who went
-            // there to look.
-            engine.seek(if self.is_following { engine.head() } else { position });
-        }
-        if self.budget.keep_now_and_then(engine) {
-            self.previous = None;
-        }
-        cluster.compare(engine);
-        if let News::Rewind(to) = news {
-            self.rewinds += 1;
-            // Another future has its own events.
-            if self.futures.current().is_none() {
-                self.list.rewind(self.futures.root().log(), base, to);
-            }
-            self.diff.clear();
-        }
+        // A simulation does not run long enough to fill the memory.
+        let _ = self.follow_log(before, news);
+        let Some(cluster) = &mut self.cluster else { return };
+        cluster.compare(self.futures.root());
         let decided = cluster.decided();
         self.outbox.push(Told::Update(Update::Cluster(Box::new(cluster.state()))));
         self.outbox.extend(
@@ -85,7 +94,7 @@ impl Session {
         );
     }
 
-    pub(super) fn play_scenario(&mut self, text: String) -> Reply {
+    fn play_scenario(&mut self, text: String) -> Reply {
         if SCENARIO < text.len() {
             return Reply::Invalid(format!("expected at most {SCENARIO} bytes"));
         }
@@ -120,12 +129,19 @@ impl Session {
         done.map_or_else(Reply::Invalid, |()| Reply::Done)
     }
 
-    /// Whether regions with a log each are the source.
+    /// Returns the simulated cluster as it was when its client had an event as the last one.
+    pub(super) fn cluster_at(&self, position: u64, at_ms: Option<u64>) -> Reply {
+        let cluster = self.cluster.as_ref();
+        let past = cluster.and_then(|cluster| cluster.state_at(position, at_ms));
+        Reply::Cluster(past.map(Box::new))
+    }
+
+    /// Returns true if regions with a log each are the source.
     pub(super) fn is_regional(&self) -> bool {
         self.cluster.as_ref().is_some_and(Cluster::is_regional)
     }
 
-    /// The regions with a log each that are the source, or those beside it.
+    /// Returns the regions that are the source, or else those beside it.
     pub(super) fn regions_shown(&mut self) -> &mut Cluster {
         let source = self.cluster.as_mut().filter(|cluster| cluster.is_regional());
         source.unwrap_or_else(|| self.regions.beside.get_or_insert_with(Cluster::beside))
@@ -148,7 +164,22 @@ impl Session {
         Reply::Done
     }
 
-    /// Goes on with the study; whether there is more of it to do.
+    pub(super) fn begin_study(&mut self, query: StudyQuery) -> Reply {
+        match StudyRun::new(query) {
+            Ok(study) => self.study = Some(study),
+            Err(problem) => return Reply::Impossible(problem),
+        }
+        Reply::Done
+    }
+
+    pub(super) fn cancel_study(&mut self) -> Reply {
+        if let Some(study) = &mut self.study {
+            study.cancel();
+        }
+        Reply::Done
+    }
+
+    /// Continues the study. Returns true if there is more to do.
     pub(super) fn study_on(&mut self, is_due: &mut dyn FnMut() -> bool) -> bool {
         let Some(study) = &mut self.study else { return false };
         while study.is_running() && !is_due() {

@@ -1,7 +1,7 @@
-//! A file of the browser's own for what the engine spills.
+//! A file in the browser's private storage to which the engine spills.
 //!
-//! Each worker has one, which no other can open or delete meanwhile. It is of no use to anybody later:
-//! those that workers left behind are deleted by the next.
+//! Each worker has its own, which no other can open or delete meanwhile. It is useless after the
+//! worker has ended, so the next worker deletes it.
 
 use everview_core::{ColdFile, ColdStorage};
 use js_sys::Math;
@@ -12,7 +12,7 @@ use web_sys::{FileSystemReadWriteOptions, FileSystemSyncAccessHandle};
 use super::shelf::{ShelfError, folder, names, open_to_write, root, whole};
 use super::stream::message;
 
-/// The folder of all such files.
+/// The folder of these files.
 const FOLDER: &str = "spilled";
 
 struct Scratch {
@@ -23,7 +23,7 @@ struct Scratch {
 pub(super) async fn open() -> Result<ColdStorage, ShelfError> {
     let folder = folder(&root().await?, FOLDER, true).await?;
     for name in names(&folder).await? {
-        // One that another worker has open stays.
+        // A file that another worker has open stays.
         drop(JsFuture::from(folder.remove_entry(&name)).await);
     }
     let name = whole(Math::random() * 1e15).to_string();

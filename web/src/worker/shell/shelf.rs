@@ -1,7 +1,7 @@
-//! The browser's own files, where sessions are kept.
+//! The browser's private files, in which sessions are kept.
 //!
-//! Each session has a folder, whose name is the digest of the session's: any name is allowed. What
-//! is said of the events is written last, so a folder without it was never finished.
+//! The folder of a session is named after the digest of the session's name, so any name is allowed.
+//! The description of the events is written last, so a folder without it was never finished.
 
 use everview_core::{CapsuleError, Digest};
 use everview_protocol::session::{KeptSession, KeptSessions};
@@ -15,44 +15,38 @@ use web_sys::{
 };
 
 use super::stream::message;
-use crate::worker::kept::Parcel;
+use crate::worker::kept::{MOST_KEPT, Parcel, TooLarge};
 
 /// The folder of all sessions.
 const FOLDER: &str = "sessions";
 
-/// What is said of a session's events.
+/// The file that describes a session's events.
 const ABOUT: &str = "about";
 
-/// A session's events.
+/// The file with a session's events.
 const EVENTS: &str = "events";
 
-/// How many sessions are kept.
+/// The most sessions that are kept.
 const MOST: u32 = 10;
 
-/// How many bytes they take together.
-const MOST_BYTES: u64 = 1 << 30;
-
-/// Where sessions are kept.
+/// The folder in which sessions are kept.
 struct Shelf {
     folder: FileSystemDirectoryHandle,
 }
 
-/// Why nothing is kept or found.
+/// The reason why a session cannot be kept or found.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ShelfError {
-    /// The browser has no files of its own.
+    /// The browser has no private files.
     #[error("this browser keeps no files here; it does on pages of https and of this computer")]
     Missing,
     /// There is no session of that name.
     #[error("this browser keeps no session of that name: open the file again")]
     Unknown,
     /// The session is too large.
-    #[error("it takes {} MB, and {} MB is the most that is kept", bytes >> 20, MOST_BYTES >> 20)]
-    TooLarge {
-        /// What it takes.
-        bytes: u64,
-    },
-    /// What is kept cannot be read.
+    #[error(transparent)]
+    TooLarge(#[from] TooLarge),
+    /// The kept data is damaged.
     #[error(transparent)]
     Damaged(#[from] CapsuleError),
     /// The browser refuses.
@@ -70,18 +64,18 @@ impl From<JsValue> for ShelfError {
     }
 }
 
-/// What is kept.
+/// Returns the kept sessions.
 pub(super) async fn list() -> Result<KeptSessions, ShelfError> {
     Shelf::open().await?.list().await
 }
 
-/// Keeps a session, in the place of the one of that name. Where there are too many, those go that
-/// were not used for longest.
+/// Keeps a session, which replaces one of the same name. If there are too many, the least recently
+/// used are deleted.
 pub(super) async fn keep(parcel: &Parcel) -> Result<(), ShelfError> {
     Shelf::open().await?.keep(parcel).await
 }
 
-/// What is kept of a session: what is said of its events, and they.
+/// Returns the description of a session's events, and the events.
 pub(super) async fn read(name: &str) -> Result<(Vec<u8>, Vec<u8>), ShelfError> {
     Shelf::open().await?.read(name).await
 }
@@ -99,13 +93,13 @@ impl Shelf {
     async fn list(&self) -> Result<KeptSessions, ShelfError> {
         let mut sessions = Vec::new();
         for name in names(&self.folder).await? {
-            // One that is being written or deleted in another window is not there.
+            // A session that another window is writing or deleting is left out.
             if let Ok(session) = self.session(&name).await {
                 sessions.push(session);
             }
         }
         sessions.sort_by_key(|session| std::cmp::Reverse(session.used_ms));
-        Ok(KeptSessions { sessions, most: MOST, most_bytes: MOST_BYTES })
+        Ok(KeptSessions { sessions, most: MOST, most_bytes: MOST_KEPT })
     }
 
     async fn session(&self, folder_name: &str) -> Result<KeptSession, ShelfError> {
@@ -127,7 +121,7 @@ impl Shelf {
             return write(&folder, ABOUT, &parcel.about).await;
         };
         self.make_room(&parcel.name, (events.len() + parcel.about.len()) as u64).await?;
-        // What is there of that name is no longer whole from here on.
+        // From here on, the previous session of that name is incomplete.
         self.remove(&name).await?;
         let folder = folder(&self.folder, &name, true).await?;
         write(&folder, EVENTS, events).await?;
@@ -135,15 +129,13 @@ impl Shelf {
     }
 
     async fn make_room(&self, name: &str, bytes: u64) -> Result<(), ShelfError> {
-        if MOST_BYTES < bytes {
-            return Err(ShelfError::TooLarge { bytes });
-        }
+        TooLarge::check(bytes)?;
         self.clear_away().await?;
         let mut others = self.list().await?.sessions;
         others.retain(|other| other.name != name);
         let is_crowded = |others: &[KeptSession]| {
             MOST as usize <= others.len()
-                || MOST_BYTES < bytes + others.iter().map(|other| other.bytes).sum::<u64>()
+                || MOST_KEPT < bytes + others.iter().map(|other| other.bytes).sum::<u64>()
         };
         while is_crowded(&others)
             && let Some(oldest) = others.pop()
@@ -153,7 +145,7 @@ impl Shelf {
         Ok(())
     }
 
-    /// Deletes what was never finished or is damaged: nobody could open it, nor see it to delete it.
+    /// Deletes damaged and unfinished sessions, which the user could neither open nor see.
     async fn clear_away(&self) -> Result<(), ShelfError> {
         for name in names(&self.folder).await? {
             use CapsuleError::{Damaged, Foreign};
@@ -183,11 +175,11 @@ impl Shelf {
     }
 }
 
-/// The folder of all that the browser keeps for this page.
+/// Returns the root of the browser's private files for this page.
 pub(super) async fn root() -> Result<FileSystemDirectoryHandle, ShelfError> {
     let scope: DedicatedWorkerGlobalScope = js_sys::global().unchecked_into();
     let storage = scope.navigator().storage();
-    // Neither is there on a page that anybody could have changed on its way.
+    // This is missing on pages that do not come over a secure connection.
     if !has(&storage, "getDirectory") {
         return Err(ShelfError::Missing);
     }
@@ -237,12 +229,12 @@ async fn write(
 ) -> Result<(), ShelfError> {
     let handle = open_to_write(folder, name).await?;
     let written = write_all(&handle, bytes);
-    // Until then nobody else can open it.
+    // Nobody else can open the file until it is closed.
     handle.close();
     written
 }
 
-/// Opens a file, which is made if it is not there.
+/// Opens a file, which is created if it does not exist.
 pub(super) async fn open_to_write(
     folder: &FileSystemDirectoryHandle,
     name: &str,

@@ -1,10 +1,11 @@
-//! Bytes of a file or of an address, as they come.
+//! The bytes of a file or an address, in chunks.
 
 use js_sys::{Promise, Reflect, Uint8Array};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
 use web_sys::{
-    Blob, DedicatedWorkerGlobalScope, ReadableStream, ReadableStreamDefaultReader, Response,
+    Blob, DedicatedWorkerGlobalScope, ReadableStream, ReadableStreamDefaultReader, RequestInit,
+    Response,
 };
 
 /// A stream of bytes that is read to its end or cancelled.
@@ -13,18 +14,18 @@ pub(super) struct ByteStream {
     reader: ReadableStreamDefaultReader,
 }
 
-/// The bytes do not come.
+/// The bytes cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum StreamError {
-    /// The server does not have it.
+    /// The server answers with an error.
     #[error("the server answers {status} {text}")]
     Status {
-        /// The number of the answer.
+        /// The status code.
         status: u16,
-        /// What it means.
+        /// The text of the status.
         text: String,
     },
-    /// The browser cannot get it.
+    /// The browser reports an error.
     #[error("the browser cannot get it: {0}")]
     Browser(String),
 }
@@ -35,23 +36,32 @@ impl From<JsValue> for StreamError {
     }
 }
 
-/// What the browser says went wrong.
+/// Returns the message of an error from the browser.
 pub(super) fn message(error: &JsValue) -> String {
     let message = Reflect::get(error, &"message".into()).ok().and_then(|text| text.as_string());
     message.unwrap_or_else(|| format!("{error:?}"))
 }
 
 impl ByteStream {
-    /// The bytes of a file.
+    /// Returns the bytes of a file.
     pub(super) fn of_blob(blob: &Blob) -> Result<Self, StreamError> {
         Self::of(&blob.stream())
     }
 
-    /// The bytes that an address answers.
+    /// Returns the bytes at an address.
     pub(super) async fn of_url(url: &str) -> Result<Self, StreamError> {
-        let scope: DedicatedWorkerGlobalScope = js_sys::global().unchecked_into();
-        let answer = JsFuture::from(scope.fetch_with_str(url)).await?;
-        let response: Response = answer.unchecked_into();
+        Self::of_request(url, &RequestInit::new()).await
+    }
+
+    /// Returns the text of an answer, whatever its status.
+    pub(super) async fn answer(url: &str, request: &RequestInit) -> Result<String, StreamError> {
+        let text = JsFuture::from(fetch(url, request).await?.text()?).await?;
+        Ok(text.as_string().unwrap_or_default())
+    }
+
+    /// Returns the bytes of an answer.
+    pub(super) async fn of_request(url: &str, request: &RequestInit) -> Result<Self, StreamError> {
+        let response = fetch(url, request).await?;
         if !response.ok() {
             let (status, text) = (response.status(), response.status_text());
             return Err(StreamError::Status { status, text });
@@ -67,7 +77,7 @@ impl ByteStream {
         Ok(Self { reader })
     }
 
-    /// The next bytes; nothing at the end.
+    /// Returns the next chunk, or nothing at the end.
     pub(super) async fn next(&mut self) -> Result<Option<Vec<u8>>, StreamError> {
         let read = JsFuture::from(self.reader.read()).await?;
         if Reflect::get(&read, &"done".into())?.is_truthy() {
@@ -76,9 +86,15 @@ impl ByteStream {
         Ok(Some(Uint8Array::new(&Reflect::get(&read, &"value".into())?).to_vec()))
     }
 
-    /// Wants no more of it.
+    /// Stops reading.
     pub(super) fn cancel(&self) {
-        // Nobody waits for the stream to have noticed.
+        // There is nothing to do once it has stopped.
         let _: Promise = self.reader.cancel();
     }
+}
+
+async fn fetch(url: &str, request: &RequestInit) -> Result<Response, JsValue> {
+    let scope: DedicatedWorkerGlobalScope = js_sys::global().unchecked_into();
+    let answer = JsFuture::from(scope.fetch_with_str_and_init(url, request)).await?;
+    Ok(answer.unchecked_into())
 }

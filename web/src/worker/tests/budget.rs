@@ -1,4 +1,4 @@
-//! What does not fit into memory lies elsewhere.
+//! An engine that spills what does not fit into memory.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -6,7 +6,8 @@ use std::rc::Rc;
 use everview_core::{ColdFile, ColdStorage};
 use everview_protocol::session::{Keeping, MemoryState, Reply, Request, Told, Update};
 
-use super::{file, orders, reply};
+use super::{file, orders, reply, simulated};
+use crate::worker::opening::{Opening, OpeningError, Step};
 use crate::worker::session::Session;
 
 #[derive(Default)]
@@ -78,4 +79,42 @@ fn what_cannot_be_read_back_is_told_once_and_the_engine_stands_still() {
     assert_eq!((after.position, after.digest), (before.position, before.digest));
     assert!(session.parcel().is_none(), "what is not whole is not kept");
     assert!(matches!(session.state().keeping, Keeping::Failed { .. }));
+}
+
+/// Reads a file as far as a session accepts it, and discards the result.
+fn read(session: &mut Session, bytes: &str) -> Result<(), OpeningError> {
+    let mut opening = Opening::new("orders.ndjson".into(), None, None, 0.0);
+    opening.feed(bytes.as_bytes());
+    opening.end();
+    while !matches!(session.read_on(&mut opening)?, Step::Done) {}
+    session.open(opening.finish()?);
+    Ok(())
+}
+
+#[test]
+fn a_file_is_read_within_the_budget_and_as_far_as_there_is_memory() {
+    let text = orders(60_000);
+    let mut session = simulated(1);
+    session.spill_to(ColdStorage::new(File::default()));
+    budget(&mut session, 1_000_000);
+
+    session.have(3_000_000);
+    let error = read(&mut session, &text).unwrap_err().to_string();
+    assert!(error.starts_with("its first ") && error.contains("events take "), "{error}");
+    assert_eq!(session.state().digest, simulated(1).state().digest, "what was open stays");
+
+    session.have(u64::MAX);
+    read(&mut session, &text).unwrap();
+    let state = budget(&mut session, u64::MAX);
+    assert!(state.spilled > Some(1_000_000) && state.is_thinned, "{state:?}");
+    assert_eq!(session.state().digest, file(&text).state().digest);
+}
+
+#[test]
+fn a_file_that_is_known_to_be_too_long_is_refused_before_it_is_read() {
+    let mut opening = Opening::new("long.ndjson".into(), None, Some(20 << 30), 0.0);
+    let error = opening.step(None).err().map(|error| error.to_string()).unwrap_or_default();
+    assert!(error.starts_with("it has 20480 MB, and 16384 MB are the most"), "{error}");
+    let mut opening = Opening::new("packed.gz".into(), None, Some(15 << 30), 0.0);
+    assert!(matches!(opening.step(None), Ok(Step::Hungry)));
 }

@@ -1,4 +1,4 @@
-//! What is open, handed on and opened elsewhere.
+//! Sharing an open log as a capsule, and opening it elsewhere.
 
 use everview_core::{Capsule, Edit, NewEvent, Position};
 use everview_protocol::session::{
@@ -48,7 +48,7 @@ fn a_capsule_is_opened_as_it_was_made() {
     again.open(opened);
     assert_eq!(again.state().forks, forks);
     assert_eq!(page(&mut again, "orders", None, ""), page(&mut session, "orders", None, ""));
-    // One of what came from a capsule is one of the same stream.
+    // A capsule that is made from an opened one has the same stream.
     assert_eq!(made(&mut again, place).name, shared.name);
 }
 

@@ -1,4 +1,4 @@
-//! Other futures: made of events, looked at, compared, kept and given up.
+//! Forks: making, showing, comparing, keeping and deleting them.
 
 use everview_protocol::session::{
     DiffPage, DiffQuery, Keeping, Reply, Request, SessionState, WhatIf,
@@ -31,7 +31,7 @@ fn another_future_is_looked_at_and_the_log_stays_as_it_is() {
     assert_ne!(aside.generation, before.generation);
     let diff = compared(&mut session, 19);
     assert_eq!((diff.from, diff.to, diff.added, diff.changed, diff.removed), (20, 19, 0, 1, 0));
-    // Up to where they part, both are the same, and one moment later they are not.
+    // Both are the same up to the position at which they part.
     let common = compared(&mut session, 3);
     assert_eq!((common.from, common.added + common.changed + common.removed), (3, 0));
     assert_eq!(compared(&mut session, 6).from, 7);
@@ -56,7 +56,7 @@ fn futures_are_made_of_futures_and_given_up_with_them() {
     assert_eq!(second.forks[1].parent, Some(1));
     let diff = compared(&mut session, 21);
     assert_eq!((diff.from, diff.added, diff.changed), (20, 1, 0));
-    // Made up once more, it has another name.
+    // The same event, when added again, has another id.
     fork(&mut session, added);
     assert_eq!(page(&mut session, "orders", None, "").total, 11);
 
@@ -81,7 +81,7 @@ fn a_command_is_decided_where_it_is_sent() {
     assert_eq!(aside.forks[0].name, "PlaceOrder o99 after #5");
     let diff = compared(&mut session, 21);
     assert_eq!((diff.added, diff.changed, diff.removed), (1, 0, 0));
-    // Placed in this future, it is there to be cancelled, and not to be placed once more.
+    // The order exists only in this fork, where it can be cancelled, but not placed again.
     let cancel = command(6, "CancelOrder", r#"{"reason":"changed my mind"}"#);
     assert_eq!(fork(&mut session, cancel.clone()).head, 22);
     for refused in [command(9, "PlaceOrder", "{}"), command(9, "Fly", "{}"), place(6)] {

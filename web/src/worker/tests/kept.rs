@@ -1,4 +1,4 @@
-//! What is open as bytes, and back.
+//! Storing an open session as bytes, and restoring it.
 
 use everview_protocol::session::{Keeping, Reply, Request, Source};
 

@@ -6,7 +6,7 @@ use everview_protocol::session::{
 use super::super::session::Session;
 use super::{cluster, page, reply};
 
-/// What was told last about the regions.
+/// Returns the last state of the regions that was sent.
 fn conflicts(session: &mut Session) -> ConflictsState {
     session.advance(100);
     let mut told = session.drain().into_iter().filter_map(|told| match told {
@@ -61,7 +61,7 @@ fn regions_that_are_parted_have_conflicts_whose_losers_can_be_restored() {
 
 const PARTED: &str = "# Parted\nseed 7\nplaces 1.1 2.2 3.3\nedits every 300 ms in 4 rows until 60 s\nat 2 s partition A for 4 s\nat 2.5 s edit A account-7 note red\nat 3 s edit B account-7 note blue\nuntil 20 s\n";
 
-/// What was told last about regions that are the source, once something holds of it.
+/// Returns the last state of a cluster of regions, once it meets a condition.
 fn once(
     session: &mut Session,
     is_so: impl Fn(&ClusterState, &RegionsState) -> bool,
@@ -104,7 +104,7 @@ fn a_scenario_with_a_log_per_region_is_played_and_its_views_converge() {
     assert!(check.is_equal(), "{check:?}");
     assert!(0 < session.state().rewinds, "late changes were put in their place");
 
-    // An event that B made while A was parted is one of that time, whenever it came.
+    // An event that B made while A was cut off belongs to that time, whenever it arrived.
     let parted = healed.chaos.done.iter().find(|one| one.step.text.starts_with("partition"));
     let parted = parted.expect("the partition");
     let ended = parted.until_position.expect("it is over");
@@ -131,7 +131,7 @@ fn a_scenario_with_a_log_per_region_is_played_and_its_views_converge() {
     let rows = page(&mut session, "rows", None, "account-7");
     assert_eq!(rows.rows[0][note], "red");
 
-    // Who plays what happened so far comes to the same.
+    // The script of all steps leads to the same state.
     let Reply::Script(Some(text)) = reply(&mut session, Request::Script) else {
         panic!("a script")
     };
@@ -163,7 +163,7 @@ fn a_region_that_is_lost_is_not_read_for_a_while_and_then_another_one_is() {
     assert_eq!(back.followed.as_deref(), Some("B"), "who reads a region stays with it");
     assert_eq!((back.sla.outages, back.check.map(|check| check.is_equal())), (1, Some(true)));
 
-    // While A was down the cluster looked so, and the past of it says so.
+    // The past cluster shows that A was down.
     let during =
         back.chaos.done.iter().find(|fault| fault.step.text.starts_with("kill")).expect("it");
     let at_ms = Some(during.step.at_ms + 500);

@@ -1,4 +1,4 @@
-//! Going on from a snapshot, when events are not sent any more.
+//! Resuming from a snapshot, when events are no longer retained.
 
 use everview_protocol::session::{Reply, Request};
 

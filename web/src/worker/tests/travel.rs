@@ -1,4 +1,4 @@
-//! Searches, playing, and what is told of a row.
+//! Searches, playing, and the explanation of a row.
 
 use everview_protocol::session::{
     DiffQuery, FindQuery, Found, Goal, HistoryPage, HistoryQuery, OnsetQuery, Pace, RowChange,
@@ -36,7 +36,7 @@ fn a_cell_has_the_events_that_made_it_and_what_they_say_of_their_origin() {
     assert_eq!(last.origin, [("command".to_owned(), "c-7".to_owned())]);
     assert_eq!(known.causes[1].position, 1);
     assert!(known.causes[1].origin.is_empty(), "nothing is made up");
-    // Without a column, the first one that the key does not show.
+    // Without a column, it is the first one that is not part of the key.
     assert_eq!(why(&mut session, "orders", "o0", None).column, "customer");
 
     reply(&mut session, Request::Seek { position: 1 });
@@ -112,7 +112,7 @@ fn the_history_of_a_row_of_a_derived_view_is_that_of_a_table_with_the_same_rows(
     }
 }
 
-/// Follows a search to its end, and tells what it found and how many stretches it took.
+/// Searches to the end. Returns the position that was found and the number of stretches.
 fn found(session: &mut Session, goal: &Goal, from: u64, to: u64) -> (Option<u64>, u32) {
     let mut query = FindQuery { view: "orders".into(), goal: goal.clone(), from, to };
     for stretch in 1.. {
@@ -173,7 +173,7 @@ fn playing_goes_by_count_or_by_time_and_never_past_its_limit() {
         |elapsed_ms, pace, limit| reply(&mut session, Request::Play { elapsed_ms, pace, limit });
     assert_eq!(play(200, Pace::Count(100), None), Reply::Place(Some(20)));
     assert_eq!(play(200, Pace::Count(100), Some(25)), Reply::Place(Some(25)));
-    // The events are a second apart.
+    // The events are one second apart.
     assert_eq!(play(200, Pace::Time(1_000), None), Reply::Place(Some(27)));
     assert_eq!(play(200, Pace::Time(100), None), Reply::Place(Some(27)));
 }

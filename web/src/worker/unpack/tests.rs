@@ -9,7 +9,7 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
     encoder.finish().unwrap()
 }
 
-/// Unpacks chunks, and returns the bytes and the longest piece.
+/// Unpacks chunks. Returns the bytes and the length of the longest piece.
 fn unpacked(chunks: &[&[u8]]) -> Result<(Vec<u8>, usize), UnpackError> {
     let (mut unpacker, mut bytes, mut longest) = (Unpacker::default(), Vec::new(), 0);
     let mut drain = |unpacker: &mut Unpacker| {

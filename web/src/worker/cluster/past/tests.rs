@@ -3,7 +3,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-/// A cluster that is looked at now and then while things go wrong.
+/// Returns a cluster that plays a script, and its past from regular observations.
 fn looked_at(script: &str, looks: u32, every_ms: i64) -> (Past, Simulation) {
     let script: Script = script.parse().expect("a script");
     let mut simulation = script.simulation(None);
@@ -67,7 +67,7 @@ fn however_long_it_runs_what_is_kept_is_bounded_and_turns_are_kept() {
     let (past, simulation) = looked_at(KILLED, 20_000, 50);
     assert!(past.moments.len() <= KEPT);
     let start = simulation.start_time();
-    let turns = past.moments.iter().filter(|moment| moment.is_turn).count();
+    let turns = past.moments.iter().filter(|moment| moment.is_change).count();
     assert!(6 < turns, "{turns}");
     assert!(past.moments[0].observed.now().millis_since(start) < 1_000, "the start is kept");
 }

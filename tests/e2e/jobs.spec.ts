@@ -1,0 +1,52 @@
+// The three things for which people come, with the number of presses that they take.
+
+import { expect, type Page } from "@playwright/test";
+import { source, test, visit } from "./dashboard.js";
+
+test.beforeEach(async ({ page }) => {
+  await page.addInitScript(() => {
+    const counted = { clicks: 0, keys: 0 };
+    Object.assign(window, { counted });
+    addEventListener("click", (event) => (counted.clicks += event.isTrusted ? 1 : 0), true);
+    addEventListener("keydown", () => (counted.keys += 1), true);
+  });
+  await visit(page);
+});
+
+/** Returns the clicks and keys so far. */
+function counted(page: Page): Promise<{ clicks: number; keys: number }> {
+  return page.evaluate(() => Reflect.get(window, "counted"));
+}
+
+test("the day with the largest revenue is found without typing", async ({ page }) => {
+  await page.getByRole("button", { name: "Try one" }).click();
+  await expect(source(page)).toHaveText("example-orders.ndjson");
+  await page.getByRole("navigation").getByRole("link", { name: "Views", exact: true }).click();
+  await page.getByRole("link", { name: "New view" }).click();
+  const choices = page.getByRole("region", { name: "Choices" });
+  await choices.getByRole("button", { name: /^amount_cents/ }).click();
+  await choices.getByRole("button", { name: "day", exact: true }).click();
+  await expect(page.locator(".answer")).toHaveText(/Add up the\s+amount_cents\s+of every\s+OrderPaid\s+event, for each\s+day/);
+  await page.getByRole("button", { name: "Keep as “amount cents by day”" }).click();
+  await expect(page.getByText(/has the most amount cents:/).first()).toBeVisible();
+  await expect(page.getByRole("img", { name: /amount cents/ })).toBeVisible();
+  const { clicks, keys } = await counted(page);
+  expect(clicks).toBeLessThanOrEqual(6);
+  expect(keys).toBe(0);
+});
+
+test("one press kills the leader, and leads to the sentence that says what was lost", async ({ page }) => {
+  await page.getByRole("button", { name: /^Switch off [A-C]$/ }).click();
+  await expect(page.locator("#incident-story")).toHaveText(/^[A-C] was killed\. [A-C] led after \d\.\d s\. Nothing was lost\.$/, { timeout: 20_000 });
+  expect(await counted(page)).toEqual({ clicks: 1, keys: 0 });
+});
+
+test("two presses lead to a verdict to take along", async ({ page }) => {
+  await page.getByRole("button", { name: "Compare designs" }).click();
+  await expect(page.locator("#verdict")).toContainText("is enough for 99.99 %", { timeout: 80_000 });
+  await expect(page.locator("#study-progress")).toBeHidden({ timeout: 80_000 });
+  await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+  await page.getByRole("button", { name: "Copy as Markdown" }).click();
+  await expect.poll(() => page.evaluate(() => navigator.clipboard.readText())).toMatch(/is enough for 99\.99 %[\s\S]*\| design/);
+  expect(await counted(page)).toEqual({ clicks: 2, keys: 0 });
+});

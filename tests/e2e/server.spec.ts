@@ -1,0 +1,129 @@
+// The page follows a server that is killed and started again. EVERVIEW is the server's command.
+
+import { expect, type Page } from "@playwright/test";
+import { join } from "node:path";
+
+import { Clients, Server, event, p99 } from "../../crates/wasm/npm/test/server.mjs";
+import { cells, go, goToView, press, source, test, visit, where } from "./dashboard.js";
+
+process.env.EVERVIEW ??= join(import.meta.dirname, "../../target/debug/everview");
+/** How often the server is killed in the longest test. */
+const kills = Number(process.env.EVERVIEW_KILLS ?? 5);
+
+const mode = (page: Page) => where(page);
+const rows = (page: Page) => page.locator(".grid-row");
+const placed = (id: string, order: string) => event(id, "OrderPlaced", order, { customer: "ann", region: "north" });
+
+let server: Server;
+
+test.beforeEach(async ({ baseURL }) => {
+  server = await new Server("--allow-origin", `${baseURL}`).start();
+});
+
+test.afterEach(() => server.end());
+
+test("a view follows a server, and is current soon after the server restarts", async ({ page }) => {
+  await server.post(placed("1", "o-1"));
+  await visit(page, `#/?src=server:${server.url}`);
+  await expect(source(page)).toHaveText(new URL(server.url).host);
+  await goToView(page, "streams");
+  await expect(rows(page)).toHaveCount(1);
+  await server.post(placed("2", "o-2"));
+  await expect(rows(page)).toHaveCount(2);
+  await expect(mode(page)).toHaveText(/Live/);
+
+  await server.kill();
+  // The pauses between attempts have grown after this time.
+  await expect(mode(page)).toHaveText(/[4-9]\.0 s old/);
+  await expect(page.locator("#connection-said")).toContainText("does not answer");
+  await expect(rows(page)).toHaveCount(2);
+  await server.start();
+  await server.post(placed("3", "o-3"));
+  await expect(rows(page)).toHaveCount(3, { timeout: 3_000 });
+  await expect(mode(page)).toHaveText(/Live/);
+  await expect(page.locator("#connection-said")).toContainText("1 event came late, after");
+  expect((await cells(page)).map(([stream]) => stream)).toEqual(["o-1", "o-2", "o-3"]);
+
+  await go(page, "Cluster");
+  await expect(page.locator("#server-check")).toHaveText(/Views are right/);
+  await page.reload();
+  await expect(source(page)).toHaveText(new URL(server.url).host);
+  await expect(page.locator("#server-check")).toHaveText(/Views are right/);
+});
+
+test("a view has the server's digest soon after each time that the server is killed", async ({ page }) => {
+  test.setTimeout(60_000 + kills * 10_000);
+  await visit(page, `#/?src=server:${server.url}`);
+  await goToView(page, "streams");
+  const clients = new Clients(server);
+  const times: number[] = [];
+  for (let round = 0; round < kills; round += 1) {
+    await clients.killWhilePosting(1 + ((round * 17) % 50));
+    // The longer the server is gone, the longer the page pauses between attempts.
+    const seconds = round % 4;
+    if (seconds > 0) await expect(mode(page)).toHaveText(new RegExp(`[${seconds}-9]\\.0 s old`));
+    await server.start();
+    const started = performance.now();
+    await clients.retry();
+    const { position, views } = await server.views();
+    expect(position).toBe(clients.events);
+    const { digest } = views.find(({ name }: { name: string }) => name === "streams");
+    const isShown = (digest: string) => document.querySelector("#view-digest")?.getAttribute("title") === digest;
+    await page.waitForFunction(isShown, digest, { timeout: 20_000 });
+    times.push(performance.now() - started);
+  }
+  expect(p99(times)).toBeLessThan(3_000);
+  await go(page, "Cluster");
+  await expect(page.locator("#server-check")).toHaveText(/Views are right/);
+});
+
+test("the page of a server follows it, and can show its past", async ({ page }) => {
+  await server.post(placed("1", "o-1"), placed("2", "o-2"), placed("3", "o-3"));
+  await page.goto(`${server.url}/#/views/streams?at=2`);
+  await expect(rows(page)).toHaveCount(2);
+  await expect(mode(page)).toHaveText(/event 2 of 3/);
+  await server.post(placed("4", "o-4"));
+  await expect(mode(page)).toHaveText(/event 2 of 4/);
+  await expect(rows(page)).toHaveCount(2);
+  await press(page, "End");
+  await press(page, "End");
+  await expect(rows(page)).toHaveCount(4);
+  await expect(mode(page)).toHaveText(/Live/);
+});
+
+test("a page takes over the views that its server defines meanwhile", async ({ page }) => {
+  await server.post(placed("1", "o-1"));
+  await visit(page, `#/?src=server:${server.url}`);
+  await goToView(page, "streams");
+  await expect(rows(page)).toHaveCount(1);
+  const body = '[views.regions]\nkey = "data.region"\n[views.regions.on.OrderPlaced]\nadd = { orders = "1" }\n';
+  expect((await fetch(`${server.url}/definitions`, { method: "PUT", body })).status).toBe(202);
+  await goToView(page, "regions");
+  await expect(rows(page)).toHaveText(/north/);
+  await go(page, "Cluster");
+  await expect(page.locator("#server-check")).toHaveText(/Views are right/);
+});
+
+test("a server's own commands are offered, with their fields", async ({ page, baseURL }) => {
+  await visit(page, `#/commands?src=server:${server.url}`);
+  await expect(page.getByText("This server takes no commands")).toBeVisible();
+  const shop = new Server("--allow-origin", `${baseURL}`, "--example", "0.01");
+  try {
+    await shop.start();
+    await visit(page, `#/commands?src=server:${shop.url}`);
+    await page.getByRole("button", { name: "AddItem", exact: true }).click();
+    await page.getByRole("button", { name: "Send AddItem" }).click();
+    await expect(page.getByRole("alert").filter({ hasText: "quantity must be a whole number" })).toBeVisible();
+    await page.getByRole("button", { name: "PlaceOrder", exact: true }).click();
+    await page.getByLabel("Stream", { exact: true }).fill("mine");
+    await page.getByLabel("customer", { exact: true }).fill("ada");
+    await page.getByLabel("region", { exact: true }).fill("north");
+    await page.getByRole("button", { name: "Send PlaceOrder" }).click();
+    const results = page.getByRole("region", { name: "Commands sent" }).locator("tbody tr");
+    await expect(results.first()).toContainText(/accepted, #/);
+    await goToView(page, "orders");
+    await expect(rows(page).filter({ hasText: "mine" })).toContainText("ada");
+  } finally {
+    await shop.end();
+  }
+});

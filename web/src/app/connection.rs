@@ -1,0 +1,71 @@
+//! A message about an interrupted connection to the server.
+
+use everview_protocol::session::{CaughtUp, Condition, ConnectionState};
+use leptos::prelude::*;
+
+use crate::component::badge::{Badge, Tone};
+use crate::model::format::{counted, duration, host, position};
+use crate::reactive::part;
+use crate::store::Store;
+use crate::zone::Zone;
+
+/// Shows how old the data is while the server is silent, and afterwards the number of late events.
+#[component]
+pub(super) fn ConnectionBar() -> impl IntoView {
+    let store = expect_context::<Store>();
+    let zone = Zone::of_page();
+    // The header shows the age, which changes every second. Here a screen reader would read each
+    // change.
+    let shown = Memo::new(move |_| {
+        store.connection().with(|connection| connection.as_ref().and_then(|now| message(now, zone)))
+    });
+    let bar = move || {
+        shown.get().map(|(tone, word, more)| {
+            view! {
+                <div class="what-if-bar">
+                    <Badge tone=Signal::stored(tone) word=Signal::stored(word.to_owned()) />
+                    <span class="what-if-words">{more}</span>
+                </div>
+            }
+        })
+    };
+    view! { <div role="status" id="connection-said">{part(bar)}</div> }
+}
+
+fn message(now: &ConnectionState, zone: Zone) -> Option<(Tone, &'static str, String)> {
+    let server = host(&now.url);
+    let problem = now.problem.as_ref().map(|problem| format!(" ({problem})")).unwrap_or_default();
+    match (now.condition, now.caught_up) {
+        (Condition::Live, None) => None,
+        (Condition::Live, Some(caught_up)) => {
+            Some((Tone::Ok, "connected again", caught_up_text(caught_up)))
+        }
+        (Condition::Stopped, _) => {
+            let words =
+                format!("Stopped reading from {server}{problem}. The events received so far stay.");
+            Some((Tone::Crit, "stopped", words))
+        }
+        // Interruptions of less than a second are not shown.
+        _ if now.silent_s == 0 || !now.is_complete => None,
+        (Condition::Silent | Condition::Reconnecting, _) => {
+            let since = zone.moment(now.heard_ms);
+            let words = format!(
+                "{server} does not answer{problem}. You see the data as of {since}. It updates once the server is back."
+            );
+            Some((Tone::Warn, "interrupted", words))
+        }
+    }
+}
+
+fn caught_up_text(caught_up: CaughtUp) -> String {
+    let CaughtUp { events, after_ms, rewound } = caught_up;
+    let events = counted(events, "event");
+    let took = duration(after_ms);
+    match rewound {
+        None => format!("{events} came late, after {took} without a connection."),
+        Some(to) => format!(
+            "The server's log differs after {}. {events} replaced the later ones here.",
+            position(to)
+        ),
+    }
+}

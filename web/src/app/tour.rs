@@ -1,0 +1,42 @@
+//! The steps after a way to begin. They come only when one is chosen, and can be left at any time.
+
+use leptos::prelude::*;
+
+use crate::component::icon::Icon;
+use crate::model::address::Page;
+use crate::model::tour::Door;
+use crate::reactive::{part, react};
+use crate::store::Store;
+
+/// The current step, with buttons to go on and to leave.
+#[component]
+pub(super) fn Tour() -> impl IntoView {
+    let store = expect_context::<Store>();
+    // Whoever does what a step says goes on by that.
+    let is_view =
+        Memo::new(move |_| store.address.with(|address| matches!(address.page, Page::View(_))));
+    react(move || {
+        if is_view.get() && store.travel().tour.get_untracked() == Some((Door::Events, 0)) {
+            store.travel().tour.set(Some((Door::Events, 1)));
+        }
+    });
+    let step = move || {
+        store.travel().tour.get().and_then(|(door, at)| {
+            let steps = door.steps();
+            let words = *steps.get(at)?;
+            let is_last = at + 1 == steps.len();
+            let next = move |_| store.travel().tour.set((!is_last).then_some((door, at + 1)));
+            Some(view! {
+                <div class="tour" role="status">
+                    <span class="tour-number">{format!("{} of {}", at + 1, steps.len())}</span>
+                    <span class="tour-words">{words}</span>
+                    <button type="button" class="button" on:click=next>{if is_last { "Done" } else { "Next" }}</button>
+                    <button type="button" class="icon" aria-label="Leave the tour" title="Leave the tour" on:click=move |_| store.travel().tour.set(None)>
+                        {Icon::Close.draw()}
+                    </button>
+                </div>
+            })
+        })
+    };
+    part(step)
+}

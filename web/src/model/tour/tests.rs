@@ -1,0 +1,8 @@
+use super::Door;
+
+#[test]
+fn every_step_is_a_sentence_that_is_read_at_a_glance() {
+    for step in [Door::Events, Door::Leader, Door::Designs].iter().flat_map(|door| door.steps()) {
+        assert!(step.ends_with('.') && step.len() < 100, "{step}");
+    }
+}

@@ -1,0 +1,239 @@
+//! A failover as a story: what happened, who led, and what people noticed.
+
+use everview_protocol::session::{
+    ClusterState, DigestCheck, FailoverState, IncidentMoment, IncidentState, Reply, Request,
+};
+use leptos::html;
+use leptos::prelude::*;
+use web_sys::PointerEvent;
+
+use crate::component::badge::{Badge, Tone};
+use crate::component::sentence::sentence;
+use crate::component::track::share_at;
+use crate::model::axis::float;
+use crate::model::format::{duration, grouped};
+use crate::model::incident::{Lanes, Span, phase_words, story, waited};
+use crate::reactive::{part, react};
+use crate::store::Store;
+
+#[component]
+pub(super) fn Incident(
+    failover: FailoverState,
+    /// What caused it.
+    cause: String,
+    /// The cluster at the playhead.
+    cluster: Memo<Option<ClusterState>>,
+) -> impl IntoView {
+    let store = expect_context::<Store>();
+    let known = RwSignal::new(IncidentState::default());
+    let at_ms = failover.at_ms;
+    let failover = StoredValue::new(failover);
+    // While it goes on, and for a while after it, there is more to tell.
+    let wanted = failover.with_value(|failover| {
+        failover.total_ms.map_or(u64::MAX, |total| at_ms + total + total.max(400))
+    });
+    let now = Memo::new(move |_| {
+        store.simulated().cluster.with(|now| now.as_ref().map_or(0, |now| now.now_ms.min(wanted)))
+    });
+    react(move || {
+        let _ = now.get();
+        store.ask(Request::Incident { at_ms }, move |reply| {
+            if let Reply::Incident(Some(incident)) = reply {
+                known.try_set(incident);
+            }
+        });
+    });
+    let lanes = Memo::new(move |_| known.with(Lanes::new));
+    let says = move || {
+        let lost = known.with(|known| known.lost);
+        failover.with_value(|failover| sentence(story(failover, &cause, lost)))
+    };
+    let signs = move || {
+        let lost = known.with(|known| known.lost);
+        let is_equal = cluster.with(|now| now.as_ref()?.check.as_ref().map(DigestCheck::is_equal));
+        let writes = lanes.with(|lanes| {
+            let lanes = lanes.as_ref()?;
+            let tone = if lanes.most_waiting == 0 { Tone::Ok } else { Tone::Warn };
+            Some((tone, failover.with_value(|failover| waited(lanes, failover))))
+        });
+        let lost_sign = if lost == 0 {
+            (Tone::Ok, "0 writes lost".to_owned())
+        } else {
+            (Tone::Crit, format!("{} writes lost", grouped(lost)))
+        };
+        let equal = is_equal.map(|is_equal| {
+            let (tone, word) = if is_equal {
+                (Tone::Ok, "All views are correct")
+            } else {
+                (Tone::Warn, "Views differ from the log")
+            };
+            (tone, word.to_owned())
+        });
+        let sign = |(tone, word): (Tone, String)| {
+            view! { <Badge tone=Signal::stored(tone) word=Signal::stored(word) /> }
+        };
+        [Some(lost_sign), equal, writes].into_iter().flatten().map(sign).collect_view()
+    };
+    let here = Memo::new(move |_| {
+        let now =
+            cluster.with(|now| now.as_ref().map(|now| now.now_ms)).filter(|_| store.is_past())?;
+        lanes.with(|lanes| lanes.as_ref()?.place(now))
+    });
+    let picture = move || {
+        lanes
+            .get()
+            .map(|lanes| failover.with_value(|failover| draw(&lanes, failover, store, known, here)))
+    };
+    let stops =
+        move || failover.with_value(|failover| known.with(|known| stops(failover, known, store)));
+    view! {
+        <section class="incident-story" aria-label="One failover">
+            <p class="answer" id="incident-story">{part(says)}</p>
+            <p class="incident-signs">{part(signs)}</p>
+            {part(picture)}
+            <div class="stops">{part(stops)}</div>
+        </section>
+    }
+}
+
+fn draw(
+    lanes: &Lanes,
+    failover: &FailoverState,
+    store: Store,
+    known: RwSignal<IncidentState>,
+    here: Memo<Option<f64>>,
+) -> AnyView {
+    let area = NodeRef::<html::Div>::new();
+    let all = lanes.clone();
+    let go = move |event: PointerEvent| {
+        let Some(share) = share_at(area, &event) else { return };
+        let at = all.moment(share);
+        let position = known.with_untracked(|known| position_at(&known.moments, at));
+        store.jump_to_moment(position, at);
+    };
+    let leader = |span: &Span| {
+        let is_led = span.words.is_some();
+        let words = span
+            .words
+            .as_ref()
+            .map_or_else(|| "nobody leads".to_owned(), |leader| format!("{leader} leads"));
+        view! {
+            <span class="led" class:led-nobody=!is_led style:--at=format!("{}%", span.at) style:--width=format!("{}%", span.width)>
+                <span>{words}</span>
+            </span>
+        }
+    };
+    let to = failover.to.clone().unwrap_or_else(|| "another".to_owned());
+    let mut at = failover.at_ms;
+    let phases: Vec<AnyView> = failover
+        .phases
+        .iter()
+        .filter_map(|phase| {
+            let start = at;
+            at += phase.ms;
+            let place = lanes.place(start)?;
+            let width = float(phase.ms) / float(lanes.to_ms - lanes.from_ms) * 100.0;
+            // A phase that takes no time has no place for words.
+            let (name, about) = phase_words(&phase.name, &to);
+            (4.0 < width).then(|| {
+                view! {
+                    <span class="phase" style:--at=format!("{place}%") style:--width=format!("{width}%")>
+                        <b>{format!("{name} · {}", duration(phase.ms))}</b>
+                        <span>{about}</span>
+                    </span>
+                }
+                .into_any()
+            })
+        })
+        .collect();
+    let oldest = (0 < lanes.oldest_ms)
+        .then(|| format!("{} old at most; reading never stopped", duration(lanes.oldest_ms)));
+    let start = lanes.place(failover.at_ms).unwrap_or(0.0);
+    view! {
+        <div class="lanes">
+            <span class="lane-name">"Who leads"</span>
+            <span class="lane-name">"What happened"</span>
+            <span class="lane-name">"Writes"</span>
+            <span class="lane-name">"Age of what people saw"</span>
+            <div
+                class="lane-area"
+                node_ref=area
+                title="Go to this moment"
+                on:pointerdown=go
+            >
+                <div class="led-lane">{lanes.leaders.iter().map(leader).collect_view()}</div>
+                <div class="phase-lane">{phases}</div>
+                <svg class="write-lane" viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
+                    <path class="chart-bars" d=lanes.answered.clone() />
+                    <path class="writes-waited" d=lanes.waited.clone() />
+                </svg>
+                <svg class="age-lane" viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
+                    <path d=lanes.age.clone() />
+                </svg>
+                <span class="age-words">{oldest}</span>
+                <span class="lane-start" style:--at=format!("{start}%")>
+                    {format!("{} after the start", duration(failover.at_ms))}
+                </span>
+                {part(move || here.get().map(|at| view! {
+                    <span class="moment" style:--at=format!("{at}%")><span class="moment-flag">"You are here"</span></span>
+                }))}
+            </div>
+        </div>
+    }
+    .into_any()
+}
+
+/// Returns the last event that the client had at a moment.
+fn position_at(moments: &[IncidentMoment], at_ms: u64) -> u64 {
+    let next = moments.partition_point(|moment| moment.at_ms <= at_ms);
+    let moment = next.checked_sub(1).and_then(|last| moments.get(last)).or(moments.first());
+    moment.map_or(0, |moment| moment.position)
+}
+
+/// Before, during and after, each as a place to go to.
+fn stops(failover: &FailoverState, known: &IncidentState, store: Store) -> AnyView {
+    let (Some(first), Some(last)) = (known.moments.first(), known.moments.last()) else {
+        return ().into_any();
+    };
+    let led = |moment: &IncidentMoment| match &moment.leader {
+        Some(leader) => format!("{leader} leads. Writes are answered."),
+        None => "Nobody leads. Reading works, writing waits.".to_owned(),
+    };
+    let middle = failover.at_ms + failover.total_ms.unwrap_or(last.at_ms - failover.at_ms) / 2;
+    let during = known.moments.iter().rfind(|moment| moment.at_ms <= middle).unwrap_or(first);
+    let stop = |name: &'static str, moment: &IncidentMoment, before: Option<&IncidentMoment>| {
+        let (at, position) = (moment.at_ms, moment.position);
+        let more = before.map(|before| moment.committed.saturating_sub(before.committed));
+        let more = more.filter(|more| 0 < *more);
+        view! {
+            <section class="stop">
+                <h2>
+                    {name}
+                    <button type="button" class="button button-quiet" on:click=move |_| store.jump_to_moment(position, at)>
+                        "Go there"
+                    </button>
+                </h2>
+                <p class="page-summary">{led(moment)}</p>
+                <table class="table">
+                    <tbody>
+                        <tr>
+                            <th scope="row">"Events"</th>
+                            <td class="number" class:changed=more.is_some()>
+                                {more.map(|more| view! { <span class="grid-change">{format!("+{}", grouped(more))}</span> })}
+                                {grouped(moment.committed)}
+                            </td>
+                        </tr>
+                        <tr><th scope="row">"Writes that wait"</th><td class="number">{grouped(moment.waiting)}</td></tr>
+                        <tr><th scope="row">"Age of what people see"</th><td class="number">{duration(moment.stale_ms)}</td></tr>
+                    </tbody>
+                </table>
+            </section>
+        }
+    };
+    view! {
+        {stop("Before", first, None)}
+        {stop("During", during, Some(first))}
+        {failover.total_ms.map(|_| stop("After", last, Some(during)))}
+    }
+    .into_any()
+}

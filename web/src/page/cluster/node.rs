@@ -1,0 +1,77 @@
+//! The followed server, as it reports its own state.
+
+use everview_protocol::session::{Condition, ConnectionState, NodeReport};
+use leptos::prelude::*;
+
+use crate::component::badge::{Badge, Tone};
+use crate::model::format::{grouped, host, position, short_digest};
+use crate::reactive::part;
+
+/// The server's role, its last event, and its views compared with those of the page.
+#[component]
+pub(crate) fn NodeCard(
+    /// The connection to the server.
+    #[prop(into)]
+    connection: Signal<Option<ConnectionState>>,
+    /// True to show the terms that operators compare between nodes too.
+    #[prop(optional)]
+    has_facts: bool,
+) -> impl IntoView {
+    let card = move || {
+        connection.with(|connection| {
+            let connection = connection.as_ref()?;
+            Some(match &connection.node {
+                Some(node) => view! {
+                    <table class="table list"><tbody>{lines(connection, node)}</tbody></table>
+                    {has_facts.then(|| facts(connection, node))}
+                }
+                .into_any(),
+                None => {
+                    view! { <p role="status">"Nothing heard from the server yet."</p> }.into_any()
+                }
+            })
+        })
+    };
+    part(card)
+}
+
+fn lines(connection: &ConnectionState, node: &NodeReport) -> AnyView {
+    let (tone, word) = match connection.condition {
+        Condition::Live => (Tone::Info, format!("{} is the {}", node.name, node.role)),
+        _ => (Tone::Warn, format!("{} was the {} when last heard", node.name, node.role)),
+    };
+    let (check, compared, why) = match &connection.check {
+        Some(check) if check.is_equal() => {
+            (Tone::Ok, "Views are right", "the same as on the server")
+        }
+        Some(_) => (Tone::Crit, "Views differ", "the server has other rows"),
+        None => (Tone::Idle, "Views are not compared yet", ""),
+    };
+    view! {
+        <tr>
+            <th scope="row"><Badge tone=Signal::stored(tone) word=Signal::stored(word) /></th>
+            <td class="number faint">{format!("event {}", grouped(node.head))}</td>
+        </tr>
+        <tr id="server-check">
+            <th scope="row"><Badge tone=Signal::stored(check) word=Signal::stored(compared.to_owned()) /></th>
+            <td class="number faint">{why}</td>
+        </tr>
+    }
+    .into_any()
+}
+
+fn facts(connection: &ConnectionState, node: &NodeReport) -> AnyView {
+    let facts = [
+        ("Address", host(&connection.url).to_owned(), None),
+        ("Views", format!("as of event {}", position(node.position)), None),
+        ("Digest of the views", short_digest(&node.digest).to_owned(), Some(node.digest.clone())),
+        (
+            "Epoch",
+            format!("{}: it grows each time that a node becomes the leader", node.epoch),
+            None,
+        ),
+        ("Lineage", short_digest(&node.lineage).to_owned(), Some(node.lineage.clone())),
+    ];
+    let fact = |(name, value, title)| view! { <dt>{name}</dt><dd title=title>{value}</dd> };
+    view! { <dl class="facts">{facts.map(fact).into_iter().collect_view()}</dl> }.into_any()
+}

@@ -1,0 +1,95 @@
+//! The rows of a view as bars.
+
+use everview_core::{Engine, Key, Row, Timestamp, Value};
+use everview_protocol::session::{Bar, ChartPage, ChartQuery};
+
+use super::key::text_from_key;
+use super::rows::text;
+
+#[cfg(test)]
+mod tests;
+
+/// The most rows of a view that is drawn.
+const ROWS: usize = 20_000;
+
+/// The most bars of a chart over time.
+const TIMES: usize = 2_000;
+
+/// The most bars of other charts.
+const GROUPS: usize = 30;
+
+/// The time between the bars if there is only one.
+const DAY_MS: i64 = 86_400_000;
+
+/// Returns a view as a chart: over time if its first column has times, or else the rows with the
+/// largest numbers. Returns nothing if there are no numbers, or too many rows.
+pub(super) fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
+    let view = engine.view(&query.view).filter(|view| view.len() <= ROWS)?;
+    let columns = view.columns();
+    let rows: Vec<_> = view.keyed(0, ROWS).collect();
+    let names = view.key_columns().max(1);
+    let has_numbers = |column: &usize| {
+        let known =
+            rows.iter().filter_map(|(_, row)| row.get(*column)).find(|cell| !cell.is_null());
+        known.is_some_and(|cell| number(cell).is_some())
+    };
+    let wanted = columns.iter().position(|name| Some(name) == query.column.as_ref());
+    let column = wanted.into_iter().chain(names..columns.len()).find(has_numbers)?;
+    let bar = |(key, row): &(Key, Row)| {
+        let value = row.get(column)?;
+        let label = row.iter().take(names).map(text).collect::<Vec<_>>().join(", ");
+        Some(Bar {
+            key: text_from_key(key),
+            time_ms: row.first().filter(|_| names == 1).and_then(time),
+            label,
+            value: number(value)?,
+            text: text(value),
+        })
+    };
+    let mut bars: Vec<Bar> = rows.iter().filter_map(bar).collect();
+    let unit_ms = unit(&bars);
+    let most = if unit_ms.is_some() {
+        bars.sort_by_key(|bar| bar.time_ms);
+        TIMES
+    } else {
+        bars.sort_by(|one, other| other.value.total_cmp(&one.value));
+        GROUPS
+    };
+    // Of a long time, the end is drawn.
+    let rest = bars.len().saturating_sub(most);
+    if unit_ms.is_some() {
+        bars.drain(..rest);
+    } else {
+        bars.truncate(most);
+    }
+    Some(ChartPage { column: columns.get(column)?.clone(), unit_ms, bars, rest: rest as u64 })
+}
+
+/// Returns the least time between two bars, or nothing unless all of them have a time.
+fn unit(bars: &[Bar]) -> Option<i64> {
+    let mut times = bars.iter().map(|bar| bar.time_ms).collect::<Option<Vec<i64>>>()?;
+    times.sort_unstable();
+    times.dedup();
+    let gaps = times.windows(2).map(|pair| pair[1] - pair[0]);
+    (!times.is_empty()).then(|| gaps.min().unwrap_or(DAY_MS))
+}
+
+fn number(value: &Value) -> Option<f64> {
+    match value {
+        Value::Int(_) | Value::Decimal(_) => value.to_string().parse().ok(),
+        _ => None,
+    }
+}
+
+/// Reads a month, a day, an hour, a minute or a moment.
+fn time(value: &Value) -> Option<i64> {
+    let Value::Text(text) = value else { return None };
+    let is_date = text.len() >= 7 && text.as_bytes().get(4) == Some(&b'-');
+    let whole = match text.len() {
+        7 => format!("{text}-01"),
+        13 => format!("{text}:00"),
+        _ => text.to_string(),
+    };
+    let time = whole.parse::<Timestamp>().ok().filter(|_| is_date);
+    time.map(Timestamp::millis)
+}

@@ -1,0 +1,46 @@
+use everview_core::orders::{OrderStream, VIEWS};
+use everview_core::{Engine, Format, Limits, Mapping, Reader};
+use everview_protocol::definitions;
+use everview_protocol::session::ChartQuery;
+
+use super::chart;
+
+fn engine() -> Engine {
+    let mut engine = Engine::default();
+    engine.define(&definitions::parse(VIEWS).unwrap()).unwrap();
+    let events = OrderStream::new(3).events().take(3_000);
+    let text: String = events.map(|event| event.to_json() + "\n").collect();
+    let mut reader =
+        Reader::new(Format::Ndjson, &Mapping::cloud_events(), "/t", Limits::default()).unwrap();
+    engine.read(&mut reader, text.as_bytes());
+    engine.finish(&mut reader);
+    engine
+}
+
+fn query(view: &str, column: Option<&str>) -> ChartQuery {
+    ChartQuery { view: view.into(), column: column.map(Into::into) }
+}
+
+#[test]
+fn rows_with_times_are_drawn_over_time() {
+    let page = chart(&engine(), &query("orders_per_minute", None)).unwrap();
+    assert_eq!((page.column.as_str(), page.unit_ms), ("orders", Some(60_000)));
+    assert!(page.bars.is_sorted_by_key(|bar| bar.time_ms));
+    assert_eq!(page.bars[0].key, "2026-03-02T08:00");
+}
+
+#[test]
+fn other_rows_are_drawn_with_the_longest_bar_first() {
+    let engine = engine();
+    let page = chart(&engine, &query("revenue_by_region", Some("revenue_cents"))).unwrap();
+    assert_eq!((page.column.as_str(), page.unit_ms, page.rest), ("revenue_cents", None, 0));
+    assert!(page.bars.is_sorted_by(|one, other| other.value <= one.value));
+    let orders = chart(&engine, &query("orders", Some("region"))).unwrap();
+    assert_eq!((orders.column.as_str(), orders.bars.len()), ("items", 30), "a region is no number");
+    assert_eq!(orders.rest + 30, engine.view("orders").unwrap().len() as u64);
+}
+
+#[test]
+fn a_view_that_is_not_there_has_no_chart() {
+    assert_eq!(chart(&engine(), &query("nothing", None)), None);
+}

@@ -1,0 +1,136 @@
+//! The answer to each request of the page.
+
+use std::rc::Rc;
+
+use everview_core::Command;
+use everview_protocol::proposal::fields;
+use everview_protocol::session::{Reply, Request, StudyQuery, Told};
+
+use super::Session;
+use super::noticed::{misspelt, noticed};
+use crate::worker::chart::chart;
+use crate::worker::cluster::Cluster;
+use crate::worker::density::density;
+use crate::worker::export::export;
+use crate::worker::find::{find, onsets, set_aside};
+use crate::worker::moments::moments;
+use crate::worker::row::why;
+use crate::worker::saved::saved;
+use crate::worker::shell::{
+    Shell, confirm, connect, forget, give_up, open_capsule, open_example, open_file, open_url,
+    reopen, show_opening, tell_kept,
+};
+
+/// A job that needs the browser's files or the network, which only the shell has.
+pub(in crate::worker) type Job = Box<dyn FnOnce(&Rc<Shell>)>;
+
+impl Session {
+    /// Answers a request. Some replies follow later: those to a command, and those that need the
+    /// browser's files or the network.
+    pub(in crate::worker) fn answer(&mut self, id: u32, request: Request) {
+        let log = self.futures.engine().log();
+        let reply = match request {
+            Request::Simulate { seed } => self.simulate(seed),
+            Request::Replay { seed, steps, at } => self.replay(seed, &steps, at),
+            Request::Scenario { text } => self.open_scenario(text),
+            Request::OpenFile { name } => self.begin(|shell| open_file(shell, name)),
+            Request::OpenUrl { url } => self.begin(|shell| open_url(shell, url)),
+            Request::OpenExample => self.begin(open_example),
+            Request::Connect { url } => self.begin(|shell| connect(shell, url)),
+            Request::Reopen { name } => self.begin(|shell| reopen(shell, name)),
+            Request::OpenCapsule { bytes } => {
+                self.begin(|shell| open_capsule(shell, "the capsule", bytes))
+            }
+            Request::ConfirmMapping(fields) => self.begin(move |shell| confirm(shell, &fields)),
+            Request::ShowOpening => self.begin(|shell| show_opening(shell)),
+            Request::CancelOpening => self.begin(|shell| give_up(shell)),
+            Request::Kept => return self.leave(move |shell| tell_kept(shell, id)),
+            Request::Forget { name } => return self.leave(move |shell| forget(shell, id, name)),
+            Request::Dispatch { key, stream, command_type, data } => {
+                let (idempotency_key, expected_version) = (Some(key), None);
+                let command =
+                    Command { command_type, stream, data, idempotency_key, expected_version };
+                return self.dispatch(id, command);
+            }
+            Request::Seek { position } => self.seek(position),
+            Request::Follow => self.follow(),
+            Request::Step { forward } => self.step(forward, true),
+            Request::StepUnfiltered { forward } => self.step(forward, false),
+            Request::StepTime { milliseconds } => self.step_time(milliseconds),
+            Request::Play { elapsed_ms, pace, limit } => self.play(elapsed_ms, pace, limit),
+            Request::Filter(filter) => self.filter(filter),
+            Request::StopFilter => self.stop_filter(),
+            Request::Events { first, count } => Reply::Events(self.list.page(log, first, count)),
+            Request::RowOf { position } => Reply::Place(self.list.place(log, position)),
+            Request::Event { position } => Reply::Event(self.event(position)),
+            Request::Density { edges } => Reply::Density(density(log, &edges)),
+            Request::Moments { closer } => Reply::Moments(moments(log, closer)),
+            Request::Export { from, to } => Reply::Exported(export(log, from, to)),
+            Request::Find(query) => result(find(self.futures.engine_mut(), &query), Reply::Found),
+            Request::Onsets(query) => {
+                result(onsets(self.futures.engine_mut(), &query), Reply::Onsets)
+            }
+            Request::SetAside { after } => Reply::Onsets(set_aside(self.futures.engine(), after)),
+            Request::Conflicts { after } => Reply::Onsets(self.conflicts_after(after)),
+            Request::View(query) => Reply::View(self.view(&query)),
+            Request::Chart(query) => Reply::Chart(chart(self.futures.engine(), &query)),
+            Request::Rows(query) => {
+                Reply::Rows(saved(&mut self.rows, self.futures.engine(), &query))
+            }
+            Request::Fields => Reply::Fields(fields(log)),
+            Request::Diff(query) => Reply::Diff(self.diff.page(&mut self.futures, &query)),
+            Request::Why(query) => result(why(self.futures.engine_mut(), &query), Reply::Why),
+            Request::History(query) => self.history(&query),
+            Request::Fork(what) => self.fork(&what),
+            Request::LookAt { fork } => self.look_at(fork),
+            Request::Discard { fork } => self.discard(fork),
+            Request::Definitions => Reply::Definitions(self.definitions().to_owned()),
+            Request::Define { text } => self.define(text),
+            Request::CancelDefine => self.cancel_define(),
+            Request::UndoDefine => self.undo_define(),
+            Request::Refused => Reply::Refused(self.refused()),
+            Request::Noticed => Reply::Noticed(noticed(self.futures.engine())),
+            Request::Misspelt => Reply::Misspelt(misspelt(self.futures.engine())),
+            Request::OrderByTime => self.order_by_time(),
+            Request::Capsule(place) => self.capsule(place),
+            Request::Memory => Reply::Memory(self.budget.state(self.futures.root())),
+            Request::Budget { bytes } => Reply::Memory(self.set_budget(bytes)),
+            Request::Inject { text } => self.inject(&text),
+            Request::Script => Reply::Script(self.cluster.as_ref().map(Cluster::script)),
+            Request::ClusterAt { position, at_ms } => self.cluster_at(position, at_ms),
+            Request::Incident { at_ms } => {
+                Reply::Incident(self.cluster.as_ref().and_then(|cluster| cluster.incident(at_ms)))
+            }
+            Request::Regions(request) => self.change_regions(request),
+            Request::Study { years } => {
+                self.begin_study(StudyQuery { years, ..StudyQuery::default() })
+            }
+            Request::StudyWith(query) => self.begin_study(query),
+            Request::CancelStudy => self.cancel_study(),
+        };
+        self.reply(id, reply);
+    }
+
+    /// Replies to a request. News are sent first, so that the page shows a change before the reply
+    /// to it arrives.
+    pub(super) fn reply(&mut self, id: u32, reply: Reply) {
+        self.tell_news();
+        self.outbox.push(Told::Reply { id, reply });
+    }
+
+    /// Leaves a job to the shell.
+    pub(super) fn leave(&mut self, job: impl FnOnce(&Rc<Shell>) + 'static) {
+        self.jobs.push(Box::new(job));
+    }
+
+    /// Leaves a job to the shell, which sends the result as news.
+    fn begin(&mut self, job: impl FnOnce(&Rc<Shell>) + 'static) -> Reply {
+        self.leave(job);
+        Reply::Done
+    }
+}
+
+/// Returns the reply for a result. An error becomes the reason why the request is impossible.
+fn result<T>(found: Result<T, impl ToString>, reply: impl FnOnce(T) -> Reply) -> Reply {
+    found.map_or_else(|error| Reply::Impossible(error.to_string()), reply)
+}

@@ -1,0 +1,98 @@
+//! Defining the views of the open log anew.
+
+use everview_core::{DefineError, DefineProblem, SqlProblem};
+use everview_protocol::definitions;
+use everview_protocol::session::Reply;
+
+use super::Session;
+use everview_protocol::proposal::fields;
+
+/// The number of events that are folded into new views between two looks at the clock.
+const BUILT: usize = 5_000;
+
+/// The reason why views cannot be defined while a fork is shown.
+const ASIDE: &str = "another future is looked at: go back to the log itself to define its views";
+
+impl Session {
+    /// Returns the text of the definitions: of those that are being built, if there are any.
+    pub(super) fn definitions(&self) -> &str {
+        self.building.as_ref().unwrap_or(&self.definitions)
+    }
+
+    pub(super) fn define(&mut self, text: String) -> Reply {
+        let parsed = match definitions::parse(&text) {
+            Ok(parsed) => parsed,
+            Err(error) => return Reply::Invalid(error.to_string()),
+        };
+        if self.futures.current().is_some() {
+            return Reply::Invalid(ASIDE.into());
+        }
+        if let Err(error) = self.futures.root_mut().begin_define(&parsed) {
+            return Reply::Invalid(self.explained(&error));
+        }
+        self.building = Some(text);
+        // A short log is folded at once.
+        self.build();
+        Reply::Done
+    }
+
+    /// Returns the error in words, with the field of the events that the user may have meant.
+    fn explained(&self, error: &DefineError) -> String {
+        if let DefineProblem::Sql(error_in_text) = &error.problem
+            && let SqlProblem::UnknownColumn { name, .. } = &error_in_text.problem
+        {
+            let types = fields(self.futures.root().log());
+            let mut paths = types.iter().flat_map(|known| &known.fields).map(|field| &field.path);
+            if let Some(path) = paths.find(|path| path.rsplit('.').next() == Some(name)) {
+                let DefineError { view, place, .. } = error;
+                return format!("view `{view}`, {place}: no `{name}`. Did you mean `{path}`?");
+            }
+        }
+        error.to_string()
+    }
+
+    pub(super) fn cancel_define(&mut self) -> Reply {
+        self.futures.root_mut().cancel_define();
+        self.building = None;
+        Reply::Done
+    }
+
+    pub(super) fn undo_define(&mut self) -> Reply {
+        if self.futures.current().is_some() {
+            return Reply::Impossible(ASIDE.into());
+        }
+        let engine = self.futures.root_mut();
+        let Some(text) = self.previous.clone().filter(|_| engine.undo_define()) else {
+            return Reply::Impossible("the views were never defined otherwise".into());
+        };
+        self.building = Some(text);
+        self.build();
+        Reply::Done
+    }
+
+    pub(super) fn is_building(&self) -> bool {
+        self.building.is_some() && self.futures.root().failure().is_none()
+    }
+
+    /// Folds events into the views that are being built. Once all are folded, these replace the
+    /// current views.
+    pub(super) fn build(&mut self) {
+        let engine = self.futures.root_mut();
+        engine.build(BUILT);
+        if engine.building().is_some() {
+            return;
+        }
+        let Some(text) = self.building.take() else { return };
+        self.previous = Some(std::mem::replace(&mut self.definitions, text));
+        self.keep_again();
+        self.futures.make_again();
+        self.keep_budget();
+        self.generation += 1;
+        self.rows.clear();
+        self.diff.clear();
+        if let Some(cluster) = &mut self.cluster {
+            cluster.define(self.futures.root().definitions());
+            cluster.compare(self.futures.root());
+        }
+    }
+}

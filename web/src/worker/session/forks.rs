@@ -1,0 +1,42 @@
+//! Making, showing and deleting forks.
+
+use everview_protocol::session::{Reply, WhatIf};
+
+use super::Session;
+
+impl Session {
+    /// Forks the log or fork that is shown, and shows the new fork.
+    pub(super) fn fork(&mut self, what: &WhatIf) -> Reply {
+        if let Err(error) = self.futures.fork(what) {
+            return Reply::Impossible(error.to_string());
+        }
+        self.turn_aside();
+        self.keep_again();
+        Reply::Done
+    }
+
+    /// Shows a fork, or the log itself.
+    pub(super) fn look_at(&mut self, fork: Option<u64>) -> Reply {
+        if !self.futures.look_at(fork) {
+            return Reply::Impossible("there is no such future any more".into());
+        }
+        self.turn_aside();
+        Reply::Done
+    }
+
+    /// Deletes a fork and those made from it.
+    pub(super) fn discard(&mut self, fork: u64) -> Reply {
+        self.futures.discard(fork);
+        self.turn_aside();
+        self.keep_again();
+        Reply::Done
+    }
+
+    /// Forgets what was computed from the events, since a position now means another event.
+    pub(super) fn turn_aside(&mut self) {
+        self.generation += 1;
+        self.list.restart();
+        self.rows.clear();
+        self.diff.clear();
+    }
+}

@@ -1,0 +1,43 @@
+//! Notices about the open events, and putting them into the order of their times.
+
+use everview_core::Engine;
+use everview_protocol::session::{Keeping, Noticed, Reply};
+
+use super::{REFUSED, Session, Unkept};
+
+/// The reason why the events cannot be reordered.
+const IN_USE: &str =
+    "the events are still read, their views built, or other futures made of the order they have";
+
+impl Session {
+    /// Puts the events into the order of their times, unless something depends on their current
+    /// order.
+    pub(super) fn order_by_time(&mut self) -> Reply {
+        let is_free = self.futures.plans().is_empty() && self.building.is_none();
+        if self.is_arriving || self.cluster.is_some() || self.server.is_some() || !is_free {
+            return Reply::Impossible(IN_USE.into());
+        }
+        if let Err(error) = self.futures.root_mut().order_by_time() {
+            return Reply::Impossible(error.to_string());
+        }
+        self.turn_aside();
+        if self.keeping != Keeping::Never {
+            (self.keeping, self.unkept) = (Keeping::Writing, Unkept::Events);
+        }
+        Reply::Done
+    }
+}
+
+/// Returns notices about the events. The refused records are listed separately.
+pub(super) fn noticed(engine: &Engine) -> Noticed {
+    let notices = engine.notices().iter().map(ToString::to_string);
+    Noticed {
+        notices: notices.chain(misspelt(engine)).take(REFUSED).collect(),
+        out_of_order: engine.log().out_of_order().map(|found| found.to_string()),
+    }
+}
+
+/// Returns a sentence for each name in the views that no event has.
+pub(super) fn misspelt(engine: &Engine) -> Vec<String> {
+    engine.unmatched().iter().take(REFUSED).map(ToString::to_string).collect()
+}
