@@ -1,7 +1,7 @@
-//! The same events come to the same views on every platform.
+//! The same events give the same views on every platform.
 //!
-//! `fixtures/conformance.digest` is what the first 5,000 events of the order stream with seed 42
-//! come to in the order views. The WASM tests of the npm package compare with the same file.
+//! `fixtures/conformance.digest` is the digest of the order views after the first 5,000 events of
+//! the order stream with seed 42. The WebAssembly tests of the npm package use the same file.
 
 use everview_core::orders::{OrderStream, VIEWS};
 use everview_core::{Engine, Epoch, Format, Limits, Mapping, Position, Reader};

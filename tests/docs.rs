@@ -1,9 +1,9 @@
-//! The definitions in the documentation are definitions.
+//! The definitions in the documentation can be defined.
 
 use everview_core::{Engine, Format, Limits, Mapping, Reader, Row};
 use everview_protocol::definitions;
 
-/// The text of each block fenced with this name.
+/// Returns the text of each code block with this name.
 fn blocks<'a>(markdown: &'a str, name: &str) -> Vec<&'a str> {
     let fence = format!("```{name}\n");
     let inside = markdown.split(fence.as_str()).skip(1);
@@ -32,7 +32,7 @@ fn the_guide_to_views_can_be_followed() {
     }
 }
 
-/// A row, one line a column.
+/// Formats a row, with a line for each column.
 fn lines(columns: &[String], row: &Row) -> String {
     let columns = columns.iter().zip(row.iter());
     columns.map(|(name, value)| format!("{name}: {value}")).collect::<Vec<_>>().join("\n")

@@ -1,5 +1,5 @@
-//! The fuzz targets, for some seconds: over the kept inputs and over mutations of them that are the
-//! same on each run. `cargo xtask fuzz` runs them for as long as one likes.
+//! Runs the fuzz targets for some seconds, over the kept inputs and over mutations of them, which
+//! are the same on each run. `cargo xtask fuzz` runs the targets for longer.
 
 use std::fs;
 use std::panic::{self, AssertUnwindSafe};
@@ -10,13 +10,13 @@ use everview_core::Rng;
 #[path = "fuzz/src/lib.rs"]
 mod targets;
 
-/// Mutations of the kept inputs for each target.
+/// The number of mutated inputs for each target.
 const MUTATIONS: u64 = 20_000;
 
-/// The longest input that mutations lead to.
+/// The longest mutated input.
 const MAX_BYTES: usize = 1 << 10;
 
-/// Pieces that random bytes would rarely hit on.
+/// Pieces of syntax that random bytes would rarely contain.
 const WORDS: &[&[u8]] = &[
     b"\"",
     b"\\",
@@ -64,7 +64,7 @@ const WORDS: &[&[u8]] = &[
 ];
 
 #[test]
-fn no_bytes_break_what_must_hold() {
+fn no_bytes_break_a_property() {
     for (name, check) in targets::TARGETS {
         let kept = kept(name);
         assert!(!kept.is_empty(), "tests/fuzz/corpus/{name} is empty");
@@ -84,7 +84,7 @@ fn run(name: &str, check: targets::Check, input: &[u8]) {
     assert!(done.is_ok(), "the target `{name}` fails on b\"{shown}\"");
 }
 
-/// The kept inputs of a target, in the order of their names.
+/// Returns the kept inputs of a target, sorted by name.
 fn kept(name: &str) -> Vec<Vec<u8>> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz/corpus").join(name);
     let files = fs::read_dir(&folder).unwrap();

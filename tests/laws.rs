@@ -1,4 +1,4 @@
-//! Laws that hold for any events, in any pieces, by any path.
+//! Laws that hold for any events, read in any pieces, and after any seeks.
 
 use std::collections::BTreeMap;
 
@@ -58,7 +58,8 @@ to = "Set.v3"
 compute = { times = "data.times * 2", amount = "data.amount / 2" }
 "#;
 
-/// An event of a small world, so that keys meet, rows come and go, and some events are refused.
+/// Returns a strategy for events. There are few keys, so rows are changed and removed, and some
+/// events are refused.
 fn event() -> impl Strategy<Value = (String, String, String)> {
     let event_type = prop_oneof![
         3 => Just("Set"),
@@ -97,7 +98,7 @@ pub(crate) fn events() -> impl Strategy<Value = Vec<NewEvent>> {
                 source: "/law".into(),
                 event_type,
                 subject,
-                // Times go back and forth, and some are missing.
+                // The times are not in order, and some are missing.
                 time: (id % 5 != 0).then(|| Timestamp::from_millis(id * 7_919 % 60 * 1_000 + id)),
                 data,
             })
@@ -120,7 +121,7 @@ fn fold(events: &[NewEvent]) -> Engine {
     engine
 }
 
-/// The views with some of their definitions changed, one for each bit.
+/// Returns the definitions with a change for each bit that is set.
 fn variant(bits: usize) -> Definitions {
     let changes = [
         ("add = { amount = \"data.amount\", times", "add = { amount = \"data.amount + 1\", times"),
@@ -134,7 +135,7 @@ fn variant(bits: usize) -> Definitions {
     definitions::parse(&changes.iter().enumerate().fold(VIEWS.to_owned(), change)).unwrap()
 }
 
-/// What is done to an engine.
+/// A step of a test.
 #[derive(Debug, Clone)]
 enum Step {
     Append(usize),
@@ -162,7 +163,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// The rows of a view as somebody has them who only hears of the changes.
+/// The rows of a view, as a client has them that applies only the deltas.
 pub(crate) type Followed = BTreeMap<Key, Row>;
 
 pub(crate) fn drain(engine: &mut Engine, followed: &mut [(&str, Followed)]) {
@@ -177,7 +178,8 @@ pub(crate) fn drain(engine: &mut Engine, followed: &mut [(&str, Followed)]) {
     }
 }
 
-/// All that is seen of an engine: each view's rows in order, their errors and the quarantine.
+/// Returns everything visible of an engine: each view's rows in order, their errors, and the
+/// quarantine.
 pub(crate) fn seen(engine: &Engine) -> String {
     use std::fmt::Write as _;
     let mut out = format!("{} at {}\n", engine.digest(), engine.position());
@@ -303,7 +305,7 @@ proptest! {
         }
         drain(&mut engine, &mut followed);
         for (view, rows) in followed {
-            // Who follows a view that is gone waits for it to come back.
+            // A client keeps its rows while their view is missing, until it is defined again.
             let Some(view) = engine.view(view) else { continue };
             let mut shown: Vec<Row> = view.rows().collect();
             let mut rows: Vec<Row> = rows.into_values().collect();

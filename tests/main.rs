@@ -14,6 +14,8 @@ mod oracle;
 mod real_logs;
 mod records;
 #[cfg(not(target_family = "wasm"))]
+mod released;
+#[cfg(not(target_family = "wasm"))]
 mod table_oracle;
 #[cfg(not(target_family = "wasm"))]
 mod table_views;

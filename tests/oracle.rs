@@ -1,10 +1,13 @@
-//! Derived views are what `SQLite` answers for the same `SELECT` over the same tables, after any
-//! events and rewinds.
+//! Derived views have the same rows as `SQLite` returns for the same `SELECT` over the same tables,
+//! after any events and rewinds.
 //!
-//! `EVERVIEW_ORACLE_CASES` asks for more cases than the usual run has, `EVERVIEW_ORACLE_SEED` for
-//! those after a seed. A case is one statement checked after one step.
+//! `EVERVIEW_ORACLE_CASES` sets the number of cases, and `EVERVIEW_ORACLE_SEED` the first seed. A
+//! case is one statement that is checked after one step.
 
+mod dialects;
 mod generate;
+mod nested;
+mod overs;
 mod world;
 
 use std::env;
@@ -19,7 +22,7 @@ fn number(name: &str) -> Option<u64> {
 }
 
 #[test]
-fn derived_views_equal_what_sqlite_answers() {
+fn derived_views_have_the_rows_that_sqlite_returns() {
     let wanted = number("EVERVIEW_ORACLE_CASES").unwrap_or(50_000);
     let mut seed = number("EVERVIEW_ORACLE_SEED").unwrap_or(0);
     let mut cases = 0;
@@ -34,7 +37,7 @@ fn derived_views_equal_what_sqlite_answers() {
 }
 
 #[test]
-fn a_row_that_sqlite_does_not_have_is_noticed() {
+fn a_row_that_sqlite_lacks_fails_the_check() {
     let mut noticed = 0;
     for seed in 0..20 {
         let world = World { lacks: Some("a"), ..World::generate(seed) };
@@ -44,7 +47,7 @@ fn a_row_that_sqlite_does_not_have_is_noticed() {
 }
 
 #[test]
-fn a_failure_is_told_with_as_few_steps_as_show_it() {
+fn a_failure_is_reduced_to_the_steps_that_cause_it() {
     let failing = |seed| {
         let world = World { lacks: Some("a"), ..World::generate(seed) };
         Some((world.check().err()?, world))
@@ -55,7 +58,7 @@ fn a_failure_is_told_with_as_few_steps_as_show_it() {
     assert!(told.matches("\n  ").count() <= 4, "{told}");
 }
 
-/// Whether the standard parser takes a statement.
+/// Returns an error unless the standard parser accepts a statement.
 fn is_standard(sql: &str) -> Result<(), String> {
     Parser::parse_sql(&GenericDialect {}, sql).map(drop).map_err(|error| format!("{error}: {sql}"))
 }

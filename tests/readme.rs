@@ -1,2 +1,2 @@
-//! The examples of the README, so that they are compiled and run.
+//! Compiles and runs the examples of the README.
 #![cfg_attr(doctest, doc = include_str!("../README.md"))]

@@ -1,6 +1,6 @@
-//! Real event logs, with every view compared with a computation that shares no code with the engine.
+//! Compares the views over real event logs with a computation that shares no code with the engine.
 //!
-//! The logs are not part of the repository: a test whose log is absent says so and ends.
+//! The logs are not in the repository. If one is missing, its test prints that and ends.
 
 use std::collections::BTreeMap;
 use std::io::Read as _;
@@ -11,7 +11,7 @@ use everview_protocol::definitions;
 use flate2::read::MultiGzDecoder;
 use serde_json::Value as Json;
 
-/// The unpacked bytes of a log beside the repository.
+/// Returns the unpacked bytes of a log in a folder beside the repository.
 fn log(name: &str) -> Option<Vec<u8>> {
     let path: PathBuf =
         [env!("CARGO_MANIFEST_DIR"), "..", "..", "shared", "data", name].iter().collect();
@@ -37,7 +37,7 @@ fn read(views: &str, bytes: &[u8], mapping: &Mapping) -> Engine {
     engine
 }
 
-/// The rows of a view as texts.
+/// Returns the rows of a view as texts.
 fn rows(engine: &Engine, view: &str) -> Vec<Vec<String>> {
     let row = |row: everview_core::Row| row.iter().map(ToString::to_string).collect();
     engine.view(view).unwrap().rows().map(row).collect()
@@ -69,7 +69,7 @@ sql = "SELECT department, COUNT(*) AS cases, SUM(events) AS events FROM cases GR
 sql = "SELECT subject, events FROM cases ORDER BY events DESC, subject LIMIT 5"
 "#;
 
-/// The views of `PERMITS`, from parsed JSON and maps.
+/// The expected views of `PERMITS`, computed from parsed JSON with maps.
 #[derive(Default)]
 struct Permits {
     types: BTreeMap<String, i64>,
@@ -194,14 +194,14 @@ sql = "SELECT state, COUNT(*) AS orders, SUM(price) AS total FROM orders GROUP B
 sql = "SELECT subject, price FROM orders WHERE price > 3000 ORDER BY price DESC, subject LIMIT 10"
 "#;
 
-/// A price in cents, so that sums are exact; the log writes at most two digits after the point.
+/// Converts a price to cents, so that sums are exact. The log has at most two decimal places.
 fn cents(price: &Json) -> i64 {
     let text = price.to_string();
     let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
     format!("{whole}{fraction:0<2}").parse().unwrap()
 }
 
-/// Cents as the engine prints the decimal.
+/// Formats cents as the engine prints the decimal.
 fn price(cents: i64) -> String {
     let text = format!("{}.{:02}", cents / 100, cents % 100);
     text.trim_end_matches('0').trim_end_matches('.').to_owned()

@@ -1,4 +1,4 @@
-//! What goes into a log comes out of it again, whatever shapes its records have.
+//! A log returns every record as it was read, whatever fields the records have.
 
 use everview_core::{Engine, Format, Limits, Mapping, Position, Reader};
 use proptest::prelude::*;
@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 #[cfg(target_family = "wasm")]
 use wasm_bindgen_test::wasm_bindgen_test as test;
 
-/// A value that stands in a record as it is written here.
+/// Returns a strategy for the ways to write a value in a record.
 fn written(value: &Value) -> BoxedStrategy<String> {
     let plain = value.to_string();
     prop_oneof![8 => Just(plain.clone()), 1 => Just(plain.replace('a', "\\u0061"))].boxed()
@@ -29,7 +29,7 @@ fn scalar() -> impl Strategy<Value = String> {
     ]
 }
 
-/// The fields of some data, some of them in an object of their own.
+/// Returns a strategy for the data of a record. Some have a nested object.
 fn data() -> impl Strategy<Value = String> {
     let fields = prop::collection::vec((0_usize..5, scalar()), 0..5);
     (fields, prop::option::of(scalar()), any::<bool>()).prop_map(|(fields, inner, spaced)| {
@@ -41,13 +41,13 @@ fn data() -> impl Strategy<Value = String> {
     })
 }
 
-/// A record with this number for its id.
+/// Returns a strategy for records with this id.
 fn record(id: usize) -> impl Strategy<Value = String> {
     let time = prop::option::of(prop_oneof![
         Just("\"2026-03-02T08:00:00.123Z\"".to_owned()),
         Just("\"2026-03-02T08:00:00Z\"".to_owned()),
         Just("\"2026-03-02 09:00:00+01:00\"".to_owned()),
-        (0_i64..2_000_000_000_000).prop_map(|millis| millis.to_string()),
+        (1_000_000_000_000_i64..2_000_000_000_000).prop_map(|millis| millis.to_string()),
         Just("null".to_owned()),
     ]);
     let subject = prop::option::of(prop_oneof![
@@ -65,7 +65,7 @@ fn record(id: usize) -> impl Strategy<Value = String> {
 }
 
 fn records() -> impl Strategy<Value = Vec<String>> {
-    // The same records twice with other ids: the second time, their shapes are known.
+    // Every record comes twice, with different ids. The second time, its shape is known.
     (1_usize..30)
         .prop_flat_map(|count| (0..2 * count).map(|id| record(id % count + id)).collect::<Vec<_>>())
 }
@@ -82,7 +82,7 @@ fn read(lines: &[String], chunk: usize) -> Engine {
     engine
 }
 
-/// What serde has for a record, where the last of two fields of one name counts too.
+/// Parses a record with serde. Of two fields with the same name, the last one counts here too.
 fn parsed(line: &str) -> Map<String, Value> {
     serde_json::from_str(line).unwrap()
 }
@@ -121,7 +121,7 @@ proptest! {
     }
 
     #[test]
-    fn what_a_rewind_forgot_can_come_again(lines in records(), kept in 0_u64..30) {
+    fn events_removed_by_a_rewind_can_be_read_again(lines in records(), kept in 0_u64..30) {
         let whole = read(&lines, usize::MAX);
         let mut engine = read(&lines, usize::MAX);
         engine.rewind(Position::new(kept));

@@ -1,5 +1,4 @@
-//! Random table views over random events equal what an interpreter makes of them that does
-//! everything the slow and obvious way.
+//! Random table views over random events have the same rows as in a simple interpreter.
 
 mod interpreter;
 mod world;
@@ -10,7 +9,7 @@ use interpreter::{State, Table, fold};
 use proptest::prelude::*;
 use world::{COLUMNS, V, event, view};
 
-/// The table at the playhead.
+/// Returns the rows at the playhead.
 fn table(engine: &Engine) -> Table {
     let view = engine.view("v").unwrap();
     let place = |name: &str| view.columns().iter().position(|known| known == name).unwrap();
@@ -35,13 +34,13 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 1_500, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_declared_view_is_what_the_naive_interpreter_says(
+    fn a_declared_view_has_the_rows_of_the_simple_interpreter(
         view in view(),
         events in prop::collection::vec(event(), 1..25),
         back in 0_usize..25,
     ) {
         let text = definitions::to_toml(&view.definitions());
-        // So few that every way through the positions meets some.
+        // The checkpoints are so close that most seeks use one.
     let limits = Limits { checkpoint_events: 5, ..Limits::default() };
     let mut engine = Engine::new(limits);
         engine.define(&definitions::parse(&text).unwrap()).map_err(|error| {

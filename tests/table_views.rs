@@ -1,4 +1,4 @@
-//! What table views can say, and how they refuse.
+//! The features of table views, and their errors.
 
 use everview_core::{Engine, Epoch, NewEvent, Position};
 use everview_protocol::definitions;
@@ -9,7 +9,7 @@ fn define(text: &str) -> Engine {
     engine
 }
 
-/// Appends an event of this type and subject; its time is as many minutes as its number.
+/// Appends an event. Its position is also the minute of its time.
 fn send(engine: &mut Engine, event_type: &str, subject: &str, data: &str) {
     let number = engine.head().next().get();
     let event = NewEvent {
@@ -31,7 +31,7 @@ fn folded(text: &str, events: &[(&str, &str, &str)]) -> Engine {
     engine
 }
 
-/// The rows of the view `v`, one line each.
+/// Returns the rows of the view `v`, one line each.
 fn rows(engine: &Engine) -> Vec<String> {
     let line =
         |row: everview_core::Row| row.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
@@ -89,7 +89,7 @@ fn a_list_keeps_its_last_elements_as_a_json_array() {
 }
 
 #[test]
-fn appending_to_what_is_no_list_refuses_the_event() {
+fn appending_to_a_value_that_is_not_a_list_refuses_the_event() {
     let engine = folded(
         "[views.v]\nkey = 'subject'\n\
          [views.v.on.Set]\nset = { list = 'data.to' }\n\
@@ -197,7 +197,7 @@ fn an_event_that_is_refused_at_one_element_leaves_no_trace_of_the_others() {
         placed(r#"[{"sku":"x","by":2}]"#),
         placed(r#"[{"sku":"x","by":1},{"sku":"y","by":1},{"sku":"z","by":0}]"#),
         placed(r#"[{"sku":"v","by":1},{"by":1}]"#),
-        placed(r#"[{"sku":"w","by":1},{"sku":"u","by":99999999999999999999}]"#),
+        placed(r#"[{"sku":"w","by":1},{"sku":"u","by":1e999}]"#),
         placed(r#"{"sku":"x"}"#),
         placed("5"),
     ];
@@ -210,7 +210,7 @@ fn an_event_that_is_refused_at_one_element_leaves_no_trace_of_the_others() {
         [
             "#2 element 2: on.Placed.add.n: `/` by zero",
             "#3 element 1: the key is NULL",
-            "#4 element 1: on.Placed.add.n: the number 99999999999999999999 in `item.by` is beyond 64 bits or 38 digits, 18 of them after the point",
+            "#4 element 1: on.Placed.add.n: the number 1e999 in `item.by` is beyond 10^309",
             "#5 each: `each` expected an array, found an object",
             "#6 each: `each` expected an array, found a number",
         ]
@@ -307,7 +307,7 @@ fn a_value_of_another_type_refuses_the_event_for_the_view() {
 }
 
 #[test]
-fn types_that_are_not_given_are_told_from_the_clauses() {
+fn missing_column_types_follow_from_the_clauses() {
     let engine = define(
         "[views.v]\nkey = ['subject', 'data.k']\n\
          columns = { given = { type = 'decimal' }, start = { default = 0 } }\n\
@@ -363,7 +363,7 @@ fn a_clause_that_changes_nothing_makes_the_row() {
 }
 
 #[test]
-fn what_cannot_be_is_refused_by_view_clause_column_and_byte() {
+fn an_invalid_definition_is_refused_with_its_view_clause_column_and_byte() {
     let view = |rest: &str| refusal(&format!("[views.v]\nkey = 'subject'\n{rest}"));
     let on = |clause: &str| view(&format!("[views.v.on.A]\n{clause}\n"));
     assert_eq!(
@@ -385,12 +385,12 @@ fn what_cannot_be_is_refused_by_view_clause_column_and_byte() {
     assert_eq!(
         on("max = { a = 'item.x' }"),
         "view `v`, on.A.max.a: no column `item.x`; there are id, source, subject, type, time, \
-         position, epoch, stream_version, data.…, previous.…, subject, a at byte 0"
+         position, epoch, stream_version, data.…, extension.…, previous.…, subject, a at byte 0"
     );
     assert_eq!(
         view("[[views.v.on.A]]\ndelete = true\n[[views.v.on.A]]\nwhen = 'b'\n"),
         "view `v`, on.A[1].when: no column `b`; there are id, source, subject, type, time, \
-         position, epoch, stream_version, data.…, previous.…, subject at byte 0"
+         position, epoch, stream_version, data.…, extension.…, previous.…, subject at byte 0"
     );
     assert_eq!(
         view("on.'A, , B' = {}\n"),
@@ -405,12 +405,12 @@ fn what_cannot_be_is_refused_by_view_clause_column_and_byte() {
     assert_eq!(
         refusal("[views.v]\nkey = 'previous.a'\non.A.set.a = '1'\n"),
         "view `v`, key: no column `previous.a`; there are id, source, subject, type, time, \
-         position, epoch, stream_version, data.… at byte 0"
+         position, epoch, stream_version, data.…, extension.… at byte 0"
     );
 }
 
 #[test]
-fn what_is_said_wrong_of_a_column_is_refused_by_its_name() {
+fn an_invalid_column_is_refused_by_its_name() {
     let columns = |columns: &str| {
         refusal(&format!(
             "[views.v]\nkey = 'subject'\ncolumns = {{ {columns} }}\non.A.set.a = '1'\n\
@@ -424,7 +424,7 @@ fn what_is_said_wrong_of_a_column_is_refused_by_its_name() {
     assert_eq!(
         columns("a = { default = 'new' }"),
         "view `v`, columns.a.default: no column `new`; there are id, source, subject, type, time, \
-         position, epoch, stream_version, data.… at byte 0"
+         position, epoch, stream_version, data.…, extension.… at byte 0"
     );
     assert_eq!(
         columns("a = { default = 'position + 1' }"),

@@ -1,4 +1,4 @@
-//! What is asked of a timeline agrees with what a fold of the log says.
+//! Views at any position are the same as those of an engine that folds the log up to there.
 
 mod capsule;
 mod diff;
@@ -22,7 +22,7 @@ use proptest::prelude::*;
 
 use crate::laws::{Followed, VIEWS};
 
-/// Derived views of other sorts than those of the other laws.
+/// More kinds of derived views than the other laws use.
 const DERIVED: &str = r#"
 [views.pairs]
 sql = "SELECT i.subject, i.part, i.amount, r.n FROM items AS i LEFT JOIN recent AS r ON i.subject = r.subject"
@@ -56,7 +56,7 @@ impl Message for Counted {
     }
 }
 
-/// A view that is written in Rust, and refuses events without a label.
+/// A view that is written in Rust. It refuses events without a label.
 #[derive(Debug)]
 struct Counter;
 
@@ -97,11 +97,11 @@ fn empty() -> Engine {
     engine
 }
 
-/// Events with the playhead somewhere, and some of them not folded yet.
+/// Events, and a playhead. Some events are appended after the seek to the playhead.
 #[derive(Debug, Clone)]
 struct World {
     events: Vec<NewEvent>,
-    /// How many events there were when somebody began to look at the past.
+    /// The number of events before the seek.
     folded: usize,
     playhead: usize,
 }
@@ -128,7 +128,7 @@ impl World {
         engine
     }
 
-    /// An engine that never saw more than the first so many events.
+    /// Returns an engine that has only the first `count` events.
     fn folded(&self, count: usize) -> Engine {
         let mut engine = empty();
         for event in &self.events[..count.min(self.events.len())] {
@@ -137,7 +137,7 @@ impl World {
         engine
     }
 
-    /// The rows of a view after so many events, by key.
+    /// Returns the rows of a view after the first `count` events, by key.
     fn rows(&self, view: &str, count: usize) -> Followed {
         let deltas = self.folded(count).drain_deltas(view);
         deltas.into_iter().filter_map(|delta| Some((delta.key, delta.after?))).collect()
@@ -152,7 +152,7 @@ fn names(engine: &Engine) -> Vec<String> {
     engine.views().map(|view| view.name().to_owned()).collect()
 }
 
-/// Whether two rows are the same in every respect.
+/// Returns true if two rows have equal values of the same types.
 fn same(a: &Row, b: &Row) -> bool {
     a == b && a.iter().map(Value::kind).eq(b.iter().map(Value::kind))
 }

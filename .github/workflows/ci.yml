@@ -20,7 +20,8 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          # The oldest that the README promises.
+          node-version: "20.19"
       - uses: Swatinem/rust-cache@v2
       - run: cargo xtask test
 

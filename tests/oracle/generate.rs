@@ -1,100 +1,64 @@
-//! Random statements, each twice: as Everview reads it and as `SQLite` does.
+//! Random statements, each in the dialect of Everview and in that of `SQLite`.
 //!
-//! They differ where `SQLite` has no such form (`QUALIFY`, `hop`, `tumble`, `extract`, …). Left out is
-//! what the two mean differently on purpose: errors, where `SQLite` has NULL; quotients and products
-//! that binary floats cannot hold; and values of unlike kinds beside each other.
+//! The dialects differ where `SQLite` lacks a feature (`QUALIFY`, `hop`, `tumble`, `extract`, …).
+//! Some statements are not generated, because the results differ on purpose: errors, for which
+//! `SQLite` returns NULL; quotients and products that binary floats cannot represent; and
+//! comparisons of values of different types.
 
 use everview_core::Rng;
 
-/// One text in both dialects.
-#[derive(Debug, Clone)]
-pub(super) struct Sql {
-    pub(super) ours: String,
-    pub(super) theirs: String,
-}
+use super::dialects::{Sql, join, named, sql, wrapped};
 
-impl Sql {
-    fn same(text: impl Into<String>) -> Self {
-        let text = text.into();
-        Self { ours: text.clone(), theirs: text }
-    }
-
-    /// Lets the macro below take texts and references to them.
-    fn this(&self) -> &Self {
-        self
-    }
-}
-
-/// Puts texts in the places of a text, in both dialects alike.
-macro_rules! sql {
-    ($text:literal $(, $part:expr)* $(,)?) => {
-        fill($text, &[$($part.this()),*])
-    };
-}
-
-fn fill(text: &str, parts: &[&Sql]) -> Sql {
-    let mut pieces = text.split("{}");
-    let mut filled = Sql::same(pieces.next().unwrap());
-    assert_eq!(pieces.clone().count(), parts.len(), "{text}");
-    for (part, piece) in parts.iter().zip(pieces) {
-        filled.ours += &part.ours;
-        filled.ours += piece;
-        filled.theirs += &part.theirs;
-        filled.theirs += piece;
-    }
-    filled
-}
-
-/// What a column or an expression holds, apart from NULL.
+/// The type of a column or expression, apart from NULL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     Integer,
-    /// A whole number or one with few binary digits.
+    /// A number that a binary float represents exactly.
     Number,
     Text,
     Moment,
     Truth,
-    /// An average, which a float only comes near to: it is shown and not computed with.
+    /// An average. Floats only approximate it, so it is returned but not used in expressions.
     Mean,
 }
 
-/// A view that statements may read.
+/// A view that statements can read.
 #[derive(Debug, Clone)]
 pub(super) struct View {
     pub(super) name: String,
     pub(super) columns: Vec<(String, Kind)>,
 }
 
-/// A random statement and the columns it has.
+/// A random statement and the types of its columns.
 #[derive(Debug, Clone)]
 pub(super) struct Statement {
     pub(super) sql: Sql,
     pub(super) kinds: Vec<Kind>,
-    /// Whether the order of its rows is told.
+    /// True if the order of its rows is defined.
     pub(super) is_ordered: bool,
 }
 
-/// Makes statements over views.
+/// Generates statements over views.
 pub(super) struct Generator<'a> {
     pub(super) rng: &'a mut Rng,
     pub(super) views: &'a [View],
 }
 
-/// The columns that an expression may read, as they are written.
-type Columns = Vec<(String, Kind)>;
+/// The columns that an expression can use, with their names as written.
+pub(super) type Columns = Vec<(String, Kind)>;
 
 const MINUTE_FORMAT: &str = "%Y-%m-%dT%H:%M:00.000Z";
 
 impl Generator<'_> {
-    fn below(&mut self, bound: usize) -> usize {
+    pub(super) fn below(&mut self, bound: usize) -> usize {
         usize::try_from(self.rng.below(bound as u64)).unwrap()
     }
 
-    fn chance(&mut self, percent: u64) -> bool {
+    pub(super) fn chance(&mut self, percent: u64) -> bool {
         self.rng.below(100) < percent
     }
 
-    fn pick<T: Clone>(&mut self, among: &[T]) -> T {
+    pub(super) fn pick<T: Clone>(&mut self, among: &[T]) -> T {
         let index = self.below(among.len());
         among[index].clone()
     }
@@ -103,13 +67,18 @@ impl Generator<'_> {
         if self.chance(15) {
             return self.union();
         }
+        if self.chance(10) {
+            return self.with();
+        }
         let mut order = Vec::new();
         let (mut sql, kinds) = self.select(None, &mut order);
         let is_ordered = self.chance(50);
         if is_ordered {
             for index in 0..kinds.len() {
-                let down = self.pick(&["", " DESC", " ASC"]);
-                order.push(Sql::same(format!("c{index}{down}")));
+                let down = self.pick(&["", " DESC", " ASC", " NULLS LAST", " DESC NULLS FIRST"]);
+                let column =
+                    if self.chance(20) { (index + 1).to_string() } else { format!("c{index}") };
+                order.push(Sql::same(format!("{column}{down}")));
             }
             if self.chance(30) && order.len() == kinds.len() {
                 order.rotate_left(1);
@@ -117,7 +86,8 @@ impl Generator<'_> {
             let order = join(&order, ", ");
             sql = sql!("{} ORDER BY {}", sql, order);
             if self.chance(60) {
-                sql = sql!("{} LIMIT {}", sql, Sql::same(self.below(6).to_string()));
+                let cut = self.cut(6);
+                sql = sql!("{} LIMIT {}", sql, cut);
             }
         }
         Statement { sql, kinds, is_ordered }
@@ -127,7 +97,8 @@ impl Generator<'_> {
         let (mut sql, kinds) = self.select(None, &mut Vec::new());
         for _ in 0..=self.below(2) {
             let (other, _) = self.select(Some(&kinds), &mut Vec::new());
-            sql = sql!("{} UNION ALL {}", sql, other);
+            let union = Sql::same(self.pick(&["UNION ALL", "UNION ALL", "UNION"]));
+            sql = sql!("{} {} {}", sql, union, other);
         }
         let is_ordered = self.chance(50);
         if is_ordered {
@@ -135,18 +106,24 @@ impl Generator<'_> {
                 (0..kinds.len()).map(|index| Sql::same(format!("c{index}"))).collect();
             sql = sql!("{} ORDER BY {}", sql, join(&columns, ", "));
             if self.chance(60) {
-                sql = sql!("{} LIMIT {}", sql, Sql::same(self.below(8).to_string()));
+                let cut = self.cut(8);
+                sql = sql!("{} LIMIT {}", sql, cut);
             }
         }
         Statement { sql, kinds, is_ordered }
     }
 
-    /// A SELECT without ORDER BY, of columns of these kinds if told. What it may be sorted by before
-    /// its columns is added to `order`.
-    fn select(&mut self, wanted: Option<&[Kind]>, order: &mut Vec<Sql>) -> (Sql, Vec<Kind>) {
+    /// Returns a SELECT without ORDER BY, with columns of the `wanted` kinds if there are any. Adds
+    /// expressions to `order` by which it can be sorted.
+    pub(super) fn select(
+        &mut self,
+        wanted: Option<&[Kind]>,
+        order: &mut Vec<Sql>,
+    ) -> (Sql, Vec<Kind>) {
         let (from, columns) = self.from();
         let filter = if self.chance(50) {
-            let condition = self.truth(&columns, 2);
+            let condition =
+                if self.chance(30) { self.question(&columns) } else { self.truth(&columns, 2) };
             sql!(" WHERE {}", condition)
         } else {
             Sql::same("")
@@ -168,58 +145,40 @@ impl Generator<'_> {
             let part = self.item(Kind::Integer, &columns);
             return (self.qualified(&items, &part, &body), kinds);
         }
+        if self.chance(20) {
+            return self.with_overs(&items, kinds, &body);
+        }
         if wanted.is_none() && self.chance(30) {
             let kind = self.kind();
             let term = self.item(kind, &columns);
-            // A number alone would be the number of a column.
+            // ORDER BY would take a single number for the number of a column.
             order.push(sql!("coalesce({}, NULL)", term));
         }
         (sql!("SELECT {} FROM {}", list, body), kinds)
     }
 
-    /// An expression of a kind; no float can hold a mean exactly, so it is made from a number.
-    fn item(&mut self, kind: Kind, columns: &Columns) -> Sql {
+    /// Returns an expression of a kind. For a mean this is a number, since no float has a mean
+    /// exactly.
+    pub(super) fn item(&mut self, kind: Kind, columns: &Columns) -> Sql {
         match kind {
             Kind::Mean => self.expr(Kind::Number, columns, 1),
             kind => self.expr(kind, columns, 2),
         }
     }
 
-    fn kind(&mut self) -> Kind {
+    pub(super) fn kind(&mut self) -> Kind {
         self.pick(&[Kind::Integer, Kind::Number, Kind::Text, Kind::Moment, Kind::Truth])
     }
 
-    fn qualified(&mut self, items: &[Sql], part: &Sql, body: &Sql) -> Sql {
-        let limit = Sql::same((1 + self.below(2)).to_string());
-        let list = named(items);
-        // Rows that the items do not tell apart are as good as each other.
-        let order: Vec<Sql> =
-            items.iter().map(|item| sql!("coalesce({}, NULL) DESC", item)).collect();
-        let window = sql!(
-            "ROW_NUMBER() OVER (PARTITION BY coalesce({}, NULL) ORDER BY {})",
-            part,
-            join(&order, ", ")
-        );
-        let columns: Vec<String> = (0..items.len()).map(|index| format!("c{index}")).collect();
-        Sql {
-            ours: format!(
-                "SELECT {} FROM {} QUALIFY {} <= {}",
-                list.ours, body.ours, window.ours, limit.ours
-            ),
-            theirs: format!(
-                "SELECT {} FROM (SELECT {}, {} AS place FROM {}) WHERE place <= {}",
-                columns.join(", "),
-                list.theirs,
-                window.theirs,
-                body.theirs,
-                limit.theirs
-            ),
-        }
-    }
-
-    /// What is read, and its columns.
+    /// Returns a FROM clause and its columns.
     fn from(&mut self) -> (Sql, Columns) {
+        if self.chance(10) {
+            return self.inner();
+        }
         let first = self.pick(self.views);
+        if self.chance(10) {
+            return self.other_join(&first);
+        }
         let joins = self.pick(&[0, 0, 1, 1, 2]);
         if joins == 0 {
             return (Sql::same(first.name), first.columns);
@@ -308,8 +267,16 @@ impl Generator<'_> {
             })
             .collect();
         let mut body = sql!("{}{}", from, filter);
+        let mut has_numbers = false;
         if !keys.is_empty() {
-            let keys: Vec<Sql> = keys.iter().map(|(key, _)| key.clone()).collect();
+            let mut keys: Vec<Sql> = keys.iter().map(|(key, _)| key.clone()).collect();
+            for key in &mut keys {
+                let place = items.iter().position(|item| item.ours == key.ours);
+                if let Some(place) = place.filter(|_| self.chance(30)) {
+                    *key = Sql::same((place + 1).to_string());
+                    has_numbers = true;
+                }
+            }
             body = sql!("{} GROUP BY {}", body, join(&keys, ", "));
         }
         if !keys.is_empty() && self.chance(30) {
@@ -318,13 +285,16 @@ impl Generator<'_> {
             let operator = Sql::same(self.pick(&["<", ">=", "<>"]));
             body = sql!("{} HAVING {} {} {}", body, first, operator, second);
         }
-        // Without GROUP BY, only an aggregate makes a group of all rows.
+        // Without GROUP BY, only an aggregate makes one group of all rows.
         let mut items = items;
         if keys.is_empty() {
             items[0] = self.aggregate(kinds[0], columns);
         } else if self.chance(15) {
             let part = self.aggregate(Kind::Integer, columns);
             return (self.qualified(&items, &part, &body), kinds);
+        }
+        if !keys.is_empty() && !has_numbers && self.chance(15) {
+            return self.with_overs(&items, kinds, &body);
         }
         (sql!("SELECT {} FROM {}", named(&items), body), kinds)
     }
@@ -341,8 +311,14 @@ impl Generator<'_> {
     fn aggregate(&mut self, kind: Kind, columns: &Columns) -> Sql {
         let arguments = |kind: Kind, this: &mut Self| this.expr(kind, columns, 1);
         match kind {
-            Kind::Integer => match self.below(5) {
+            Kind::Integer => match self.below(7) {
                 0 => Sql::same("COUNT(*)"),
+                5 => sql!("SUM(DISTINCT {})", arguments(Kind::Integer, self)),
+                6 => {
+                    let condition = self.truth(columns, 1);
+                    let counted = Sql::same(self.pick(&["COUNT(*)", "SUM(1)", "MAX(7)"]));
+                    sql!("{} FILTER (WHERE {})", counted, condition)
+                }
                 1 => {
                     let kind = self.kind();
                     let argument = arguments(kind, self);
@@ -362,7 +338,8 @@ impl Generator<'_> {
             }
             Kind::Mean => {
                 let kind = self.pick(&[Kind::Integer, Kind::Number]);
-                sql!("AVG({})", arguments(kind, self))
+                let distinct = Sql::same(self.pick(&["", "", "DISTINCT "]));
+                sql!("AVG({}{})", distinct, arguments(kind, self))
             }
             Kind::Truth => sql!("COUNT(*) > MIN({})", arguments(Kind::Integer, self)),
             Kind::Text | Kind::Moment => {
@@ -372,13 +349,13 @@ impl Generator<'_> {
         }
     }
 
-    fn column(&mut self, kind: Kind, columns: &Columns) -> Sql {
+    pub(super) fn column(&mut self, kind: Kind, columns: &Columns) -> Sql {
         let names: Vec<&String> =
             columns.iter().filter(|(_, known)| *known == kind).map(|(name, _)| name).collect();
         Sql::same(self.pick(&names))
     }
 
-    fn leaf(&mut self, kind: Kind, columns: &Columns) -> Sql {
+    pub(super) fn leaf(&mut self, kind: Kind, columns: &Columns) -> Sql {
         if has(columns, kind) && self.chance(85) {
             return self.column(kind, columns);
         }
@@ -391,7 +368,7 @@ impl Generator<'_> {
         })
     }
 
-    fn expr(&mut self, kind: Kind, columns: &Columns, depth: usize) -> Sql {
+    pub(super) fn expr(&mut self, kind: Kind, columns: &Columns, depth: usize) -> Sql {
         if depth == 0 || self.chance(30) {
             return self.leaf(kind, columns);
         }
@@ -409,7 +386,15 @@ impl Generator<'_> {
         }
         match kind {
             Kind::Integer => self.integer(columns, depth - 1),
-            Kind::Number | Kind::Mean => match self.below(6) {
+            Kind::Number | Kind::Mean => match self.below(8) {
+                6 => sql!("CAST({} AS REAL)", sub(self, kind)),
+                7 => {
+                    let number = sub(self, kind);
+                    Sql {
+                        ours: format!("CAST({} AS DECIMAL(10, 1))", number.ours),
+                        theirs: format!("round({}, 1)", number.theirs),
+                    }
+                }
                 0 => sql!("({} + {})", sub(self, kind), sub(self, kind)),
                 1 => sql!(
                     "({} * {})",
@@ -435,7 +420,10 @@ impl Generator<'_> {
         let mut sub = |kind| self.expr(kind, columns, depth);
         let (a, b) = (sub(kind), sub(kind));
         let (text, number, moment) = (sub(Kind::Text), sub(Kind::Number), sub(Kind::Moment));
-        match self.below(13) {
+        match self.below(16) {
+            12 => sql!("length({})", a),
+            13 => sql!("('[1, 20, 300]' ->> {})", wrapped(&a)),
+            14 => sql!("unixepoch({}, 'start of month', '-1 day')", moment),
             0 => sql!("({} + {})", a, b),
             1 => sql!("({} - {})", a, b),
             2 => sql!("({} * 2)", a),
@@ -477,7 +465,24 @@ impl Generator<'_> {
         let text = self.expr(Kind::Text, columns, depth);
         let number = Sql::same(self.pick(&["-2", "0", "1", "2"]));
         let moment = self.expr(Kind::Moment, columns, depth);
-        match self.below(10) {
+        let integer = self.expr(Kind::Integer, columns, depth);
+        match self.below(16) {
+            10 => sql!("concat({}, {}, 'x', {})", text, integer, text),
+            11 => sql!("concat_ws({}, {}, {})", text, integer, text),
+            12 => sql!("substr({}, {}, 2)", integer, number),
+            13 => {
+                let step =
+                    self.pick(&["+1 month", "-1 day", "+90 minutes", "start of year", "weekday 1"]);
+                sql!("datetime({}, '{}')", moment, Sql::same(step))
+            }
+            14 => Sql {
+                ours: format!("CAST({} AS VARCHAR(2))", text.ours),
+                theirs: format!("substr({}, 1, 2)", text.theirs),
+            },
+            15 => Sql {
+                ours: format!("{}::DATE", wrapped(&moment).ours),
+                theirs: format!("date({})", moment.theirs),
+            },
             0 => sql!("upper({})", text),
             1 => sql!("lower({})", text),
             2 => sql!("trim({})", text),
@@ -499,7 +504,11 @@ impl Generator<'_> {
 
     fn moment(&mut self, moment: &Sql) -> Sql {
         let (ours, theirs) = (&moment.ours, &moment.theirs);
-        match self.below(4) {
+        match self.below(5) {
+            3 => Sql {
+                ours: format!("{} + INTERVAL '1 month'", wrapped(moment).ours),
+                theirs: format!("strftime('%Y-%m-%dT%H:%M:%fZ', {theirs}, '+1 month', 'floor')"),
+            },
             0 => Sql {
                 ours: format!("tumble({ours}, '2 minutes')"),
                 theirs: format!(
@@ -521,7 +530,7 @@ impl Generator<'_> {
         }
     }
 
-    fn truth(&mut self, columns: &Columns, depth: usize) -> Sql {
+    pub(super) fn truth(&mut self, columns: &Columns, depth: usize) -> Sql {
         let kind = self.pick(&[Kind::Integer, Kind::Number, Kind::Text, Kind::Moment]);
         let inner = depth.saturating_sub(1);
         let (a, b) = (self.expr(kind, columns, inner), self.expr(kind, columns, inner));
@@ -533,7 +542,20 @@ impl Generator<'_> {
                 _ => sql!("NOT {}", wrapped(&p)),
             };
         }
-        match self.below(6) {
+        match self.below(10) {
+            6 => sql!("{} IS NOT DISTINCT FROM {}", wrapped(&a), wrapped(&b)),
+            7 => Sql {
+                ours: format!("{} IS DISTINCT FROM {}", wrapped(&a).ours, wrapped(&b).ours),
+                theirs: format!("{} IS NOT {}", wrapped(&a).theirs, wrapped(&b).theirs),
+            },
+            8 if matches!(kind, Kind::Integer | Kind::Number) => {
+                let is = Sql::same(self.pick(&["TRUE", "NOT TRUE", "FALSE", "NOT FALSE"]));
+                sql!("{} IS {}", wrapped(&a), is)
+            }
+            9 if kind == Kind::Text => Sql {
+                ours: format!("{} ILIKE 'a!_%' ESCAPE '!'", wrapped(&a).ours),
+                theirs: format!("{} LIKE 'a!_%' ESCAPE '!'", wrapped(&a).theirs),
+            },
             0 => sql!("{} IS NULL", wrapped(&a)),
             1 => sql!("{} IS NOT NULL", wrapped(&a)),
             2 => sql!("{} NOT IN ({}, {})", wrapped(&a), b, self.leaf(kind, columns)),
@@ -551,25 +573,6 @@ impl Generator<'_> {
     }
 }
 
-fn wrapped(sql: &Sql) -> Sql {
-    sql!("({})", sql)
-}
-
-fn has(columns: &Columns, kind: Kind) -> bool {
+pub(super) fn has(columns: &Columns, kind: Kind) -> bool {
     columns.iter().any(|(_, known)| *known == kind)
-}
-
-fn named(items: &[Sql]) -> Sql {
-    let named: Vec<Sql> = items
-        .iter()
-        .enumerate()
-        .map(|(index, item)| sql!("{} AS {}", item, Sql::same(format!("c{index}"))))
-        .collect();
-    join(&named, ", ")
-}
-
-fn join(parts: &[Sql], between: &str) -> Sql {
-    let ours: Vec<&str> = parts.iter().map(|part| part.ours.as_str()).collect();
-    let theirs: Vec<&str> = parts.iter().map(|part| part.theirs.as_str()).collect();
-    Sql { ours: ours.join(between), theirs: theirs.join(between) }
 }

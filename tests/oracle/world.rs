@@ -1,4 +1,4 @@
-//! Tables, statements over them and events, in Everview and in `SQLite`.
+//! Tables, events and statements, in Everview and in `SQLite`.
 
 use std::fmt::Write as _;
 
@@ -20,20 +20,20 @@ const COLUMNS: [(&str, Kind); 5] = [
     ("m", Kind::Moment),
 ];
 
-/// What is checked: statements, each after each step.
+/// A test: all statements are checked after each step.
 #[derive(Debug, Clone)]
 pub(super) struct World {
     pub(super) statements: Vec<Statement>,
     pub(super) steps: Vec<Step>,
-    /// The key of a row that `SQLite` is not told of: then the check must fail.
+    /// The key of a row that `SQLite` does not get. The check must fail then.
     pub(super) lacks: Option<&'static str>,
 }
 
 #[derive(Debug, Clone)]
 pub(super) enum Step {
-    /// Events: type, key and data.
+    /// Appends events, each with type, key and data.
     Append(Vec<(String, &'static str, String)>),
-    /// Back by so many of a thousand events, for good or only to look.
+    /// Goes back to a position, in thousandths of the log: `Rewind` removes the later events.
     Rewind(u64),
     Seek(u64),
 }
@@ -57,7 +57,7 @@ impl World {
         Self { statements, steps, lacks: None }
     }
 
-    /// How many cases hold, or what is wrong with the first that does not.
+    /// Returns the number of checked cases, or a description of the first that fails.
     pub(super) fn check(&self) -> Result<u64, String> {
         let queries: Vec<String> =
             self.statements.iter().map(|statement| statement.sql.ours.clone()).collect();
@@ -92,7 +92,7 @@ impl World {
         Ok(sqlite)
     }
 
-    /// Tells `SQLite` the rows of the tables as they are.
+    /// Copies the rows of the tables to `SQLite`.
     fn tell(&self, sqlite: &Connection, engine: &Engine) {
         for table in TABLES {
             sqlite.prepare_cached(&format!("DELETE FROM {table}")).unwrap().execute([]).unwrap();
@@ -107,7 +107,7 @@ impl World {
         }
     }
 
-    /// The failure with as few steps and statements as show it.
+    /// Removes steps and statements as long as the test still fails. Returns the last failure.
     pub(super) fn shrunk(&self, failure: String) -> String {
         let (mut world, mut failure) = (self.clone(), failure);
         let mut at = 0;
@@ -162,7 +162,7 @@ fn event(rng: &mut Rng) -> (String, &'static str, String) {
     (format!("{table}+"), key, data)
 }
 
-/// An engine with the tables and these queries, called `q0` and so on.
+/// Returns an engine with the tables and these queries, which are called `q0` and so on.
 fn engine(queries: &[String]) -> Result<Engine, DefineError> {
     let table = |name: &str| {
         let set = COLUMNS[1..].iter();
@@ -177,14 +177,14 @@ fn engine(queries: &[String]) -> Result<Engine, DefineError> {
     for (number, sql) in queries.iter().enumerate() {
         views.push((format!("q{number}"), ViewDefinition::Query(sql.clone())));
     }
-    // So few that every way through the positions meets some.
+    // The checkpoints are so close that most seeks use one.
     let limits = Limits { checkpoint_events: 5, ..Limits::default() };
     let mut engine = Engine::new(limits);
     engine.define(&Definitions { views, ..Definitions::default() })?;
     Ok(engine)
 }
 
-/// Whether a statement over the tables is accepted.
+/// Returns an error unless a statement over the tables is accepted.
 pub(super) fn accepts(sql: &str) -> Result<(), String> {
     engine(&[sql.to_owned()]).map(drop).map_err(|error| error.to_string())
 }
@@ -210,7 +210,7 @@ fn take(engine: &mut Engine, step: &Step) {
     }
 }
 
-/// A value as `SQLite` has it: it knows no booleans, and floats instead of decimals.
+/// Converts a value for `SQLite`, which has no booleans, and floats instead of decimals.
 fn theirs(value: &Value) -> Theirs {
     match value {
         Value::Null => Theirs::Null,
@@ -267,8 +267,8 @@ fn told(value: ValueRef<'_>) -> String {
     }
 }
 
-/// A number as both show it: whole ones as integers, others with as many digits as a mean in a
-/// float is true to.
+/// Formats a number in the same way for both: with the nine decimal places that a mean has exactly
+/// in a float, and without trailing zeros.
 fn real(number: f64) -> String {
     let text = format!("{number:.9}");
     let text = text.trim_end_matches('0').trim_end_matches('.');

@@ -1,4 +1,4 @@
-//! The interpreter: a copy of everything for every step, and no cleverness.
+//! A simple interpreter of table views. It copies all rows for each event.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,18 +13,18 @@ pub(crate) type Table = BTreeMap<Vec<V>, Vec<V>>;
 #[derive(Debug, Default)]
 pub(crate) struct State {
     pub(crate) rows: Table,
-    /// The positions of the events that it refused.
+    /// The positions of the refused events.
     pub(crate) refused: Vec<u64>,
-    /// The keys of those.
+    /// The keys of the refused events.
     aside: BTreeSet<Vec<V>>,
 }
 
-/// An event that has no result.
+/// The error of an event that is refused.
 struct Refused;
 
 type Outcome<T> = Result<T, Refused>;
 
-/// What an expression sees.
+/// The values that an expression can use.
 #[derive(Clone, Copy)]
 struct Sight<'a> {
     event: &'a Happened,
@@ -56,7 +56,7 @@ pub(crate) fn fold(view: &View, events: &[Happened]) -> State {
     state
 }
 
-/// The keys that an event has, as far as they can be computed.
+/// Returns the keys of the rows that an event changes, as far as they can be computed.
 fn keys(view: &View, event: &Happened, (position, version): (i64, i64)) -> Vec<Vec<V>> {
     if !view.on.iter().any(|(types, _)| types.contains(&"*") || types.contains(&event.event_type)) {
         return Vec::new();
@@ -220,7 +220,7 @@ fn truth(value: &V) -> Outcome<Option<bool>> {
     }
 }
 
-/// What an operator makes of two values that are not NULL.
+/// Applies an operator to two values that are not NULL.
 fn arithmetic(operator: &str, a: &V, b: &V) -> Outcome<V> {
     let text = |value: &V| match value {
         V::Text(text) => text.clone(),
@@ -252,7 +252,7 @@ fn number(value: &V) -> Option<i64> {
     }
 }
 
-/// A boolean beside a number counts as 0 or 1.
+/// Compares two values. A boolean counts as 0 or 1 beside a number.
 fn order(a: &V, b: &V) -> Ordering {
     match (number(a), number(b)) {
         (Some(a), Some(b)) => a.cmp(&b),

@@ -1,4 +1,5 @@
-//! Views and events of a small world, so that keys meet, and rows come, go and are refused.
+//! Random views and events. There are few keys, so rows are changed and removed, and some events
+//! are refused.
 
 use everview_core::{
     Append, Clause, ColumnDefinition, ColumnType, Definitions, NewEvent, TableDefinition,
@@ -6,7 +7,7 @@ use everview_core::{
 };
 use proptest::prelude::*;
 
-/// The columns of every view beside its key. The last one is for lists.
+/// The columns of every view without its key. Only the last one can have lists.
 pub(crate) const COLUMNS: [&str; 4] = ["c0", "c1", "c2", "c3"];
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,7 +61,7 @@ pub(crate) struct View {
     pub(crate) on: Vec<On>,
 }
 
-/// Types with their clauses.
+/// Event types with their clauses.
 type On = (Vec<&'static str>, Vec<(Option<X>, Effect)>);
 
 /// The fields of an object.
@@ -71,7 +72,7 @@ pub(crate) struct Happened {
     pub(crate) event_type: &'static str,
     pub(crate) subject: &'static str,
     pub(crate) data: Fields,
-    /// Elements, or what stands in their place.
+    /// The elements of `data.items`, or a value that is not an array.
     pub(crate) items: Result<Vec<Fields>, V>,
 }
 
@@ -131,7 +132,7 @@ impl View {
                 .map(move |(when, effect)| (types.clone(), clause(when.as_ref(), effect)))
                 .collect::<Vec<_>>()
         };
-        // A type that never comes, so that every column is there.
+        // This type never occurs. It ensures that the view has every column.
         let all = COLUMNS.map(|name| (name.to_owned(), "NULL".to_owned())).into();
         let all = ("Never".to_owned(), Clause { set: all, ..Clause::default() });
         let table = TableDefinition {
@@ -231,7 +232,7 @@ fn expr(each: bool) -> impl Strategy<Value = X> {
     })
 }
 
-/// A column's type and a default that it takes.
+/// Returns a strategy for the type of a column, with a default of this type.
 fn column() -> impl Strategy<Value = (Option<ColumnType>, V)> {
     prop_oneof![
         8 => Just((None, V::Null)),

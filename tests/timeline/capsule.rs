@@ -1,4 +1,4 @@
-//! A capsule is read as it was written, and tells where what is opened is not what it was made of.
+//! A capsule is read as it was written, and finds differences to an opened log.
 
 use everview_core::{
     Capsule, CapsuleError, Digest, Divergence, Edit, ForkPlan, NewEvent, Position, Timestamp,

@@ -1,4 +1,4 @@
-//! A diff leads from the rows at one position to those at another.
+//! The diff of two positions turns the rows at one into those at the other.
 
 use everview_core::{Engine, Position};
 use proptest::prelude::*;

@@ -1,4 +1,4 @@
-//! A fork is what a fold of its log is, and what it is forked from does not notice.
+//! A fork has the same views as a fold of its log, and does not change its parent.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::laws::seen;
 
 type Recorded = (Epoch, NewEvent);
 
-/// Edits in order: how many events are passed before each, how many are dropped and how many come.
+/// Returns a strategy for edits in order: the numbers of events to skip, to drop and to insert.
 fn edits() -> impl Strategy<Value = Vec<(usize, usize, usize)>> {
     prop::collection::vec((0_usize..25, 0_usize..3, 0_usize..3), 1..4)
 }
@@ -27,7 +27,7 @@ fn fitted(shape: &[(usize, usize, usize)], log: &[Recorded], label: &str) -> Vec
         after = (after + passed).min(log.len());
         let dropped = (*dropped).min(log.len() - after);
         let come = |index: usize| {
-            // What comes in the place of an event has its name, and the data of another.
+            // An event that replaces another has its id, and the data of a third.
             let name = (index < dropped).then(|| log[after + index].1.id.clone());
             let data = log.get(index * 7 + number).map_or("{}", |(_, event)| &event.data);
             NewEvent {
@@ -74,7 +74,7 @@ fn recorded(world: &World) -> Vec<Recorded> {
     world.events.iter().enumerate().map(|(number, event)| (epoch(number), event.clone())).collect()
 }
 
-/// An engine that has the log of a world, with its playhead somewhere and not all of it folded.
+/// Returns an engine with the log and playhead of a world. Some events are appended after the seek.
 fn engine(world: &World, log: &[Recorded]) -> Engine {
     let (before, after) = log.split_at(world.folded.min(log.len()));
     let mut engine = fold(before);
@@ -90,7 +90,7 @@ fn rows(engine: &Engine, view: &str) -> BTreeMap<Key, Row> {
     deltas.into_iter().filter_map(|delta| Some((delta.key, delta.after?))).collect()
 }
 
-/// Looks at an engine somewhere else.
+/// Returns a copy of an engine at another position.
 fn looked(engine: &Engine, position: usize) -> Engine {
     let mut engine = engine.clone();
     engine.seek(at(position));
@@ -144,7 +144,7 @@ proptest! {
         }
         require_diff(&mut parent, &mut fork, from, to);
         require_diff(&mut fork, &mut other, from, to);
-        // Each goes on by itself.
+        // The forks are independent.
         for number in 0..tail {
             let (epoch, event) = &log[number % log.len()];
             let epoch = Epoch::new(epoch.get() + 9);
@@ -179,7 +179,7 @@ proptest! {
         }
         let plans: Vec<(u64, ForkPlan)> =
             forks.iter().map(|(number, fork)| (number, fork.plan.clone())).collect();
-        // The root goes on meanwhile.
+        // The root gets another event before the forks are made again.
         let next = NewEvent { id: "next".into(), ..log[0].1.clone() };
         root.append(Epoch::new(99), &next).unwrap();
         let again = Forks::of_plans(&mut root, plans).unwrap();
@@ -287,7 +287,7 @@ fn branches_of_a_tree_are_compared_by_number() {
 }
 
 #[test]
-fn what_repeats_is_recognised_in_a_fork_that_has_not_worked_out_by_what() {
+fn duplicates_are_found_in_a_fork_without_an_index_yet() {
     let mut engine = empty();
     for id in ["1", "2", "3"] {
         engine.append(Epoch::new(1), &event(id, "a")).unwrap();

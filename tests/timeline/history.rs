@@ -1,4 +1,4 @@
-//! The history of a row is what each event made of it.
+//! The history of a row has the change by each event.
 
 use everview_core::{Delta, Epoch, Key, Value, Written};
 use proptest::prelude::*;
@@ -8,7 +8,8 @@ use wasm_bindgen_test::wasm_bindgen_test as test;
 use super::{World, at, names, same, world};
 use crate::laws::{Followed, seen};
 
-/// What each event made of each row of a view, as somebody sees it who looks after every event.
+/// Returns the changes that each event made to the rows of a view, found by looking after each
+/// event.
 fn watched(world: &World, view: &str, last: usize) -> Vec<Written> {
     let mut engine = super::empty();
     let mut rows = Followed::new();

@@ -1,4 +1,4 @@
-//! Events that come late leave what a fold of the log in its new order leaves.
+//! Inserting late events gives the same as folding the log in its new order.
 
 use everview_core::{
     AppendError, Engine, Epoch, Format, InsertError, Limits, Mapping, NewEvent, Position, Reader,
@@ -10,7 +10,7 @@ use wasm_bindgen_test::wasm_bindgen_test as test;
 use super::{at, empty, names};
 use crate::laws::{Followed, drain, events, seen};
 
-/// A log as a list, with the playhead.
+/// A log as a list, with its playhead.
 #[derive(Debug, Clone, Default)]
 struct Model {
     events: Vec<(Epoch, NewEvent)>,
@@ -41,7 +41,7 @@ impl Model {
         true
     }
 
-    /// An engine that has seen the log up to the playhead, and no other.
+    /// Returns an engine that has only the log up to the playhead.
     fn engine(&self) -> Engine {
         let mut engine = empty();
         for (epoch, event) in &self.events[..self.playhead] {
@@ -51,7 +51,7 @@ impl Model {
     }
 }
 
-/// What a log says of its events and streams.
+/// Returns the events and streams of a log as text.
 fn log_of(engine: &Engine) -> String {
     let log = engine.log();
     let mut names: Vec<_> = log.types().chain(log.streams()).filter(|name| name.1 > 0).collect();
@@ -92,7 +92,7 @@ struct World {
 }
 
 impl World {
-    /// The next events; some of them come twice.
+    /// Returns the next events. The first one repeats the last one of the previous call.
     fn take(&mut self, count: usize) -> Vec<NewEvent> {
         let taken = self.events.iter().skip(self.next.saturating_sub(1)).take(count).cloned();
         let taken: Vec<_> = taken.collect();
@@ -129,7 +129,7 @@ impl World {
                 for event in &late {
                     place += usize::from(self.model.insert(place, epoch, event));
                 }
-                // One behind another at the place of the playhead comes after it.
+                // A playhead at this place stays before the inserted events, unless it is the head.
                 if before.playhead == after && after < len {
                     self.model.playhead = after;
                 }
@@ -194,7 +194,7 @@ proptest! {
         world.model.playhead = world.model.events.len();
         let fresh = world.model.engine();
         prop_assert_eq!(log_of(&world.engine), log_of(&fresh));
-        // What is remembered of the past is right as well.
+        // Earlier positions are right too.
         for position in [0, world.model.events.len() / 2, world.model.events.len()] {
             world.engine.seek(at(position));
             world.model.playhead = position;
@@ -235,7 +235,7 @@ fn three() -> Engine {
 }
 
 #[test]
-fn what_cannot_be_inserted_says_why_and_changes_nothing() {
+fn a_refused_insertion_has_a_reason_and_changes_nothing() {
     let mut engine = three();
     let before = (seen(&engine), log_of(&engine), engine.intake().clone());
     let broken = NewEvent { data: "{".into(), ..event("e", "s") };

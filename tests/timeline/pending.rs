@@ -1,4 +1,4 @@
-//! Commands that are shown before the server decides them leave nothing of what was guessed.
+//! Commands that are shown before the server decides them leave no trace of a wrong prediction.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use wasm_bindgen_test::wasm_bindgen_test as test;
 use super::{at, empty};
 use crate::laws::{Followed, drain, seen};
 
-/// Adds to an item, twice for large amounts, as long as there is not too much of it.
+/// A decider that adds to an item, twice for large amounts, up to a limit.
 struct Items;
 
 #[derive(Debug, Clone)]
@@ -78,18 +78,18 @@ const NOW: Timestamp = Timestamp::from_millis(5_000);
 #[derive(Debug, Clone)]
 enum Step {
     Dispatch(usize, i64),
-    /// The server decides so many of the commands that it was sent.
+    /// The server decides this many of the commands that were sent.
     Decide(usize),
-    /// Somebody else's command reaches the server.
+    /// The server decides a command of another client.
     Other(usize, i64),
-    /// So many events of the server reach the client.
+    /// This many of the server's events reach the client.
     Deliver(usize),
-    /// The answers to commands reach the client.
+    /// This many answers to commands reach the client.
     Answer(usize),
-    /// The server loses its latest events, and goes on in a new epoch.
+    /// The server loses its latest events, and continues in a new epoch.
     Failover(usize),
     Seek(usize),
-    /// The server puts an event earlier in its order.
+    /// The server inserts an event earlier in its log.
     Late(usize),
     Fork(usize),
     Drain,
@@ -118,7 +118,7 @@ struct World {
     server: Log,
     server_bus: CommandBus,
     epoch: Epoch,
-    /// How many of the server's events the client has.
+    /// The number of the server's events that the client has.
     delivered: usize,
     sent: Vec<Command>,
     answers: Vec<(String, Result<Outcome, DispatchError>)>,
@@ -152,8 +152,8 @@ impl World {
         self.server.after(Position::START).map(|event| (event.epoch, event.to_new())).collect()
     }
 
-    /// Takes the client's log to what the server's is up to a position, as a follower does: back to
-    /// where they part, and on from there.
+    /// Brings the client's log to the state of the server's up to a position, as a follower does:
+    /// it goes back to the last common event, and on from there.
     fn deliver(&mut self, upto: usize) {
         let events = self.server_events();
         let upto = upto.min(events.len());
@@ -292,7 +292,7 @@ impl World {
     }
 }
 
-/// An engine that never saw more than a log up to a position.
+/// Returns an engine that has only the log up to a position.
 fn fold(log: &Log, upto: Position) -> Engine {
     let mut engine = empty();
     for event in log.after(Position::START).take_while(|event| event.position <= upto) {
@@ -305,7 +305,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 150, ..ProptestConfig::default() })]
 
     #[test]
-    fn whatever_is_guessed_confirmed_and_refused_the_views_are_the_fold_of_the_log(
+    fn after_any_predictions_and_decisions_the_views_are_the_fold_of_the_log(
         steps in prop::collection::vec(step(), 1..40),
     ) {
         let mut followed = ["items", "labels", "top", "recent"].map(|view| (view, Followed::new()));
@@ -316,7 +316,7 @@ proptest! {
         }
         world.decide(usize::MAX);
         world.deliver(usize::MAX);
-        // Who lost an answer asks again, with the same key.
+        // The client sends open commands again, with the same keys, since answers may be lost.
         let open: Vec<Command> =
             world.outbox.pending().map(|pending| pending.command.clone()).collect();
         world.sent = open;
@@ -339,7 +339,7 @@ proptest! {
 }
 
 #[test]
-fn what_the_server_made_of_it_replaces_the_guess() {
+fn the_decision_of_the_server_replaces_the_prediction() {
     let mut world = World::new();
     let other = command("other", 0, 10);
     world.server_bus.dispatch(&mut world.server, world.epoch, NOW, &other).unwrap();
@@ -358,7 +358,7 @@ fn what_the_server_made_of_it_replaces_the_guess() {
 }
 
 #[test]
-fn what_would_be_refused_now_is_not_shown_and_says_why() {
+fn a_command_that_would_now_be_refused_is_hidden_with_the_reason() {
     let mut world = World::new();
     for (key, amount) in [("one", 9), ("two", 9)] {
         let command = command(key, 0, amount);
@@ -371,7 +371,7 @@ fn what_would_be_refused_now_is_not_shown_and_says_why() {
         world.outbox.pending().map(|pending| pending.prediction.clone().unwrap()).collect();
     assert!(matches!(predictions[0], Outcome::Accepted { .. }));
     assert_eq!(predictions[1], Outcome::Rejected("14 are there".into()));
-    // The first is refused for a reason of the server's own: then the second fits.
+    // The server refuses the first command for a reason of its own. The second one then fits.
     let refused = world.outbox.refused(&mut world.engine, &mut world.bus, "one").unwrap();
     assert_eq!(refused.command.idempotency_key.as_deref(), Some("one"));
     let pending = world.outbox.pending().next().unwrap();
@@ -406,11 +406,11 @@ fn what_is_stored_can_be_what_is_confirmed() {
 
 #[test]
 #[should_panic(expected = "assertion `left == right` failed")]
-fn what_would_be_left_of_a_guess_is_noticed() {
+fn leftovers_of_a_prediction_fail_the_check() {
     let mut world = World::new();
     let World { outbox, engine, bus, .. } = &mut world;
     outbox.dispatch(engine, bus, NOW, &command("a", 0, 1)).unwrap();
-    // As if the guess were what the server says.
+    // Keeps the predicted events, as if they were from the server.
     *outbox = Outbox::new(engine);
     world.check();
 }

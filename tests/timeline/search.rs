@@ -1,4 +1,4 @@
-//! A search finds what somebody finds who looks at every position.
+//! A search finds the same position as a look at each one.
 
 use everview_core::{Engine, NewEvent, Position, Read};
 use proptest::prelude::*;
@@ -8,17 +8,17 @@ use wasm_bindgen_test::wasm_bindgen_test as test;
 use super::{World, at, names, world};
 use crate::laws::seen;
 
-/// The positions on the way from one to another, both included.
+/// Returns the positions from one to another, both included.
 fn way(from: usize, to: usize) -> Vec<usize> {
     if to < from { (to..=from).rev().collect() } else { (from..=to).collect() }
 }
 
-/// The events on the way, which begins beside the position that it comes from.
+/// Returns the events that a playhead passes between two positions.
 fn events_on(from: usize, to: usize) -> Vec<usize> {
     way(from, to).into_iter().skip(1).filter(|event| *event > 0).collect()
 }
 
-/// Each view with a condition that holds for some of its rows at some positions.
+/// Views with conditions that some of their rows meet at some positions.
 const CONDITIONS: [(&str, &str); 8] = [
     ("items", "amount < 0"),
     ("labels", "n > 1 AND total > 5"),
@@ -40,10 +40,10 @@ fn first(ways: Vec<usize>, is_it: impl FnMut(&usize) -> bool) -> Option<Position
     ways.into_iter().find(is_it).map(at)
 }
 
-/// Whether a condition holds for an event at a position.
+/// Returns true if an event at a position meets a condition.
 type Holds = fn(&NewEvent, usize) -> bool;
 
-/// Conditions over events, with what they mean.
+/// Conditions over events, with the same conditions in Rust.
 const EVENTS: [(&str, Holds); 4] = [
     ("type = 'Dropped'", |event, _| event.event_type == "Dropped"),
     ("subject = 'b' AND position % 2 = 0", |event, position| {

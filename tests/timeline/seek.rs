@@ -1,4 +1,4 @@
-//! A position is the same whichever way one comes to it.
+//! A position has the same views after any seeks.
 
 use everview_core::orders::{OrderStream, VIEWS};
 use everview_core::{Digest, Engine, Epoch, Limits, Position, Rng};
@@ -14,7 +14,7 @@ fn engine(checkpoint_events: u32) -> Engine {
     engine
 }
 
-/// The digest after each event, of an engine that was never anywhere else.
+/// Returns the digest after each event, for an engine that never seeks.
 fn straight_on() -> Vec<Digest> {
     let mut engine = engine(u32::MAX);
     let mut digests = vec![engine.digest()];
@@ -26,9 +26,9 @@ fn straight_on() -> Vec<Digest> {
 }
 
 #[test]
-fn ten_thousand_jumps_come_to_what_a_fold_from_the_start_comes_to() {
+fn ten_thousand_seeks_give_the_same_views_as_a_fold_from_the_start() {
     let expected = straight_on();
-    // With 16 events between checkpoints there would be too many, and they move apart.
+    // With 16 events between them there would be too many checkpoints, so the distance grows.
     for apart in [16, 256] {
         let mut engine = engine(apart);
         for event in OrderStream::new(42).events().take(EVENTS) {
@@ -53,7 +53,7 @@ fn thinning_gives_up_checkpoints_and_nothing_that_is_shown() {
     }
     let before = engine.checkpointed();
     assert!(before.count > 32 && before.rows > 0, "{before:?}");
-    // The views before the first definitions go first.
+    // The views of the previous definitions are dropped first.
     while engine.checkpointed() == before {
         assert!(engine.thin());
     }

@@ -1,4 +1,4 @@
-//! An engine that has spilled what it can answers as one that holds everything.
+//! An engine that has spilled its data gives the same answers as one that has all in memory.
 
 use std::cell::Cell;
 use std::fmt::Debug;
@@ -15,16 +15,16 @@ use wasm_bindgen_test::wasm_bindgen_test as test;
 
 use super::{at, names};
 
-/// Some segments of the log, and some thousand changes of each table.
+/// Enough events for several segments of the log, and for thousands of changes in each table.
 const EVENTS: usize = 13_000;
-/// How many more come, at the head and late.
+/// The number of further events, which are appended or inserted late.
 const MORE: usize = 600;
 
 /// A file in memory that can be made to fail.
 #[derive(Debug, Default, Clone)]
 struct File {
     bytes: Vec<u8>,
-    /// How many reads succeed still.
+    /// The number of reads until it fails.
     left: Rc<Cell<Option<u32>>>,
 }
 
@@ -59,7 +59,7 @@ thread_local! {
     };
 }
 
-/// An engine with everything in memory, and one that spills to a file.
+/// Returns an engine with everything in memory, and one that spills to a file.
 fn engines(file: File) -> (Engine, Engine, ColdStorage) {
     let plain = PLAIN.with(Engine::clone);
     let (mut spilled, storage) = (plain.clone(), ColdStorage::new(file));
@@ -69,9 +69,9 @@ fn engines(file: File) -> (Engine, Engine, ColdStorage) {
     (plain, spilled, storage)
 }
 
-/// Spills all that is not the newest of its kind.
+/// Spills everything except the newest part of each kind.
 fn spill(engine: &mut Engine, storage: &ColdStorage) {
-    // The views before the last definitions go first, and nothing is spilled by that.
+    // The views of the previous definitions are dropped first, which spills nothing.
     engine.thin();
     while {
         let before = storage.bytes();
@@ -80,7 +80,7 @@ fn spill(engine: &mut Engine, storage: &ColdStorage) {
     } {}
 }
 
-/// What is done; places are in thousandths of the log.
+/// A step of a test. Positions are in thousandths of the log.
 #[derive(Debug, Clone)]
 enum Step {
     Seek(u64),
@@ -121,7 +121,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// Where an engine stands, and what it shows there.
+/// Returns the head, the playhead and the digest.
 fn shown(engine: &Engine) -> (Position, Position, Digest) {
     (engine.head(), engine.position(), engine.digest())
 }
@@ -130,7 +130,7 @@ fn told<T: Debug, E: ToString>(result: Result<T, E>) -> Result<String, String> {
     result.map(|told| format!("{told:?}")).map_err(|error| error.to_string())
 }
 
-/// The key of a row of a view.
+/// Returns the key of a row, by its number in the view.
 fn row(engine: &Engine, name: &str, number: usize) -> Key {
     let view = engine.view(name).unwrap();
     let number = number.checked_rem(view.len()).unwrap_or(0);
@@ -142,7 +142,7 @@ fn place(engine: &Engine, part: u64) -> Position {
 }
 
 impl Step {
-    /// Does it; what that told, or what it says instead.
+    /// Runs the step. Returns its result as text, or its error.
     fn run(&self, engine: &mut Engine, more: &[NewEvent]) -> Result<String, String> {
         match *self {
             Self::Seek(part) => engine.seek(place(engine, part)),
@@ -174,7 +174,7 @@ impl Step {
         Ok(format!("{:?}", shown(engine)))
     }
 
-    /// The same of what only asks.
+    /// Runs a step that changes nothing.
     fn ask(&self, engine: &mut Engine) -> Result<String, String> {
         let views = names(engine);
         let view = |number: usize| views[number % views.len()].as_str();
@@ -196,7 +196,7 @@ impl Step {
             }
             Self::History(number, of) => {
                 let key = row(engine, view(number), of);
-                // A derived view goes back event by event.
+                // For a derived view, the history goes back event by event.
                 let is_derived = engine.view(view(number)).unwrap().is_derived();
                 told(engine.history(view(number), &key, if is_derived { 1 } else { 50 }))
             }
@@ -211,7 +211,7 @@ impl Step {
             }
             Self::NextChange(number, from, to) => {
                 let key = row(engine, view(number), 7);
-                // A few hundred events are enough to go through one by one.
+                // The search looks at each event, so it covers only a few hundred.
                 let (from, to) = (place(engine, from), place(engine, to));
                 let to = to.clamp(from, Position::new(from.get() + 300));
                 told(engine.next_change(view(number), Some(&key), from, to))
@@ -235,7 +235,7 @@ impl Step {
     }
 }
 
-/// Events that come after those of the engines.
+/// Returns the events that follow those of the engines.
 fn more() -> Vec<NewEvent> {
     OrderStream::new(42).events().skip(EVENTS).take(MORE).collect()
 }
@@ -279,7 +279,7 @@ proptest! {
             if let Some(error) = storage.failure() {
                 let is_told = matches!(error, ColdError::Read { detail, .. } if detail == "the disk is gone");
                 prop_assert!(is_told, "{error}");
-                // What it shows is right at its position, in the log as it was or as it is.
+                // The rows are right for the position, in the log before the step or after it.
                 let (_, position, digest) = shown(&spilled);
                 let is_right = [before, plain.clone()].iter_mut().any(|engine| {
                     engine.seek(position);
@@ -328,7 +328,7 @@ fn a_fork_shares_what_is_spilled_and_outlives_the_engine() {
 }
 
 #[test]
-fn what_a_storage_does_not_take_stays_in_memory() {
+fn data_that_a_storage_refuses_stays_in_memory() {
     struct Full;
 
     impl ColdFile for Full {
@@ -344,7 +344,7 @@ fn what_a_storage_does_not_take_stays_in_memory() {
     let mut engine = PLAIN.with(Engine::clone);
     let (expected, storage) = (shown(&engine), ColdStorage::new(Full));
     engine.spill_to(&storage);
-    // Without a place for them, it goes on to checkpoints, as it does without a storage.
+    // Without space for spilled data, the engine drops checkpoints, as without a file.
     let checkpoints = engine.checkpointed().count;
     engine.thin();
     engine.thin();

@@ -1,4 +1,4 @@
-//! Why a cell is what it is.
+//! The explanation of a cell has the events that wrote it.
 
 use everview_core::{Cause, Decimal, Engine, Epoch, NewEvent, Position, Value, Why};
 use everview_protocol::definitions;
@@ -9,7 +9,7 @@ use wasm_bindgen_test::wasm_bindgen_test as test;
 use super::{at, names, world};
 use crate::laws::{Followed, seen};
 
-/// The rows of each view at the playhead, by key.
+/// Returns the rows of a view at the playhead, by key.
 fn rows(engine: &Engine, view: &str) -> Followed {
     let mut engine = engine.clone();
     let deltas = engine.drain_deltas(view);
@@ -20,13 +20,14 @@ fn columns(engine: &Engine, view: &str) -> Vec<String> {
     engine.view(view).unwrap().columns().to_vec()
 }
 
-/// What amounts add up to.
+/// Returns the sum of amounts.
 fn sum(amounts: impl Iterator<Item = Value>) -> Decimal {
     amounts
         .fold(Decimal::ZERO, |sum, amount| sum.checked_add(amount.as_decimal().unwrap()).unwrap())
 }
 
-/// What is said of a cell of a table view leads from nothing to what is there.
+/// Checks the causes of a cell in a table view: each begins with the value that the one before
+/// left.
 fn require_chain(why: &Why, column: &str, is_declared: bool) {
     let mut before = None;
     for Cause { column: of, before: had, after, clause, .. } in &why.causes {
@@ -38,7 +39,7 @@ fn require_chain(why: &Why, column: &str, is_declared: bool) {
     assert_eq!(before, Some(why.value.clone()), "{why:?}");
 }
 
-/// Columns that count, or add up.
+/// Columns with counts and sums.
 const SUMS: [(&str, &str); 7] = [
     ("labels", "n"),
     ("labels", "known"),
@@ -53,7 +54,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_made_a_cell_leads_to_it_and_contributions_add_up(world in world()) {
+    fn causes_lead_to_the_value_of_a_cell_and_contributions_add_up_to_it(world in world()) {
         let mut engine = world.engine();
         let before = seen(&engine);
         for view in names(&engine) {
@@ -166,7 +167,7 @@ fn shop() -> Engine {
     engine
 }
 
-/// The causes of a cell, one line each.
+/// Returns the causes of a cell, one line each.
 fn causes(why: &Why) -> Vec<String> {
     let line = |cause: &Cause| {
         let clause = cause.clause.as_deref().unwrap_or("–");
@@ -178,7 +179,7 @@ fn causes(why: &Why) -> Vec<String> {
     why.causes.iter().map(line).collect()
 }
 
-/// What a cell rests on, one line each.
+/// Returns the contributions to a cell, one line each.
 fn contributions(why: &Why) -> Vec<String> {
     let contributions = why.contributions.iter().map(|one| {
         let rows = one.rows.iter().map(|row| {

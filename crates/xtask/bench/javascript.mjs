@@ -1,4 +1,4 @@
-// What a JavaScript developer would write by hand: JSON.parse for each line, and a Map for each view.
+// Views as a JavaScript developer writes them by hand: JSON.parse a line, and a Map a view.
 // Run as: node --expose-gc javascript.mjs EVENTS ROWS LIVE
 
 import { eachEvent, measure } from "./measure.mjs";
@@ -10,7 +10,7 @@ const revenueByRegion = new Map();
 const customers = new Map();
 const ordersPerMinute = new Map();
 
-/** The ten best customers, once somebody has asked for them; kept up from then on. */
+/** The ten best customers, kept up to date once they have been read. */
 let top;
 
 function apply({ type, subject, time, data }) {
@@ -50,7 +50,7 @@ function sell(totals, name, count, revenue) {
   return total;
 }
 
-/** Puts a customer in place among the best, or all of them if one of the best has lost something. */
+/** Moves a customer to its place among the best, or ranks all again if one of the best lost. */
 function rank(customer, change) {
   if (top === undefined) return;
   const at = top.indexOf(customer);

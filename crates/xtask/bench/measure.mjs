@@ -1,25 +1,25 @@
 // Runs one contender in JavaScript: node --expose-gc CONTENDER EVENTS ROWS LIVE
 //
-// It folds the file EVENTS, writes the rows it comes to into the file ROWS, then takes the first LIVE
-// events of EVENTS.live one at a time, reading the ten best customers after each. What it measured is
-// printed as JSON.
+// It folds the file EVENTS and writes the resulting rows to the file ROWS. Then it applies the
+// first LIVE events of EVENTS.live one at a time, and reads the ten best customers after each. It
+// prints its measurements as JSON.
 
 import { readFileSync, writeFileSync } from "node:fs";
 
 const CHUNK = 1 << 20;
 
-/** Nobody waits longer than this for the live events: a slow contender takes fewer of them. */
+/** The most seconds for the live events: a slow contender takes fewer of them. */
 const LIVE_SECONDS = 5;
 
 /**
  * Measures a contender:
- * - `replay(bytes)` folds all events and returns how many; every view is up to date after it;
- * - `views()` are the rows of the four views, those of `top_customers` in order;
- * - `top()` are the rows of `top_customers`;
+ * - `replay(bytes)` folds all events into up-to-date views and returns the number of events;
+ * - `views()` returns the rows of the four views, those of `top_customers` in order;
+ * - `top()` returns the rows of `top_customers`;
  * - `apply(line)` folds one event from its text or, if `takesBytes`, from its bytes; without it the
- *   contender has no way to take one;
- * - `memory()` is how many bytes it holds; without it, the growth of JavaScript's heap counts;
- * - `kept()` is how many of these are not for the views; without it, all are.
+ *   contender takes no live events;
+ * - `memory()` returns the bytes it holds; without it, the growth of JavaScript's heap counts;
+ * - `kept()` returns how many of these are not for the views; without it, all of them are.
  */
 export async function measure(contender) {
   const [events, rows, live] = process.argv.slice(-3);
@@ -39,7 +39,7 @@ export async function measure(contender) {
   console.log(JSON.stringify(report));
 }
 
-/** Calls `apply` with each event of NDJSON bytes, parsed, and returns how many there were. */
+/** Calls `apply` with each event of NDJSON bytes, parsed, and returns the number of events. */
 export function eachEvent(bytes, apply) {
   const decoder = new TextDecoder();
   let events = 0;
@@ -56,7 +56,7 @@ export function eachEvent(bytes, apply) {
   return events;
 }
 
-/** The same for contenders that are quicker when they are given many events at once. */
+/** Does the same in batches, for contenders that are faster with many events at once. */
 export function eachBatch(bytes, size, take) {
   let batch = [];
   const events = eachEvent(bytes, (event) => {

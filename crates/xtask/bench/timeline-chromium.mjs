@@ -1,7 +1,7 @@
-// Going about in the past in Chromium: CHROMIUM=… node timeline-chromium.mjs PACKAGE BATCHES PLAYWRIGHT
-//
-// BATCHES are stored events, PLAYWRIGHT is a folder that has playwright-core. What it measured is printed
-// as JSON; times are by the clock, since a page cannot see its CPU time.
+// Measures time travel in Chromium, by the clock, since a page cannot read its CPU time:
+// CHROMIUM=… node timeline-chromium.mjs PACKAGE BATCHES PLAYWRIGHT
+// BATCHES is a file of stored events, PLAYWRIGHT a folder that has playwright-core. The figures are
+// printed as JSON.
 
 import { createReadStream } from "node:fs";
 import { createServer } from "node:http";
@@ -22,7 +22,7 @@ const files = {
 const server = createServer((request, response) => {
   const path = new URL(request.url, "http://localhost").pathname;
   const file = path in files ? files[path] : join(packageFolder, path);
-  // A page that shares nothing with others has a clock that is exact to some microseconds.
+  // The clock of a page that shares nothing with others is exact to some microseconds.
   response.setHeader("Cross-Origin-Opener-Policy", "same-origin");
   response.setHeader("Cross-Origin-Embedder-Policy", "require-corp");
   response.setHeader("Content-Type", TYPES[extname(file ?? ".html")] ?? "text/html");

@@ -1,13 +1,13 @@
-// Going about in the past in Node.js: node timeline-node.mjs PACKAGE BATCHES
+// Measures time travel in Node.js: node timeline-node.mjs PACKAGE BATCHES
 //
-// BATCHES are stored events. What it measured is printed as JSON; times are CPU time.
+// BATCHES is a file of stored events. The figures are printed as JSON. Times are CPU time.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { timeline } from "./timeline.mjs";
 
 const [packageFolder, batches] = process.argv.slice(2);
-const { Engine, init } = await import(join(packageFolder, "index.node.js"));
+const { Engine, init } = await import(join(packageFolder, "index.js"));
 await init();
 const definitions = readFileSync(`${batches.replace(".batches", "")}.views.toml`, "utf8");
 const bytes = readFileSync(batches);

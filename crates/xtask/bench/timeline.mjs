@@ -1,20 +1,20 @@
-// Going about in the past in WebAssembly, wherever that runs, in the same figures as natively.
+// Time travel in WebAssembly, on any platform, with the same figures as natively.
 
-/** How many random positions are gone to. */
+/** The number of seeks to random positions. */
 const SEEKS = 300;
 
-/** How many steps of one event are made. */
+/** The number of steps of one event. */
 const STEPS = 20_000;
 
-/** How many times two positions are compared. */
+/** The number of times that two positions are compared. */
 const DIFFS = 9;
 
-/** How many changes of rows are compared, about. */
+/** The approximate number of row changes in a diff. */
 const CHANGES = 10_000;
 
 /**
- * Measures going about in the past of a log of stored events with `Engine` of the package.
- * `milliseconds(run)` says how long something takes.
+ * Measures time travel in a log of stored events, with the `Engine` of the package.
+ * `milliseconds(run)` returns how long `run` takes.
  */
 export function timeline({ Engine, definitions, bytes, milliseconds }) {
   let engine;
@@ -49,7 +49,7 @@ export function timeline({ Engine, definitions, bytes, milliseconds }) {
     from = Math.max(0, head - Math.floor(distance));
     diff = engine.diff("orders", from, head);
   } while (diff.deltas.length < CHANGES && distance < head);
-  // As for the seeks: the first of them is compiled while it runs.
+  // Repeated as the seeks are, since the first diff is compiled while it runs.
   const diffs = Array.from({ length: DIFFS }, () =>
     milliseconds(() => {
       engine.diff("orders", from, head);

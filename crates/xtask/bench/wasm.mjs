@@ -1,6 +1,6 @@
-// Everview in WebAssembly, from the npm package: node --expose-gc wasm.mjs PACKAGE EVENTS ROWS LIVE
-//
-// EVENTS are NDJSON or, if the name ends so, stored batches.
+// Measures Everview in WebAssembly, from the npm package:
+// node --expose-gc wasm.mjs PACKAGE EVENTS ROWS LIVE
+// EVENTS is a file of NDJSON or, if its name ends in `.batches`, of stored batches.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,14 +10,14 @@ const CHUNK = 1 << 20;
 
 const [packageFolder, events] = process.argv.slice(2);
 const memory = rememberMemory();
-const { Engine, Reader, init } = await import(join(packageFolder, "index.node.js"));
+const { Engine, Reader, init } = await import(join(packageFolder, "index.js"));
 await init();
 const isStored = events.endsWith(".batches");
 const definitions = readFileSync(`${events.replace(".batches", "")}.views.toml`, "utf8");
 
 let engine;
 let tail;
-// A live reader follows its view, and reads the rows again when something changed there.
+// A live reader subscribes to its view, and reads the rows again when something changed there.
 let followed;
 let best;
 
@@ -52,7 +52,7 @@ function readInChunks(bytes) {
   engine.finish(reader);
 }
 
-/** A way to the module's memory, which the package keeps to itself. */
+/** Returns a function that gives the module's memory, which the package does not export. */
 function rememberMemory() {
   const { instantiate } = WebAssembly;
   let instance;

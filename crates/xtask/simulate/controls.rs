@@ -1,10 +1,10 @@
-//! Clusters that are broken on purpose: a check that has never failed proves nothing.
+//! Breaks the cluster's rules on purpose: a check that has never failed proves nothing.
 
 use everview_cluster::sim::{Weakness, swarm};
 
 use crate::report;
 
-/// Breaks each rule until that is noticed, in so many seeds at most; whether each was noticed.
+/// Breaks each rule in up to `seeds` seeds. Returns true if a check noticed each of them.
 pub(crate) fn run(seeds: u64) -> bool {
     let mut caught = 0;
     for weakness in Weakness::ALL {
@@ -20,7 +20,7 @@ pub(crate) fn run(seeds: u64) -> bool {
         caught += 1;
         let shrunk = swarm::shrunk(&script, Some(weakness));
         let broken = swarm::run(&shrunk, Some(weakness)).broken.unwrap_or(broken);
-        println!("{weakness}: caught by {}", report::told(seed, &broken, &shrunk));
+        println!("{weakness}: caught by {}", report::broken_line(seed, &broken, &shrunk));
     }
     println!("{caught} of {} controls caught", Weakness::ALL.len());
     caught == Weakness::ALL.len()

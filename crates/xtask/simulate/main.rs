@@ -1,7 +1,7 @@
-//! Plays scenarios by the thousand: what `cargo xtask simulate` runs.
+//! Plays thousands of scenarios for `cargo xtask simulate`.
 //!
 //! `simulate swarm FIRST COUNT`, `simulate scenario FILE FIRST COUNT`, `simulate resumes COUNT` and
-//! `simulate controls COUNT` print what they found; the last line says how much that was.
+//! `simulate controls COUNT` print what they find, and a summary in the last line.
 
 mod controls;
 mod report;

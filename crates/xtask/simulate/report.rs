@@ -1,4 +1,4 @@
-//! Running seeds on all cores, and what is said about them.
+//! Runs seeds on all cores, and prints the results.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 use everview_cluster::sim::swarm::{self, Run};
 use everview_cluster::sim::{Coverage, Script, Sometimes};
 
-/// How often it is said how far a long run is.
+/// The time between two progress messages of a long run.
 const PROGRESS: Duration = Duration::from_secs(10);
 
-/// What came of many runs.
+/// The combined results of many runs.
 #[derive(Debug, Default)]
 pub(crate) struct Totals {
     pub(crate) seeds: u64,
@@ -28,14 +28,14 @@ impl Totals {
         self.coverage = self.coverage.and(run.coverage);
     }
 
-    /// Says which states were not reached.
+    /// Prints the states that were not reached.
     pub(crate) fn print_missing(&self) {
         for state in self.coverage.missing() {
             println!("never reached: {state}");
         }
     }
 
-    /// Says how much was done.
+    /// Prints a summary.
     pub(crate) fn print(&self) {
         let Self { seeds, faults, violations, coverage } = self;
         let (reached, states) = (coverage.count(), Sometimes::ALL.len());
@@ -46,8 +46,8 @@ impl Totals {
     }
 }
 
-/// Plays the scripts of `count` seeds from `first` on, on all cores. Those that break a promise are
-/// printed with the shortest script that does.
+/// Plays the scripts of `count` seeds from `first` on, on all cores. For each seed that breaks a
+/// promise, prints the shortest script that still does.
 pub(crate) fn play(first: u64, count: u64, script: impl Fn(u64) -> Script + Sync) -> Totals {
     let next = AtomicU64::new(0);
     let totals = Mutex::new((Totals::default(), Instant::now()));
@@ -81,11 +81,11 @@ fn print_broken(seed: u64, script: &Script, run: &Run) {
     let Some(broken) = swarm::run(&shrunk, None).broken.or_else(|| run.broken.clone()) else {
         return;
     };
-    println!("{}", told(seed, &broken, &shrunk));
+    println!("{}", broken_line(seed, &broken, &shrunk));
 }
 
-/// A broken promise in a line: the seed, the simulated time, what was broken, and the script.
-pub(crate) fn told(seed: u64, broken: &swarm::Broken, script: &Script) -> String {
+/// Returns a broken promise as a line: the seed, the time, what was broken, and the script.
+pub(crate) fn broken_line(seed: u64, broken: &swarm::Broken, script: &Script) -> String {
     let script = script.to_string();
     let lines: Vec<_> = script.lines().collect();
     let at = broken.at.millis();

@@ -1,4 +1,4 @@
-//! Clients that resume from logs that were lost in part and restored, by the million.
+//! Lets clients resume, millions of times, from logs that were lost in part and restored.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -6,11 +6,11 @@ use std::thread;
 
 use everview_cluster::sim::resumes::{self, Resumes};
 
-/// How many seeds with lineages that come back are tried until one is noticed.
+/// The most seeds in which clients accept lineages that come back, until a check notices.
 const CONTROL_SEEDS: u64 = 1_000;
 
-/// Lets clients resume at least so often, on all cores; whether none was wrong, and one would have
-/// been noticed.
+/// Lets clients resume at least `count` times, on all cores. Returns true if none was wrong, and
+/// the check noticed the error that is made on purpose.
 pub(crate) fn run(count: u64) -> bool {
     let next = AtomicU64::new(0);
     let done = Mutex::new((Resumes::default(), 0_u64));

@@ -1,4 +1,4 @@
-//! A scenario out of a file.
+//! Plays a scenario from a file.
 
 use std::fs;
 
@@ -9,12 +9,12 @@ use crate::report;
 
 fn read(file: &str) -> Result<Script> {
     let text = fs::read_to_string(file).with_context(|| format!("cannot read {file}"))?;
-    // What is told below a line of dashes is what happened once.
+    // Below a line of dashes is the transcript of an earlier run.
     let script = text.split("----\n").next().unwrap_or_default();
     script.parse().with_context(|| format!("cannot read {file}"))
 }
 
-/// Plays it with so many seeds; whether no promise was broken.
+/// Plays it with `count` seeds. Returns true if no promise was broken.
 pub(crate) fn run(file: &str, first: u64, count: u64) -> Result<bool> {
     let script = read(file)?;
     let totals = report::play(first, count, |seed| {
@@ -25,7 +25,7 @@ pub(crate) fn run(file: &str, first: u64, count: u64) -> Result<bool> {
     Ok(totals.violations == 0)
 }
 
-/// Plays it with its own seed and tells what happens; whether no promise was broken.
+/// Plays it with its own seed and prints the transcript. Returns true if no promise was broken.
 pub(crate) fn tell(file: &str) -> Result<bool> {
     let script = read(file)?;
     print!("{}", script.transcript());

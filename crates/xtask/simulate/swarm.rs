@@ -1,13 +1,13 @@
-//! Random scenarios by the thousand.
+//! Plays thousands of random scenarios.
 
 use everview_cluster::sim::{Sometimes, swarm};
 
 use crate::report;
 
-/// With fewer seeds, that a state was not reached says nothing.
+/// With fewer seeds, it means nothing that a state was not reached.
 const ENOUGH: u64 = 200;
 
-/// Plays the scripts of so many seeds; whether no promise was broken and every state was reached.
+/// Plays `count` seeds. Returns true if no promise was broken and every state was reached.
 pub(crate) fn run(first: u64, count: u64) -> bool {
     let totals = report::play(first, count, swarm::script);
     if count >= ENOUGH {

@@ -1,4 +1,4 @@
-//! `cargo xtask bench`: how fast, how small, beside what one would write by hand or take instead.
+//! `cargo xtask bench`: measures speed and size, also of other programs for the same task.
 
 mod contender;
 mod declared;
@@ -17,50 +17,51 @@ use anyhow::{Result, ensure};
 
 use self::native::Peers;
 use self::report::Report;
-use crate::{dashboard, npm};
+use crate::dashboard::{self, Build};
+use crate::npm;
 
-/// Measure folding events into four views beside other programs, memory and download sizes.
+/// Measure speed, memory and download sizes, beside other programs for the same task.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Options {
-    /// Write every figure to this file too.
+pub(crate) struct BenchOptions {
+    /// Write all figures to this file too.
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Write the figures into docs/measured.md too.
+    /// Write the figures to docs/measured.md too.
     #[arg(long)]
     document: bool,
-    /// How many events are folded.
+    /// The number of events.
     #[arg(long, value_name = "N", default_value_t = 1_000_000)]
     events: u64,
-    /// How often everyone is measured, in turns; the medians count.
+    /// The number of rounds in which all programs are measured; medians are reported.
     #[arg(long, value_name = "N", default_value_t = 5)]
     rounds: usize,
-    /// Measure this only; can be given several times.
+    /// Measure only this; can be given several times.
     #[arg(long, value_name = "WHAT", value_enum)]
     only: Vec<Bench>,
-    /// Measure these only, beside hand-written JavaScript; can be given several times.
+    /// Measure only this program and hand-written JavaScript; can be given several times.
     #[arg(long, value_name = "NAME")]
     who: Vec<String>,
-    /// One round of 50,000 events: enough to see that it works, not to compare.
+    /// Measure one round of 50,000 events, to see that everything runs. The figures mean little.
     #[arg(long, conflicts_with_all = ["events", "rounds"])]
     quick: bool,
 }
 
-/// What can be measured.
+/// A measurement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Bench {
-    /// Folding a whole file, from its bytes.
+    /// The time to read and fold a file.
     Replay,
-    /// One event at a time with the ten best customers read after each.
+    /// The time to fold single events, and read the ten best customers after each.
     Live,
-    /// What is held after the replay.
+    /// The memory after a replay.
     Memory,
-    /// The same views declared and written in Rust.
+    /// The speed of declared views, beside the same views in Rust.
     Declared,
-    /// Keeping derived views up, beside differential dataflow.
+    /// The speed of derived views, beside differential dataflow.
     Derived,
-    /// Seeking, stepping, comparing positions, the history of a row, and opening a session again.
+    /// The time to seek, step, compare positions, show a row's history and reopen a session.
     Seek,
-    /// How much the simulator plays, and how soon its clients are served after a failover.
+    /// The speed of the simulator, and the length of its failovers.
     Simulator,
     /// The download size of the npm package.
     Package,
@@ -68,7 +69,7 @@ enum Bench {
     Dashboard,
 }
 
-impl Options {
+impl BenchOptions {
     fn wants(&self, bench: Bench) -> bool {
         self.only.is_empty() || self.only.contains(&bench)
     }
@@ -81,7 +82,7 @@ impl Options {
         [Bench::Replay, Bench::Live, Bench::Memory].iter().any(|bench| self.wants(*bench))
     }
 
-    /// Whether the native program must hold others beside Everview.
+    /// Returns whether the native benchmark is compiled with the other programs.
     fn native_peers(&self) -> Peers {
         let folds = self.wants_folding() && self.wants_who("sqlite-native");
         let derives = self.wants(Bench::Derived) && self.wants_who("differential-dataflow");
@@ -97,15 +98,15 @@ impl Options {
     }
 }
 
-/// How much is measured.
+/// The size of a measurement.
 #[derive(Debug, Clone, Copy)]
 struct Size {
     events: u64,
     rounds: usize,
 }
 
-/// Builds what is measured, measures it and prints the figures.
-pub(crate) fn run(options: &Options) -> Result<()> {
+/// Builds the programs, measures them and prints the figures.
+pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     let size = options.size();
     ensure!(size.rounds > 0 && size.events > 0, "there must be something to measure");
     let mut report = Report::default();
@@ -131,13 +132,19 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     if options.wants(Bench::Package) {
         let package = npm::build()?;
         let is_simulator = |file: &PathBuf| file.starts_with(package.join(npm::SIMULATOR));
-        let (simulator, engine): (Vec<_>, Vec<_>) =
-            size::shipped(&package)?.into_iter().partition(is_simulator);
+        let mut files = size::shipped(&package)?;
+        // Copies for pages with a strict policy. Others get what the JavaScript contains.
+        files.retain(|file| !file.ends_with("everview_bg.wasm") && !file.ends_with("worker.js"));
+        let (simulator, engine): (Vec<_>, Vec<_>) = files.into_iter().partition(is_simulator);
         size::report("package", &engine, &mut report)?;
         size::report("simulator", &simulator, &mut report)?;
     }
     if options.wants(Bench::Dashboard) {
-        size::report("dashboard", &size::shipped(&dashboard::build()?)?, &mut report)?;
+        size::report(
+            "dashboard",
+            &size::shipped(&dashboard::build(Build::Published)?)?,
+            &mut report,
+        )?;
     }
     report.print();
     if let Some(path) = &options.json {
@@ -149,7 +156,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// The middle one of the figures.
+/// Returns the median.
 fn median(figures: impl Iterator<Item = f64>) -> f64 {
     let mut figures: Vec<f64> = figures.collect();
     figures.sort_by(f64::total_cmp);

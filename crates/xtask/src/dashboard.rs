@@ -1,4 +1,7 @@
-//! The dashboard, built and served.
+//! Building the dashboard, and asking whether a server shows it.
+
+mod bundle;
+mod embed;
 
 use std::io::{self, Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
@@ -6,22 +9,35 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 
-use crate::tool::{self, Tool};
-use crate::{project, shell};
+use crate::{project, tool};
+pub(crate) use embed::embed;
 
-/// Builds it as it is published, and returns its folder: not `dist`, which belongs to the demo.
-pub(crate) fn build() -> Result<PathBuf> {
-    tool::require(&[Tool::Trunk, Tool::WasmBindgen, Tool::WasmOpt])?;
-    let folder = project::target("dashboard");
-    shell::run(shell::command("trunk").args(["build", "--release", "--dist"]).arg(&folder))?;
+/// The purpose of a build.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Build {
+    /// A demo: built quickly, but larger and slower.
+    Quick,
+    /// A release: small and fast.
+    Published,
+}
+
+/// Builds the dashboard and returns its folder. That is not `dist`, where `trunk serve` builds.
+pub(crate) fn build(build: Build) -> Result<PathBuf> {
+    tool::require(build.tools())?;
+    let folder = project::target(match build {
+        Build::Quick => "dashboard-quick",
+        Build::Published => "dashboard",
+    });
+    bundle::bundle(build, &folder)?;
     Ok(folder)
 }
 
-/// Whether an address answers with the dashboard. A server whose build failed answers otherwise.
+/// Returns true if an address answers with the dashboard. After a failed build, `trunk serve`
+/// answers with something else.
 ///
 /// # Errors
 ///
-/// Returns an error while nothing answers there.
+/// Returns an error if nothing answers.
 pub(crate) fn is_served(address: SocketAddr) -> io::Result<bool> {
     let mut stream = TcpStream::connect(address)?;
     stream.write_all(b"GET / HTTP/1.0\r\nHost: localhost\r\nAccept: text/html\r\n\r\n")?;

@@ -1,46 +1,73 @@
-//! `cargo xtask demo`: the dashboard, with nothing to prepare.
+//! `cargo xtask demo`: builds and starts a server with its dashboard.
 
+use std::env;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 
-use crate::tool::{self, Tool};
-use crate::{dashboard, shell};
+use crate::dashboard::{self, Build};
+use crate::{page, project, shell};
 
-/// Open the dashboard: install what is missing, build, serve, and rebuild on every change.
+/// Build and start a server with example orders, and open its dashboard.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Options {
+pub(crate) struct DemoOptions {
     /// The port to serve on.
     #[arg(long, default_value_t = 8080)]
     port: u16,
-    /// Build as for publishing: takes minutes, and is small and fast.
+    /// Build small and fast programs, as for a release. This takes minutes longer.
     #[arg(long)]
     release: bool,
 }
 
-/// Serves the dashboard until it is interrupted.
-pub(crate) fn run(options: &Options) -> Result<()> {
+/// Builds and starts the server, and waits until it ends.
+pub(crate) fn run(options: &DemoOptions) -> Result<()> {
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, options.port));
     TcpListener::bind(address).with_context(|| {
         format!("port {} is not free; choose another with --port", options.port)
     })?;
-    tool::require(&[Tool::Trunk, Tool::WasmBindgen, Tool::WasmOpt])?;
-    eprintln!("Building the dashboard; the first time takes some minutes.");
+    let build = if options.release { Build::Published } else { Build::Quick };
+    eprintln!("Building the dashboard and the server; the first time takes some minutes.");
+    // Without optimisation, as this command: some of what the server needs is built already.
+    let (profile, folder) = if options.release { ("release", "release") } else { ("dev", "debug") };
+    let build_server = || {
+        shell::run(&mut shell::cargo(&format!(
+            "build --package everview-server --profile {profile}"
+        )))
+    };
+    thread::scope(|scope| {
+        // Beside the page, since both often keep only one core busy. Then the server is built again,
+        // with the page inside. That also repeats an error of the first time.
+        let _first = scope.spawn(build_server);
+        page::put(build)
+    })?;
+    build_server()?;
     thread::spawn(move || announce(address));
-    let mut trunk = shell::command("trunk");
-    trunk.args(["serve", "--port", &options.port.to_string()]);
-    if options.release {
-        trunk.arg("--release");
-    }
-    shell::run(&mut trunk)
+    let program = project::target(folder).join("everview");
+    let mut server = shell::command(&program.display().to_string());
+    server.args(["serve", "--example", "--listen", &address.to_string(), "--data"]);
+    shell::run(server.arg(project::target("demo-data")))
 }
 
-/// Says where the dashboard is, once it answers.
+/// Waits until the dashboard answers, then prints its address and opens it.
 fn announce(address: SocketAddr) {
     while !dashboard::is_served(address).is_ok_and(|is_served| is_served) {
         thread::sleep(Duration::from_millis(200));
     }
     eprintln!("\nThe dashboard is at http://{address}/ (Ctrl+C stops it)\n");
+    open(&format!("http://{address}/"));
+}
+
+/// Opens an address in the browser, if there is a screen.
+fn open(address: &str) {
+    let is_seen = ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(|name| env::var_os(name).is_some());
+    let opener = match env::consts::OS {
+        "macos" => "open",
+        "windows" => "explorer",
+        _ if is_seen => "xdg-open",
+        _ => return,
+    };
+    // The address was printed, so a missing program does no harm.
+    let _ = shell::try_output(shell::command(opener).arg(address));
 }

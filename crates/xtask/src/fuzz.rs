@@ -1,4 +1,4 @@
-//! `cargo xtask fuzz`: looks for inputs that break what must hold for any bytes.
+//! `cargo xtask fuzz`: searches for inputs that break an invariant.
 
 use std::fs;
 use std::path::PathBuf;
@@ -11,22 +11,22 @@ use crate::{project, shell};
 
 const FOLDER: &str = "tests/fuzz";
 
-/// Run the fuzz targets with libFuzzer; an input that fails is printed and kept in tests/fuzz/artifacts.
+/// Run the fuzz targets with libFuzzer; failing inputs are printed and go to tests/fuzz/artifacts.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Options {
-    /// For how long each target runs.
+pub(crate) struct FuzzOptions {
+    /// The time for which each target runs, in seconds.
     #[arg(long, value_name = "N", default_value_t = 60)]
     seconds: u64,
-    /// Run this target only; the names are those of the folders in tests/fuzz/corpus.
+    /// Run only this target; the names are those of the folders in tests/fuzz/corpus.
     #[arg(long, value_name = "TARGET")]
     only: Option<String>,
-    /// Keep the smallest set of inputs that reach everything that was reached, in tests/fuzz/corpus.
+    /// Keep the smallest set of inputs that covers all code that was reached, in tests/fuzz/corpus.
     #[arg(long)]
     keep: bool,
 }
 
 /// Runs the targets one after the other.
-pub(crate) fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &FuzzOptions) -> Result<()> {
     tool::require(&[Tool::CargoFuzz])?;
     let targets = targets()?;
     if let Some(only) = &options.only {
@@ -52,7 +52,7 @@ fn targets() -> Result<Vec<String>> {
     Ok(names)
 }
 
-/// Starts from the inputs that are kept and from those of earlier runs, and adds to the latter.
+/// Starts from the kept inputs and those of earlier runs, and adds new inputs to the latter.
 fn fuzz(target: &str, seconds: u64) -> Result<()> {
     let found = found(target);
     fs::create_dir_all(&found)?;
@@ -69,7 +69,7 @@ fn keep(target: &str) -> Result<()> {
     fs::create_dir_all(&merged)?;
     let mut merge = cargo_fuzz("run", target);
     merge.arg(&merged).arg(kept(target)).arg(found(target));
-    // How often a place is reached does not matter: that would keep ten times as many.
+    // Without counters, since ten times as many inputs would be kept for reaching code more often.
     merge.args(["--", "-set_cover_merge=1", "-use_counters=0"]);
     shell::run(&mut merge)?;
     for entry in fs::read_dir(&merged)? {

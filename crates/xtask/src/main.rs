@@ -1,9 +1,19 @@
 //! The developers' commands.
 //!
-//! `cargo xtask demo` opens the dashboard, `cargo xtask test` checks everything, `cargo xtask npm`
-//! builds the npm package, `cargo xtask bench` measures, `cargo xtask fuzz` looks for inputs that
-//! break something, and `cargo xtask simulate` for faults that do. Each installs the tools it needs.
+//! | command | what it does |
+//! |---|---|
+//! | `cargo xtask demo` | starts a server with its dashboard |
+//! | `cargo xtask page` | builds the dashboard into the server |
+//! | `cargo xtask test` | checks everything |
+//! | `cargo xtask npm` | builds the npm package |
+//! | `cargo xtask bench` | measures speed and size |
+//! | `cargo xtask fuzz` | searches for inputs that break an invariant |
+//! | `cargo xtask simulate` | searches for faults that break a promise |
+//! | `cargo xtask api` | checks that everything that a release offered still exists |
+//!
+//! Each command installs the tools that it needs.
 
+mod api;
 mod bench;
 mod chromium;
 mod dashboard;
@@ -11,6 +21,8 @@ mod demo;
 mod fuzz;
 mod node;
 mod npm;
+mod packages;
+mod page;
 mod project;
 mod shell;
 mod simulate;
@@ -25,22 +37,26 @@ use clap::Parser;
 #[derive(Debug, Parser)]
 #[command(name = "cargo xtask", bin_name = "cargo xtask")]
 enum Task {
-    Demo(demo::Options),
-    Test(test::Options),
-    Npm(npm::Options),
-    Bench(bench::Options),
-    Fuzz(fuzz::Options),
-    Simulate(simulate::Options),
+    Demo(demo::DemoOptions),
+    Page(page::PageOptions),
+    Test(test::TestOptions),
+    Npm(npm::NpmOptions),
+    Bench(bench::BenchOptions),
+    Fuzz(fuzz::FuzzOptions),
+    Simulate(simulate::SimulateOptions),
+    Api(api::ApiOptions),
 }
 
 fn main() -> ExitCode {
     let done = match Task::parse() {
         Task::Demo(options) => demo::run(&options),
+        Task::Page(options) => page::run(&options),
         Task::Test(options) => return test::run(&options),
         Task::Npm(options) => npm::run(&options),
         Task::Bench(options) => bench::run(&options),
         Task::Fuzz(options) => fuzz::run(&options),
         Task::Simulate(options) => simulate::run(&options),
+        Task::Api(options) => api::run(&options),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,

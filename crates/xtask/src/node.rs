@@ -1,16 +1,13 @@
-//! The folders that have packages of their own from npm.
+//! The folders that have npm packages of their own.
 
 use std::fs;
 use std::process::Command;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result};
 
 use crate::{project, shell};
 
-/// What the bundler of the packaging tests asks for.
-const OLDEST_NODE: (u32, u32) = (20, 19);
-
-/// A command that runs in a folder of the project, whose locked packages are installed first.
+/// Returns a command that runs in a folder of the project, after installing its locked packages.
 pub(crate) fn command(folder: &str, program: &str) -> Result<Command> {
     install(folder)?;
     let mut command = shell::command(program);
@@ -18,9 +15,9 @@ pub(crate) fn command(folder: &str, program: &str) -> Result<Command> {
     Ok(command)
 }
 
-/// Installs a folder's packages as locked, unless that was done for this very lock file.
+/// Installs a folder's locked packages, unless that was done for the same lock file. npm fails if
+/// one of them needs another version of Node.js.
 pub(crate) fn install(folder: &str) -> Result<()> {
-    require_node()?;
     let folder = project::path(folder);
     let lock = fs::read(folder.join("package-lock.json"))
         .with_context(|| format!("{} has no package-lock.json", folder.display()))?;
@@ -32,15 +29,4 @@ pub(crate) fn install(folder: &str) -> Result<()> {
     npm.args(["ci", "--ignore-scripts", "--no-audit", "--no-fund"]);
     shell::run(npm.current_dir(&folder))?;
     fs::write(&installed, lock).with_context(|| format!("cannot write {}", installed.display()))
-}
-
-fn require_node() -> Result<()> {
-    let version = shell::try_output(shell::command("node").arg("--version"));
-    let version = version.context("Node.js is missing: install version 20.19 or later")?;
-    let mut parts = version.trim().trim_start_matches('v').split('.').map(str::parse);
-    let found = (parts.next(), parts.next());
-    let is_enough =
-        matches!(found, (Some(Ok(major)), Some(Ok(minor))) if (major, minor) >= OLDEST_NODE);
-    ensure!(is_enough, "Node.js 20.19 or later is needed, this is {}", version.trim());
-    Ok(())
 }

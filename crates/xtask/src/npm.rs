@@ -1,36 +1,61 @@
-//! `cargo xtask npm`: the npm package `everview`.
+//! `cargo xtask npm`: builds the npm package `everview`.
 //!
-//! One wasm module serves bundlers, plain pages and Node.js, since wasm-bindgen's is the same for
-//! each. What differs is how the module is loaded; that glue is in `crates/wasm/npm/src`. The simulator
-//! is a second module with the same glue, in a folder of its own.
+//! Bundlers, plain pages and Node.js use the same WebAssembly module. The TypeScript around it is in
+//! `crates/wasm/npm/src`, and `build.mjs` there compiles it. The simulator is a second module, in a
+//! folder of its own.
+
+mod border;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
-use serde_json::{Value, json};
+use serde_json::Value;
+use wasm_bindgen_cli_support::Bindgen;
 
 use crate::tool::{self, Tool};
 use crate::{node, project, shell};
 
-/// Where the glue, its compiler and the tests of the package are.
+/// The folder with the package's TypeScript, its compiler and its tests.
 pub(crate) const SOURCES: &str = "crates/wasm/npm";
 
 const WASM: &str = "everview_bg.wasm";
 
-/// A module of the package.
-struct Module {
-    /// The crate.
+/// The options for published modules. No data is at addresses below 1024, since the stack ends there.
+/// Functions with one caller are not inlined: engines compile hot functions again as a whole, and a
+/// loop stays in the slow code in which it began until it ends. "-Oz" saves 1 %, and nothing once the
+/// module is compressed.
+const OPTIONS: [&str; 3] =
+    ["-O3", "--low-memory-unused", "--one-caller-inline-max-function-size=20"];
+
+/// The cargo profile of published modules.
+const PUBLISHED: &str = "web";
+
+/// A WebAssembly module of the package.
+struct PackageModule {
+    /// The name of the crate.
     name: &'static str,
-    /// Its file without `.wasm`.
-    library: &'static str,
+    /// The name of the built file, without `.wasm`.
+    file_stem: &'static str,
     /// The folder in the package; empty for the package itself.
     folder: &'static str,
+    /// The sources that are compiled for it, with those that they import.
+    sources: &'static [&'static str],
 }
 
-const MODULES: [Module; 2] = [
-    Module { name: "everview-wasm", library: "everview", folder: "" },
-    Module { name: "everview-simulator", library: "everview_simulator", folder: SIMULATOR },
+const MODULES: [PackageModule; 2] = [
+    PackageModule {
+        name: "everview-wasm",
+        file_stem: "everview",
+        folder: "",
+        sources: &["everview.ts", "react.ts", "vue.ts", "svelte.ts", "worker.ts"],
+    },
+    PackageModule {
+        name: "everview-simulator",
+        file_stem: "everview_simulator",
+        folder: SIMULATOR,
+        sources: &["index.ts"],
+    },
 ];
 
 /// The folder of the simulator.
@@ -38,15 +63,18 @@ pub(crate) const SIMULATOR: &str = "simulator";
 
 /// Build the npm package, into target/npm/everview.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Options {
-    /// Make a tarball of it too, as it would be published.
+pub(crate) struct NpmOptions {
+    /// Make the tarball that would be published, too.
     #[arg(long)]
     pack: bool,
+    /// Build quickly, to try something. The package is larger and slower.
+    #[arg(long, conflicts_with = "pack")]
+    quick: bool,
 }
 
-/// Builds the package and says where it is.
-pub(crate) fn run(options: &Options) -> Result<()> {
-    let package = build()?;
+/// Builds the package and prints its path.
+pub(crate) fn run(options: &NpmOptions) -> Result<()> {
+    let package = if options.quick { build_as("demo")? } else { build()? };
     eprintln!("The package is in {}", package.display());
     if options.pack {
         eprintln!("The tarball is {}", pack(&package)?.display());
@@ -54,15 +82,20 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// Builds the package, and returns its folder.
+/// Builds the package and returns its folder.
 pub(crate) fn build() -> Result<PathBuf> {
-    tool::require(&[Tool::WasmBindgen, Tool::WasmOpt])?;
+    tool::require(&[Tool::WasmOpt])?;
+    build_as(PUBLISHED)
+}
+
+fn build_as(profile: &str) -> Result<PathBuf> {
+    tool::require(&[])?;
     let package = project::target("npm/everview");
     if package.exists() {
         fs::remove_dir_all(&package)?;
     }
     for module in &MODULES {
-        module.build(&package.join(module.folder))?;
+        module.build(profile, &package.join(module.folder))?;
     }
     for file in ["LICENSE-MIT", "LICENSE-APACHE", "crates/wasm/npm/README.md"] {
         let from = project::path(file);
@@ -81,88 +114,67 @@ pub(crate) fn pack(package: &Path) -> Result<PathBuf> {
     Ok(folder.join(name.trim()))
 }
 
-impl Module {
-    fn build(&self, folder: &Path) -> Result<()> {
-        let bindings = project::target("npm/bindings").join(self.library);
+impl PackageModule {
+    fn build(&self, profile: &str, folder: &Path) -> Result<()> {
+        let bindings = project::target("npm/bindings").join(self.file_stem);
         if bindings.exists() {
             fs::remove_dir_all(&bindings)?;
         }
         for folder in [folder, &bindings] {
             fs::create_dir_all(folder)?;
         }
-        self.bind(&bindings)?;
-        optimise(self.library, &bindings.join(WASM), &folder.join(WASM))?;
+        self.bind(profile, &bindings)?;
+        if profile == PUBLISHED {
+            optimise(self.file_stem, &OPTIONS, &bindings.join(WASM), &folder.join(WASM))?;
+        } else {
+            copy(&bindings.join(WASM), &folder.join(WASM))?;
+        }
         copy(&bindings.join("everview_bg.js"), &folder.join("everview_bg.js"))?;
-        fs::write(folder.join("exports.js"), exports(&bindings)?)?;
-        copy(&bindings.join("everview.d.ts"), &folder.join("exports.d.ts"))?;
+        let declarations = fs::read_to_string(bindings.join("everview.d.ts"))?;
+        fs::write(folder.join("exports.js"), border::exports(&declarations)?)?;
+        fs::write(folder.join("exports.d.ts"), declarations)?;
         let snippets = bindings.join("snippets");
         if snippets.exists() {
             copy_all(&snippets, &folder.join("snippets"))?;
         }
-        compile(folder, &bindings)
+        let mut complete = node::command(SOURCES, "node")?;
+        shell::run(complete.arg("build.mjs").arg(folder).args(self.sources))
     }
 
-    fn bind(&self, folder: &Path) -> Result<()> {
-        let Self { name, library, .. } = self;
+    fn bind(&self, profile: &str, folder: &Path) -> Result<()> {
+        let Self { name, file_stem, .. } = self;
         shell::run(&mut shell::cargo(&format!(
-            "build --profile web --package {name} --target wasm32-unknown-unknown",
+            "build --profile {profile} --package {name} --target wasm32-unknown-unknown",
         )))?;
-        let module = project::target(&format!("wasm32-unknown-unknown/web/{library}.wasm"));
-        let mut bindgen = shell::command("wasm-bindgen");
-        bindgen.args(["--target", "bundler", "--out-name", "everview", "--out-dir"]);
-        shell::run(bindgen.arg(folder).arg(module))
+        let module = format!("wasm32-unknown-unknown/{profile}/{file_stem}.wasm");
+        let mut bindgen = Bindgen::new();
+        bindgen.input_path(project::target(&module)).out_name("everview");
+        bindgen.bundler(true)?.typescript(true).generate(folder)
     }
 }
 
-/// Optimises a module, unless that was done to the very same one: it is slow.
-fn optimise(library: &str, module: &Path, optimised: &Path) -> Result<()> {
-    let cache = project::target("npm/optimised").join(library);
+/// Optimises a module with the options of `wasm-opt`. That is slow, so the result for the same module
+/// and options is reused, by `name`.
+pub(crate) fn optimise(
+    name: &str,
+    options: &[&str],
+    module: &Path,
+    optimised: &Path,
+) -> Result<()> {
+    let cache = project::target("npm/optimised").join(name).join(options.concat());
     fs::create_dir_all(&cache)?;
     let (input, output) = (cache.join("from.wasm"), cache.join("to.wasm"));
     let bytes = fs::read(module)?;
     if !output.exists() || fs::read(&input).ok().as_ref() != Some(&bytes) {
-        // Nothing is ever at an address below 1024: the end of the stack is there. What is called from
-        // one place is not inlined there: engines compile functions that are hot once more, as a whole,
-        // and a loop goes on in the slow code that it began in until it ends.
         let mut tool = shell::command("wasm-opt");
-        tool.args(["-O3", "--low-memory-unused", "--one-caller-inline-max-function-size=20"])
-            .arg(module)
-            .arg("-o")
-            .arg(&output);
+        tool.args(options).arg(module).arg("-o").arg(&output);
         shell::run(&mut tool)?;
         fs::write(&input, bytes)?;
     }
     copy(&output, optimised)
 }
 
-/// Compiles the glue into the package, wherever cargo's target folder is.
-fn compile(folder: &Path, bindings: &Path) -> Result<()> {
-    let sources = project::path(SOURCES);
-    let files = ["index.ts", "index.node.ts"].map(|file| sources.join("src").join(file));
-    let options = json!({
-        "extends": sources.join("tsconfig.json"),
-        "compilerOptions": {
-            "rootDirs": [sources.join("src"), folder],
-            "outDir": folder,
-            "typeRoots": [sources.join("node_modules/@types")],
-        },
-        "files": files,
-    });
-    let file = bindings.join("tsconfig.json");
-    fs::write(&file, options.to_string())?;
-    let mut npx = node::command(SOURCES, "npx")?;
-    shell::run(npx.args(["--no-install", "tsc", "--project"]).arg(file))
-}
-
-/// A module that exports what Rust exports, and nothing of wasm-bindgen's own.
-fn exports(bindings: &Path) -> Result<String> {
-    let entry = fs::read_to_string(bindings.join("everview.js"))?;
-    let start = entry.find("export {").context("wasm-bindgen's module exports nothing")?;
-    // A bundler keeps the guard against use before `init` only if this needs it.
-    Ok(format!("import \"./load.js\";\n{}", &entry[start..]))
-}
-
-/// The package's manifest: the one of its sources without what only building it needs.
+/// Returns the package's manifest: that of the sources, without the entries for building it.
 fn manifest() -> Result<String> {
     let text = project::read(&format!("{SOURCES}/package.json"))?;
     let mut manifest: serde_json::Map<String, Value> = serde_json::from_str(&text)?;
@@ -174,7 +186,7 @@ fn manifest() -> Result<String> {
     Ok(serde_json::to_string_pretty(&manifest)?)
 }
 
-/// Copies a folder with all that is in it.
+/// Copies a folder and its contents.
 fn copy_all(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {

@@ -10,7 +10,7 @@ use anyhow::{Context as _, Result, bail};
 
 use crate::{project, tool};
 
-/// A command that runs at the root of the project and finds the project's tools first.
+/// Returns a command that runs at the root of the project and finds the project's tools first.
 pub(crate) fn command(program: &str) -> Command {
     let executable = find(program).unwrap_or_else(|| program.into());
     let mut command = Command::new(executable);
@@ -18,14 +18,14 @@ pub(crate) fn command(program: &str) -> Command {
     command
 }
 
-/// `cargo` with arguments that are separated by spaces.
+/// Returns a `cargo` command. Spaces separate its arguments.
 pub(crate) fn cargo(arguments: &str) -> Command {
     let mut cargo = command("cargo");
     cargo.args(arguments.split_whitespace());
     cargo
 }
 
-/// Runs a command to its end; what it prints is seen.
+/// Runs a command to its end and shows its output.
 pub(crate) fn run(command: &mut Command) -> Result<()> {
     let status = command.status().with_context(|| cannot_start(command))?;
     if !status.success() {
@@ -34,7 +34,7 @@ pub(crate) fn run(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// Runs a command to its end and passes on what it prints, showing each line to `observe`.
+/// Runs a command to its end, shows its output, and passes each line to `observe`.
 pub(crate) fn run_observed(command: &mut Command, mut observe: impl FnMut(&str)) -> Result<()> {
     let mut child =
         command.stdout(Stdio::piped()).spawn().with_context(|| cannot_start(command))?;
@@ -52,13 +52,13 @@ pub(crate) fn run_observed(command: &mut Command, mut observe: impl FnMut(&str))
     Ok(())
 }
 
-/// What a command writes to its standard output, or nothing if it cannot run or fails.
+/// Returns the standard output of a command, or nothing if it cannot run or fails.
 pub(crate) fn try_output(command: &mut Command) -> Option<String> {
     let output = command.stderr(Stdio::null()).output().ok()?;
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// What a command writes to its standard output.
+/// Returns the standard output of a command.
 pub(crate) fn output(command: &mut Command) -> Result<String> {
     let output =
         command.stderr(Stdio::inherit()).output().with_context(|| cannot_start(command))?;
@@ -69,7 +69,7 @@ pub(crate) fn output(command: &mut Command) -> Result<String> {
         .with_context(|| format!("`{}` printed something that is not text", display(command)))
 }
 
-/// The executable that `program` means here.
+/// Returns the path of a program.
 pub(crate) fn find(program: &str) -> Option<PathBuf> {
     let names = if cfg!(windows) {
         vec![format!("{program}.exe"), format!("{program}.cmd")]
@@ -81,7 +81,7 @@ pub(crate) fn find(program: &str) -> Option<PathBuf> {
         .find(|path| path.is_file())
 }
 
-/// The command as somebody would type it.
+/// Returns the command as one would type it.
 pub(crate) fn display(command: &Command) -> String {
     let program = Path::new(command.get_program()).file_name().unwrap_or_default();
     std::iter::once(program)
@@ -95,7 +95,7 @@ fn cannot_start(command: &Command) -> String {
     format!("cannot start `{}`: is it installed?", display(command))
 }
 
-/// The project's own tools, then cargo's, then the user's.
+/// Returns the search path: the project's own tools, then cargo's, then the user's.
 fn search_path() -> OsString {
     let user = env::var_os("PATH").unwrap_or_default();
     let folders = [tool::private_root().join("bin"), tool::cargo_root().join("bin")];

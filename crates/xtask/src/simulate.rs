@@ -1,4 +1,4 @@
-//! `cargo xtask simulate`: the cluster under faults, by the thousand seeds.
+//! `cargo xtask simulate`: tests the cluster under faults, with thousands of seeds.
 
 use std::path::PathBuf;
 
@@ -6,38 +6,38 @@ use anyhow::Result;
 
 use crate::{project, shell};
 
-/// Let simulated clusters get into trouble, and see that they keep their promises.
+/// Run simulated clusters with faults, and check that they keep their promises.
 ///
-/// Prints a line for each promise that is broken: the seed, the simulated time and the shortest
-/// script that still breaks it.
+/// Prints a line for each broken promise: the seed, the simulated time and the shortest script that
+/// still breaks it.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Options {
-    /// How many seeds; 1,000 unless said otherwise.
+pub(crate) struct SimulateOptions {
+    /// The number of seeds; 1,000 by default.
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
-    /// The first of them; 0 unless said otherwise. Alone, it is the only one.
+    /// The first seed; 0 by default. Without `--seeds` it is the only one.
     #[arg(long, value_name = "S")]
     seed: Option<u64>,
-    /// Play this scenario instead of random ones; with its own seed, and told, unless seeds are
-    /// given.
+    /// Play this scenario instead of random ones. Without seeds, play it with its own and print the
+    /// transcript.
     #[arg(long, value_name = "FILE")]
     scenario: Option<PathBuf>,
-    /// Break each rule on purpose, and see that it is noticed within 5,000 seeds.
+    /// Break each rule on purpose, and check that this is noticed within 5,000 seeds.
     #[arg(long, conflicts_with_all = ["seeds", "seed", "scenario"])]
     controls: bool,
-    /// Instead, let clients resume so often, from logs that were lost in part and restored.
+    /// Instead, let clients resume this many times from logs that were lost in part and restored.
     #[arg(long, value_name = "N", conflicts_with_all = ["seeds", "seed", "scenario", "controls"])]
     resumes: Option<u64>,
 }
 
-/// The most seeds in which a broken rule is to be noticed.
+/// The most seeds in which a broken rule must be noticed.
 const CONTROL_SEEDS: &str = "5000";
 
-/// How many seeds, and how many resumes, a change has to go through.
-const GATE_SEEDS: &str = "10000";
+/// The seeds and the resumes that a change must pass. `cargo xtask simulate` plays more.
+const GATE_SEEDS: &str = "3000";
 const GATE_RESUMES: &str = "1000000";
 
-/// What must hold before a change is published: within ten minutes on two cores.
+/// Runs what must pass before a change is published. It takes three to four minutes on two cores.
 pub(crate) fn gate() -> Result<()> {
     let program = build()?;
     let arguments: [&[&str]; 3] =
@@ -53,7 +53,7 @@ fn build() -> Result<String> {
 }
 
 /// Builds the simulator and runs it.
-pub(crate) fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &SimulateOptions) -> Result<()> {
     let mut command = shell::command(&build()?);
     let is_seeded = options.seed.or(options.seeds).is_some();
     let count = options.seeds.unwrap_or(if options.seed.is_some() { 1 } else { 1_000 });

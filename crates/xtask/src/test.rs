@@ -1,9 +1,10 @@
-//! `cargo xtask test`: everything that must hold before a change is published.
+//! `cargo xtask test`: everything that must pass before a change is published.
 
 mod count;
 mod e2e;
 mod package;
 mod readme;
+mod released;
 mod rust;
 mod step;
 mod tidy;
@@ -15,19 +16,19 @@ use std::time::{Duration, Instant};
 use self::count::Count;
 use self::step::{STEPS, Step};
 
-/// Check everything, in order, and stop at the first failure.
+/// Run all checks in order, and stop at the first failure.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Options {
+pub(crate) struct TestOptions {
     /// Run only these steps.
     #[arg(long, value_name = "STEP", value_delimiter = ',')]
     only: Vec<String>,
-    /// Show the steps and run none.
+    /// List the steps without running them.
     #[arg(long)]
     list: bool,
 }
 
-/// Runs the steps. The last line printed says how many tests passed and failed.
-pub(crate) fn run(options: &Options) -> ExitCode {
+/// Runs the steps. The last line printed has the numbers of passed and failed tests.
+pub(crate) fn run(options: &TestOptions) -> ExitCode {
     let unknown = options.only.iter().find(|only| STEPS.iter().all(|step| step.name != **only));
     if let Some(unknown) = unknown {
         eprintln!("error: there is no step `{unknown}`; cargo xtask test --list shows them");

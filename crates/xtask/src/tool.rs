@@ -1,8 +1,8 @@
-//! The tools that cargo does not bring, each at one pinned version.
+//! The tools that cargo does not include, each at one pinned version.
 //!
-//! A tool that is there in the right version is used. A missing one is installed where plain
-//! `trunk serve` finds it. Beside another version of it, ours is installed under `target/tools`,
-//! so that nobody's own tools are overwritten.
+//! An installed tool of the right version is used. A missing one is installed where plain `trunk
+//! serve` finds it. If there is another version, ours is installed in `target/tools`, so that no
+//! tool of the user is overwritten.
 
 mod install;
 
@@ -14,10 +14,10 @@ use anyhow::{Result, bail, ensure};
 
 use crate::{project, shell};
 
-/// The one place that says which trunk: 0.22 needs a newer Rust than the workspace asks for.
+/// The version of trunk, defined only here. 0.22 needs a newer Rust than the workspace.
 const TRUNK: &str = "0.21.14";
 
-/// The one place that says which cargo-fuzz.
+/// The version of cargo-fuzz, defined only here.
 const CARGO_FUZZ: &str = "0.13.2";
 
 /// A program that the project needs.
@@ -52,7 +52,7 @@ impl Tool {
         }
     }
 
-    /// The version, from the file where the tool's other users read it.
+    /// Returns the required version, from the file where the tool's other users read it.
     fn version(self) -> Result<String> {
         match self {
             Self::Trunk => Ok(TRUNK.to_owned()),
@@ -67,7 +67,7 @@ impl Tool {
         }
     }
 
-    /// The version that answers here, whatever it is.
+    /// Returns the installed version, whichever it is.
     fn found(self) -> Option<String> {
         let executable = shell::find(self.program())?;
         let output = shell::try_output(Command::new(executable).arg("--version"))?;
@@ -75,7 +75,7 @@ impl Tool {
     }
 }
 
-/// Makes sure that the tools and the WebAssembly target are there.
+/// Installs the tools and the WebAssembly target if they are missing.
 pub(crate) fn require(tools: &[Tool]) -> Result<()> {
     require_target("wasm32-unknown-unknown")?;
     for &tool in tools {
@@ -96,7 +96,7 @@ pub(crate) fn require(tools: &[Tool]) -> Result<()> {
     Ok(())
 }
 
-/// Makes sure that the standard library of a target is there.
+/// Installs the standard library of a target if it is missing.
 pub(crate) fn require_target(target: &str) -> Result<()> {
     let library = shell::output(shell::command("rustc").args([
         "--print",
@@ -114,7 +114,7 @@ pub(crate) fn require_target(target: &str) -> Result<()> {
     shell::run(shell::command("rustup").args(["target", "add", target]))
 }
 
-/// Where `cargo install` puts programs.
+/// Returns the folder in which `cargo install` puts programs.
 pub(crate) fn cargo_root() -> PathBuf {
     let set = |name| env::var_os(name).map(PathBuf::from);
     set("CARGO_INSTALL_ROOT")
@@ -123,12 +123,12 @@ pub(crate) fn cargo_root() -> PathBuf {
         .unwrap_or_else(private_root)
 }
 
-/// Where the project puts programs that must not replace the user's own.
+/// Returns the folder for programs that must not replace the user's own.
 pub(crate) fn private_root() -> PathBuf {
     project::target("tools")
 }
 
-/// The first word that is a number, as in `trunk 0.21.14` and `wasm-opt version 132 (version_132)`.
+/// Returns the first number, as in `trunk 0.21.14` and `wasm-opt version 132 (version_132)`.
 fn version_in(output: &str) -> Option<&str> {
     output.split_whitespace().find(|word| word.starts_with(|first: char| first.is_ascii_digit()))
 }

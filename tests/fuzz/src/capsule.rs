@@ -1,5 +1,5 @@
-//! The reader of capsules: damaged and made-up bytes are refused, whatever their checksum says, and
-//! what is read is written as it was read.
+//! The reader of capsules refuses damaged and invented bytes, even if their checksum is right. What
+//! it accepts is written back unchanged.
 
 use std::sync::LazyLock;
 
@@ -9,10 +9,10 @@ use everview_protocol::definitions;
 
 use super::snapshot::{changed, seal};
 
-/// The most that a capsule may hold.
+/// The largest capsule that is accepted.
 const LIMIT: u64 = 1 << 20;
 
-/// A capsule of a small shop, with all that can be in one.
+/// A capsule of a small shop, with every part that a capsule can have.
 static WHOLE: LazyLock<Vec<u8>> = LazyLock::new(|| {
     let mut engine = Engine::default();
     let views = definitions::parse(VIEWS).expect("the views of the orders are read");
@@ -38,8 +38,9 @@ static WHOLE: LazyLock<Vec<u8>> = LazyLock::new(|| {
     capsule.to_bytes()
 });
 
-/// An even first byte: the rest is a capsule. An odd one: the rest changes a whole capsule, each
-/// three bytes a place and what is put there, or a cut. With its second bit, the checksum is mended.
+/// If the first byte is even, the rest is a capsule. If it is odd, the rest changes a valid
+/// capsule, in edits of three bytes: a place with a new value, or a cut. If its second bit is set,
+/// the checksum is corrected.
 pub fn check(bytes: &[u8]) {
     let Some((&kind, rest)) = bytes.split_first() else { return };
     let mut capsule = if kind & 1 == 0 { rest.to_vec() } else { changed(&WHOLE, rest) };
@@ -56,11 +57,11 @@ pub fn check(bytes: &[u8]) {
     }
 }
 
-/// Whatever it says, an engine is compared with it and says what differs.
+/// Compares an engine with any capsule. A difference must have a description.
 fn require_checked(capsule: &Capsule) {
     let mut engine = Engine::default();
     if let Some(events) = &capsule.events {
-        // Stored events have a target of their own.
+        // Stored events have their own target.
         drop(engine.read_stored(events));
     }
     if let Err(divergence) = capsule.check(&mut engine) {

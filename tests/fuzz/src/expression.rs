@@ -1,10 +1,10 @@
-//! The expression parser: any text is refused with a place in it, or evaluates without a panic.
+//! The expression parser refuses any text with a place in it, or the expression can be evaluated.
 
 use everview_core::{Clause, Definitions, TableDefinition, ViewDefinition};
 
 use super::scene;
 
-/// The text as a key, a condition, a column and a sum.
+/// Uses the input as a key, a condition, a column and a sum.
 pub fn check(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     let column = || vec![("v".to_owned(), text.to_owned())];

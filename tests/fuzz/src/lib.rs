@@ -1,8 +1,8 @@
-//! What must hold for any bytes.
+//! Properties that must hold for any bytes.
 //!
-//! Each module is a target: a function that panics if something does not hold. libFuzzer runs them
-//! for as long as one likes (`cargo xtask fuzz`); an ordinary test runs them over the kept inputs
-//! and some mutations of them.
+//! Each module is a fuzz target: a function that panics if its property does not hold. libFuzzer
+//! runs them for as long as you like (`cargo xtask fuzz`). An ordinary test runs them over the kept
+//! inputs and some mutations.
 #![allow(unreachable_pub, reason = "the test includes these files as modules of its own")]
 
 pub mod capsule;
@@ -14,10 +14,10 @@ pub mod select;
 pub mod snapshot;
 pub mod stored;
 
-/// Panics if something does not hold for the input.
+/// Panics if the property does not hold for the input.
 pub type Check = fn(&[u8]);
 
-/// Every target with its name, which is also that of its folder of kept inputs.
+/// The targets with their names. The folder of a target's kept inputs has the same name.
 pub const TARGETS: &[(&str, Check)] = &[
     ("capsule", capsule::check),
     ("definitions", definitions::check),

@@ -1,4 +1,4 @@
-//! A few events that every kind of value, refusal and retraction occurs in.
+//! A few events with every kind of value, some of which are refused or undone.
 
 use everview_core::{
     Clause, DefineError, Definitions, Engine, Epoch, NewEvent, Position, TableDefinition,
@@ -17,7 +17,7 @@ const EVENTS: &[(&str, &str, &str)] = &[
     ("b", "Set", r#"{"n":0,"d":0.000,"t":"south","l":[[[]]]}"#),
 ];
 
-/// The view `base` of the scene: what its events say, a row for each subject.
+/// Returns the view `base`, with a row for each subject and a column for each field.
 pub fn base() -> (String, ViewDefinition) {
     let column = |name: &str| (name.to_owned(), format!("data.{name}"));
     let mut set = Clause::default();
@@ -32,7 +32,7 @@ pub fn base() -> (String, ViewDefinition) {
     ("base".to_owned(), ViewDefinition::Table(table))
 }
 
-/// Defines the views and plays the events. However one comes to a position, the views are equal.
+/// Defines the views and folds the events. A position must have the same views after any seek.
 pub fn play(definitions: &Definitions) -> Result<(), DefineError> {
     let mut engine = Engine::default();
     engine.define(definitions)?;
@@ -59,7 +59,7 @@ pub fn play(definitions: &Definitions) -> Result<(), DefineError> {
     Ok(())
 }
 
-/// Reads all that can be read of the views.
+/// Uses every function that reads views.
 fn read(engine: &Engine) {
     for view in engine.views() {
         let rows = view.rows().count();

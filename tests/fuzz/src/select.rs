@@ -1,11 +1,11 @@
-//! The `SELECT` parser: any text is refused with a place in it, or is kept up without a panic and
-//! comes to the same rows on every way.
+//! The `SELECT` parser refuses any text with a place in it, or the view is maintained without a
+//! panic and has the same rows after any seek.
 
 use everview_core::{Definitions, ViewDefinition};
 
 use super::scene;
 
-/// The text as a derived view over the scene's table view, and another one over it.
+/// Uses the input as a derived view over the table view of the scene, with another view over it.
 pub fn check(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     let over = "SELECT COUNT(*) AS n FROM v";

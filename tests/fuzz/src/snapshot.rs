@@ -1,5 +1,5 @@
-//! The snapshot reader: damaged and made-up bytes are refused, whatever their checksum says, and
-//! what is restored works.
+//! The reader of snapshots refuses damaged and invented bytes, even if their checksum is right. A
+//! snapshot that it accepts works.
 
 use std::sync::LazyLock;
 
@@ -11,7 +11,7 @@ use xxhash_rust::xxh3::xxh3_128;
 static DEFINITIONS: LazyLock<Definitions> =
     LazyLock::new(|| definitions::parse(VIEWS).expect("the views of the orders are read"));
 
-/// A snapshot that is whole, and the event that follows it.
+/// A valid snapshot, and the event that follows it.
 static WHOLE: LazyLock<(Vec<u8>, NewEvent)> = LazyLock::new(|| {
     let mut engine = Engine::default();
     engine.define(&DEFINITIONS).expect("the views of the orders can be defined");
@@ -22,8 +22,9 @@ static WHOLE: LazyLock<(Vec<u8>, NewEvent)> = LazyLock::new(|| {
     (engine.snapshot(), events.next().expect("the shop stays open"))
 });
 
-/// An even first byte: the rest is a snapshot. An odd one: the rest changes a whole snapshot, each
-/// three bytes a place and what is put there, or a cut. With its second bit, the checksum is mended.
+/// If the first byte is even, the rest is a snapshot. If it is odd, the rest changes a valid
+/// snapshot, in edits of three bytes: a place with a new value, or a cut. If its second bit is set,
+/// the checksum is corrected.
 pub fn check(bytes: &[u8]) {
     let Some((&kind, rest)) = bytes.split_first() else { return };
     let mut snapshot = if kind & 1 == 0 { rest.to_vec() } else { changed(&WHOLE.0, rest) };
@@ -36,7 +37,7 @@ pub fn check(bytes: &[u8]) {
     }
 }
 
-/// Some bytes with places changed and cut.
+/// Returns bytes with these edits.
 pub(super) fn changed(whole: &[u8], edits: &[u8]) -> Vec<u8> {
     let mut snapshot = whole.to_vec();
     for edit in edits.chunks_exact(3) {
@@ -54,7 +55,7 @@ pub(super) fn changed(whole: &[u8], edits: &[u8]) -> Vec<u8> {
     snapshot
 }
 
-/// Puts the checksum of what stands before it at the end.
+/// Writes the correct checksum to the end.
 pub(super) fn seal(snapshot: &mut [u8]) {
     let Some(at) = snapshot.len().checked_sub(16) else { return };
     let sum = xxh3_128(&snapshot[..at]).to_le_bytes();

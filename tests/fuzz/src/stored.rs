@@ -1,5 +1,5 @@
-//! The reader of stored events: damaged and made-up bytes are refused, whatever their checksum says,
-//! and what is taken is whole.
+//! The reader of stored events refuses damaged and invented bytes, even if their checksum is right.
+//! The events that it accepts are complete.
 
 use std::sync::LazyLock;
 
@@ -10,7 +10,7 @@ use everview_protocol::definitions;
 
 use super::snapshot::{changed, seal};
 
-/// Records of several kinds, as an engine stores them.
+/// Stored events of several kinds.
 static WHOLE: LazyLock<Vec<u8>> = LazyLock::new(|| {
     let mut engine = empty();
     for event in OrderStream::new(7).events().take(8) {
@@ -45,9 +45,9 @@ fn read_more(engine: &mut Engine) {
     engine.finish(&mut reader);
 }
 
-/// An even first byte: the rest is what is stored. An odd one: the rest changes what an engine
-/// stored, each three bytes a place and what is put there, or a cut. With its second bit, the
-/// checksum is mended; with its third, it is read into an engine that has events.
+/// If the first byte is even, the rest is stored events. If it is odd, the rest changes valid ones,
+/// in edits of three bytes: a place with a new value, or a cut. If its second bit is set, the
+/// checksum is corrected. If its third bit is set, the engine already has events.
 pub fn check(bytes: &[u8]) {
     let Some((&kind, rest)) = bytes.split_first() else { return };
     let mut stored = if kind & 1 == 0 { rest.to_vec() } else { changed(&WHOLE, rest) };

@@ -1,5 +1,5 @@
-//! What it costs to keep a derived view up: going over the same changes of the order rows with the
-//! view and without it.
+//! The cost of keeping a derived view up to date: the time to go over the changes of the order rows
+//! with the view, less the time without it.
 
 use std::fs;
 use std::time::Duration;
@@ -57,17 +57,17 @@ const QUERIES: [(&str, &str); 4] = [
     ),
 ];
 
-/// Prints what each view costs for each delta, in nanoseconds.
+/// Prints the cost of each view in nanoseconds per delta.
 pub(crate) fn run(events: &str, batch: u64) -> Result<()> {
     let bytes = fs::read(events)?;
     let mut alone = engine(&bytes, None)?.context("the tables cannot be defined")?;
     let deltas = count_deltas(&mut alone, batch);
-    // The first time, memory is new; and what differs is small against what does not.
+    // The first walk pays for new memory. The shorter of two counts, since the difference is small.
     walk(&mut alone, batch);
     let tables = walk(&mut alone, batch).min(walk(&mut alone, batch));
     let mut report = json!({ "deltas": deltas });
     for (name, sql) in QUERIES {
-        // What this version does not support has no figure.
+        // A query that this version does not support has no figure.
         let Some(mut engine) = engine(&bytes, Some(sql))? else { continue };
         walk(&mut engine, batch);
         let both = walk(&mut engine, batch).min(walk(&mut engine, batch));
@@ -77,7 +77,7 @@ pub(crate) fn run(events: &str, batch: u64) -> Result<()> {
     Ok(())
 }
 
-/// An engine at the head of the events; none if it does not know what the query asks for.
+/// Returns an engine at the head of the events, or none if it does not support the query.
 pub(crate) fn engine(bytes: &[u8], sql: Option<&str>) -> Result<Option<Engine>> {
     let mut views = definitions::parse(TABLES)?;
     if let Some(sql) = sql {
@@ -97,7 +97,7 @@ fn count_deltas(engine: &mut Engine, batch: u64) -> usize {
     deltas
 }
 
-/// The time from the first event to the last, a batch at a time.
+/// Returns the time from the first event to the last, a batch at a time.
 fn walk(engine: &mut Engine, batch: u64) -> Duration {
     engine.seek(Position::START);
     let start = cpu_time();
@@ -105,7 +105,7 @@ fn walk(engine: &mut Engine, batch: u64) -> Duration {
     cpu_time().saturating_sub(start)
 }
 
-/// Goes from the first event to the last and stops after each batch.
+/// Goes from the first event to the last, and calls `at` after each batch.
 pub(crate) fn each_batch(engine: &mut Engine, batch: u64, mut at: impl FnMut(&mut Engine)) {
     let head = engine.head().get();
     engine.seek(Position::START);

@@ -1,7 +1,7 @@
 //! The same derived views in differential dataflow, over the same deltas.
 //!
-//! It gets rows of numbers, with each text replaced by a code beforehand, and none of the work of
-//! finding out what changed: only keeping the views up is timed.
+//! Its input is rows of numbers, in which codes stand for texts. Only keeping the views up to date
+//! is timed, not finding out what changed.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -30,14 +30,14 @@ type Customer = (u32, u32);
 type Orders<'s> = VecCollection<'s, Time, Order>;
 type Customers<'s> = VecCollection<'s, Time, Customer>;
 
-/// What goes in at once: rows with how often they come or go.
+/// Rows that are added or removed together, each with how many times (negative if removed).
 #[derive(Debug, Clone, Default)]
 struct Batch {
     orders: Vec<(Order, isize)>,
     customers: Vec<(Customer, isize)>,
 }
 
-/// Prints what each view costs for each delta, in nanoseconds.
+/// Prints the cost of each view in nanoseconds per delta.
 pub(crate) fn run(events: &str, batch: u64) -> Result<()> {
     let mut codes = Codes::default();
     let (batches, deltas) = batches(&fs::read(events)?, batch, &mut codes)?;
@@ -57,8 +57,8 @@ fn group(orders: Orders<'_>, sold: [u32; 2], probe: &Probe<Time>) {
     totals(orders, sold).probe_with(probe);
 }
 
-/// The best of each of some buckets of customers, then the best of those: a change looks at one
-/// bucket and not at all customers.
+/// Ranks the best of each bucket of customers, then the best of those, so that a change looks at
+/// one bucket and not at all customers.
 fn top(orders: Orders<'_>, sold: [u32; 2], probe: &Probe<Time>) {
     const BUCKETS: u32 = 64;
     let ranked = totals(orders, sold).map(|(customer, (count, revenue))| {
@@ -74,7 +74,7 @@ fn top(orders: Orders<'_>, sold: [u32; 2], probe: &Probe<Time>) {
         .probe_with(probe);
 }
 
-/// Each customer's number of orders that were sold, and what they cost.
+/// Returns the number and the total cost of each customer's sold orders.
 fn totals(orders: Orders<'_>, sold: [u32; 2]) -> VecCollection<'_, Time, (u32, (isize, isize))> {
     orders
         .filter(move |(_, _, _, status, _)| sold.contains(status))
@@ -102,7 +102,7 @@ fn as_difference(total: i64) -> isize {
     isize::try_from(total).unwrap_or(isize::MAX)
 }
 
-/// The time from the first batch to the last.
+/// Returns the time from the first batch to the last.
 fn time<L>(batches: &[Batch], view: L) -> Duration
 where
     L: for<'s> FnOnce(Orders<'s>, Customers<'s>, &Probe<Time>) + Send + Sync + 'static,
@@ -133,7 +133,7 @@ where
     })
 }
 
-/// The changes of the tables, a batch at a time, and how many rows of the orders they change.
+/// Returns the changes of the tables in batches, and the number of order rows that they change.
 fn batches(bytes: &[u8], size: u64, codes: &mut Codes) -> Result<(Vec<Batch>, usize)> {
     let mut engine = derived::engine(bytes, None)?.context("the tables cannot be defined")?;
     let mut batches = Vec::new();

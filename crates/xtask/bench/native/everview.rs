@@ -8,35 +8,35 @@ use everview_core::{Definitions, Engine, Format, Limits, Mapping, Position, Read
 use everview_protocol::definitions;
 use serde_json::json;
 
-use super::measure::{Contender, Kept, measure};
+use super::measure::{Kept, NativeContender, measure};
 
 const CHUNK: usize = 1 << 24;
 
 struct Everview {
     engine: Engine,
     tail: Reader,
-    /// Whether it is given stored batches instead of JSON.
+    /// True if the input is stored batches instead of JSON.
     is_stored: bool,
 }
 
-/// The views as they are declared.
+/// Measures the declared views.
 pub(crate) fn declared(events: &str, rows: &str, live: usize) -> Result<()> {
     measure(|| Everview::declared(false), (events, rows, live))
 }
 
-/// The same from stored batches.
+/// Measures the declared views with stored batches as input.
 pub(crate) fn batches(events: &str, rows: &str, live: usize) -> Result<()> {
     measure(|| Everview::declared(true), (events, rows, live))
 }
 
-/// Stores the events of a file.
+/// Writes the events of a file as stored batches.
 pub(crate) fn store(events: &str, batches: &str) -> Result<()> {
     let mut engine = Engine::default();
     read(&mut engine, &fs::read(events)?)?;
     fs::write(batches, engine.store(Position::START)).context("cannot write the batches")
 }
 
-/// The same, with those that read events written in Rust.
+/// Measures the same views, with those that read events written in Rust.
 pub(crate) fn in_rust(events: &str, rows: &str, live: usize) -> Result<()> {
     let begin = || {
         let mut engine = Engine::default();
@@ -77,7 +77,7 @@ impl Everview {
     }
 }
 
-impl Contender for Everview {
+impl NativeContender for Everview {
     fn replay(&mut self, bytes: &[u8]) -> Result<u64> {
         if self.is_stored {
             self.engine.read_stored(bytes)?;

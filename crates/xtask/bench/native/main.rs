@@ -1,8 +1,8 @@
-//! What runs natively: makes the events of the benchmark, and folds them.
+//! The native half of the benchmark, which makes the events and folds them.
 //!
-//! `bench-native make N FILE` writes N events and, beside them, those that come next, the same events
-//! as Everview stores them, and the definitions of the views. `bench-native simulator` plays simulated
-//! clusters. The other modes fold the events; all of these print what they measured as JSON.
+//! `bench-native make N FILE` writes N events and, beside them, the live events that come next, the
+//! same events as stored batches, and the definitions of the views. `bench-native simulator` plays
+//! simulated clusters. The other modes fold the events. All but `make` print their figures as JSON.
 
 mod derived;
 #[cfg(feature = "peers")]
@@ -23,7 +23,7 @@ use everview_core::orders::{OrderStream, VIEWS};
 
 const SEED: u64 = 42;
 
-/// How many events are written beside the others, to be taken one at a time.
+/// The number of live events, which are written to a file of their own.
 const LIVE: usize = 20_000;
 
 fn main() -> Result<()> {

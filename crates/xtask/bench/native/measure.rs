@@ -8,34 +8,34 @@ use anyhow::{Context as _, Result};
 use rustix::time::{ClockId, clock_gettime};
 use serde_json::{Value, json};
 
-/// Nobody waits longer than this for the live events: a slow contender takes fewer of them.
+/// The most time for the live events: a slow contender takes fewer of them.
 const LIVE_TIME: Duration = Duration::from_secs(5);
 
-/// Somebody who keeps the four views.
-pub(crate) trait Contender {
-    /// Folds all events of an NDJSON file; every view is up to date after it.
+/// A program that keeps the four views.
+pub(crate) trait NativeContender {
+    /// Folds all events of an NDJSON file and brings every view up to date.
     fn replay(&mut self, bytes: &[u8]) -> Result<u64>;
     /// Folds one event.
     fn apply(&mut self, line: &[u8]) -> Result<()>;
-    /// The rows of `top_customers`.
+    /// Returns the rows of `top_customers`.
     fn top(&mut self) -> Result<Vec<Value>>;
-    /// The rows of the four views, each with the name of its view.
+    /// Returns the rows of the four views, each with the name of its view.
     fn views(&mut self) -> Result<Vec<(String, Value)>>;
-    /// How many bytes of its memory are not for the views.
+    /// Returns the bytes of its memory that are not for the views.
     fn kept(&self) -> Kept {
         Kept::default()
     }
 }
 
-/// Bytes of memory that hold the events, and by what repeated ones are recognised.
+/// The bytes of memory that hold the events, and those by which duplicates are recognised.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Kept {
     pub(crate) log: usize,
     pub(crate) duplicates: usize,
 }
 
-/// Measures a contender that `begin` makes, and prints the figures.
-pub(crate) fn measure<C: Contender>(
+/// Measures the contender that `begin` makes, and prints the figures.
+pub(crate) fn measure<C: NativeContender>(
     begin: impl FnOnce() -> Result<C>,
     (events, rows, live): (&str, &str, usize),
 ) -> Result<()> {
@@ -68,7 +68,7 @@ pub(crate) fn measure<C: Contender>(
 }
 
 fn latencies(
-    contender: &mut impl Contender,
+    contender: &mut impl NativeContender,
     events: &[u8],
     count: usize,
     report: &mut Value,
@@ -93,13 +93,13 @@ fn latencies(
     Ok(())
 }
 
-/// The CPU time of this process: it says the same on a busy machine.
+/// Returns the CPU time of this process, which does not grow while other programs run.
 pub(crate) fn cpu_time() -> Duration {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     Duration::new(time.tv_sec.unsigned_abs(), u32::try_from(time.tv_nsec).unwrap_or_default())
 }
 
-/// How much memory the process holds, where the system says so.
+/// Returns the memory that the process holds, where the system reports it.
 pub(crate) fn resident_bytes() -> Option<u64> {
     let status = fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find(|line| line.starts_with("VmRSS:"))?;
@@ -107,13 +107,13 @@ pub(crate) fn resident_bytes() -> Option<u64> {
     Some(kilobytes * 1024)
 }
 
-/// The lines of an NDJSON file.
+/// Returns the lines of an NDJSON file.
 #[cfg(feature = "peers")]
 pub(crate) fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty())
 }
 
-/// Nanoseconds for each delta.
+/// Returns the nanoseconds per delta.
 pub(crate) fn per_delta(time: Duration, deltas: usize) -> Result<f64> {
     let deltas = u32::try_from(deltas).context("too many deltas")?;
     Ok(time.as_secs_f64() * 1e9 / f64::from(deltas.max(1)))

@@ -1,4 +1,4 @@
-//! The simulator: how much it plays in a second, and how soon a simulated client is served again.
+//! The speed of the simulator, and the time until a simulated client is served again.
 
 use std::time::Duration;
 
@@ -11,10 +11,10 @@ use serde_json::json;
 
 use super::measure::cpu_time;
 
-/// How many scripts of the swarm are played.
+/// The number of swarm scripts that are played.
 const SEEDS: usize = 300;
 
-/// How often a leader is killed.
+/// The number of leaders that are killed.
 const KILLS: u64 = 5_000;
 
 const YEAR: Timestamp = Timestamp::from_millis(365 * 86_400_000);
@@ -23,7 +23,7 @@ const HOUR_MS: u64 = 3_600_000;
 
 /// Measures and prints the figures.
 pub(crate) fn run() -> Result<()> {
-    // Five nodes each: seeds of regions with a log each are another thing.
+    // Only scripts with five nodes, since those of regions with a log each are another workload.
     let is_cluster = |script: &Script| matches!(script.work, Work::Payments(_));
     let scripts = (0..).map(swarm::script).filter(is_cluster).take(SEEDS);
     let start = cpu_time();
@@ -50,7 +50,7 @@ pub(crate) fn run() -> Result<()> {
     Ok(())
 }
 
-/// A year of three nodes in which a client pays once an hour and nothing goes wrong.
+/// Plays a year of three nodes in which a client pays once an hour and nothing fails.
 fn quiet_year() -> Result<()> {
     let script = Script {
         config: SimConfig { skips_idle: true, ..SimConfig::default() },
@@ -66,8 +66,8 @@ fn quiet_year() -> Result<()> {
     Ok(())
 }
 
-/// How long it takes from the kill of a leader, with heartbeats of 250 ms and a lease of 1.5 s, until
-/// the client follows the next one and has all that there was.
+/// Returns the time from the kill of a leader, with heartbeats of 250 ms and a lease of 1.5 s,
+/// until the client follows the next leader and has every event.
 fn failover(seed: u64) -> Result<Duration> {
     let at = Timestamp::from_millis(i64::try_from(3_000 + Rng::new(seed).below(2_000))?);
     let until = at.plus_millis(10_000);

@@ -1,4 +1,4 @@
-//! SQLite with triggers: the program puts the order rows, triggers keep up the other views.
+//! SQLite with triggers: the program writes the order rows, and triggers update the other views.
 
 use anyhow::{Context as _, Result};
 use rusqlite::types::ValueRef;
@@ -6,7 +6,7 @@ use rusqlite::{Connection, params};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::measure::{Contender, lines, measure};
+use super::measure::{NativeContender, lines, measure};
 
 const SCHEMA: &str = include_str!("../peers/views.sql");
 
@@ -62,7 +62,7 @@ impl Sqlite {
     }
 }
 
-impl Contender for Sqlite {
+impl NativeContender for Sqlite {
     fn replay(&mut self, bytes: &[u8]) -> Result<u64> {
         self.connection.execute_batch("BEGIN")?;
         let mut events = 0;

@@ -1,4 +1,4 @@
-//! Going about in the past, with the four views of the orders.
+//! Time travel with the four order views.
 
 use std::fs;
 use std::hint::black_box;
@@ -12,22 +12,22 @@ use serde_json::json;
 use super::everview::read;
 use super::measure::{cpu_time, resident_bytes};
 
-/// How many random positions are gone to.
+/// The number of seeks to random positions.
 const SEEKS: usize = 300;
 
-/// How many steps of one event are made.
+/// The number of steps of one event.
 const STEPS: u32 = 20_000;
 
-/// How many forks are held at a time.
+/// The number of forks that are held at a time.
 const FORKS: u32 = 8;
 
-/// How many times the events are read with a history and without.
+/// The number of times the events are read with a history and without.
 const READS: usize = 5;
 
-/// The longest log that is read so often.
+/// The longest log that is read that many times.
 const MOST_READ: u64 = 1_000_000;
 
-/// How many changes of rows are compared, about.
+/// The approximate number of row changes in a diff.
 const CHANGES: usize = 10_000;
 
 /// Measures and prints the figures.
@@ -101,7 +101,7 @@ fn with_views() -> Result<Engine> {
     Ok(engine)
 }
 
-/// What share of the time it takes to read a file of events is for being able to go back.
+/// Returns the share of the time to read a file of events that is spent on keeping a history.
 fn history_cost(events: &str) -> Result<f64> {
     let bytes = fs::read(events)?;
     let mut times = [Vec::new(), Vec::new()];
@@ -123,14 +123,14 @@ fn history_cost(events: &str) -> Result<f64> {
     Ok((with - without) / with)
 }
 
-/// How long it takes to make a future without one of the events in the middle, and how many kilobytes
-/// of memory it takes.
+/// Returns the time to make a fork without one of the middle events, in milliseconds, and the
+/// kilobytes of memory that it takes.
 fn forks(engine: &mut Engine) -> Result<(f64, Option<f64>)> {
     let middle = engine.head().get() / 2;
     let fork = |engine: &mut Engine, number: u32| {
         engine.fork(&[Edit::drop(Position::new(middle + u64::from(number)))])
     };
-    // What all forks share is made for the first.
+    // The first fork also makes what all forks share, so it is not measured.
     let mut forks = vec![fork(engine, 0)?];
     let before = resident_bytes();
     let mut made = Ok(());
@@ -152,7 +152,7 @@ fn milliseconds(run: impl FnOnce()) -> f64 {
     cpu_time().saturating_sub(start).as_secs_f64() * 1e3
 }
 
-/// How long it takes to look at the first rows of the orders and at their digest.
+/// Returns the time to read the first rows of the orders, and their digest.
 fn page(engine: &Engine) -> Result<f64> {
     let orders = engine.view("orders").context("there is no view orders")?;
     Ok(milliseconds(|| {
@@ -160,7 +160,7 @@ fn page(engine: &Engine) -> Result<f64> {
     }))
 }
 
-/// How long a diff of so many rows takes that ends at the playhead.
+/// Returns the time of a diff that ends at the playhead, and the number of its rows.
 fn diff(engine: &mut Engine) -> Result<(f64, usize)> {
     let to = engine.position();
     let mut distance = CHANGES as u64;
@@ -176,7 +176,7 @@ fn diff(engine: &mut Engine) -> Result<(f64, usize)> {
     }
 }
 
-/// How long the history of the busiest order takes, and how many events it has.
+/// Returns the time to read the history of the busiest order, and the number of its events.
 fn history(engine: &mut Engine) -> Result<(f64, usize)> {
     let busiest = engine.log().streams().max_by_key(|(_, events)| *events);
     let key = [busiest.context("there is no order")?.0.into()];
@@ -185,8 +185,7 @@ fn history(engine: &mut Engine) -> Result<(f64, usize)> {
     Ok((took, history.context("there is no view orders")?.written.len()))
 }
 
-/// How long it takes to say why the total of the busiest order is what it is, and why that of a
-/// region is.
+/// Returns the times to explain the total of the busiest order, and that of a region.
 fn why(engine: &mut Engine) -> Result<(f64, f64)> {
     let busiest = engine.log().streams().max_by_key(|(_, events)| *events);
     let order = [busiest.context("there is no order")?.0.into()];

@@ -1,5 +1,5 @@
-// arquero: columns of all events, and tables computed from them. It has no way to take one event
-// but to compute them anew.
+// arquero: columns of all events, and tables computed from them. To take one event, it computes the
+// tables again.
 
 import { desc, escape, op, table } from "arquero";
 import { eachEvent, measure } from "../measure.mjs";

@@ -1,6 +1,6 @@
-// crossfilter2: records of sales and of placed orders, and groups over them. A sale that is taken
-// back is a record that counts against it, since records do not change. The order rows are a Map: a
-// crossfilter has no rows that are kept up.
+// crossfilter2: records of sales and of placed orders, and groups over them. Records do not change,
+// so a cancelled sale is another record that counts against it. The order rows are a Map, since a
+// crossfilter does not maintain rows.
 
 import crossfilter from "crossfilter2";
 import { eachBatch, measure } from "../measure.mjs";

@@ -58,7 +58,7 @@ const rows = (view) => connection.query(`SELECT * FROM ${view}`).toArray()
 await measure({
   replay(bytes) {
     const events = eachBatch(bytes, 50_000, take);
-    // Nothing is kept up, so the other views are computed once: their rows are what was asked for.
+    // Reading a view computes it, so each of the other views is computed once here.
     for (const view of ["orders", "revenue_by_region", "orders_per_minute"]) {
       connection.query(`CREATE TABLE ${view}_now AS SELECT * FROM ${view}`);
     }

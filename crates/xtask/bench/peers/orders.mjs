@@ -1,4 +1,4 @@
-// The order rows, for packages that take rows rather than events: a Map kept by hand.
+// The order rows, for packages that take rows instead of events: a Map kept by hand.
 
 export const orders = new Map();
 
@@ -7,7 +7,7 @@ export const isSold = ({ status }) => status === "paid" || status === "shipped";
 export const orderRows = () => [...orders].map(([id, { customer, region, status, time, items, total }]) =>
   [id, customer, region, status, time, items, total]);
 
-/** Folds an event and calls `changed` with the order before, if it was there, and after. */
+/** Folds an event, and calls `changed` with the order before, if there was one, and after. */
 export function fold({ type, subject, time, data }, changed) {
   const before = orders.get(subject);
   let after;

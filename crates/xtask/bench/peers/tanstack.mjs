@@ -1,4 +1,4 @@
-// @tanstack/db-ivm: differential dataflow in JavaScript. The order rows are a Map, whose changes are
+// @tanstack/db-ivm: differential dataflow in JavaScript. The changes of a Map of order rows are
 // sent to three queries.
 
 import {
@@ -31,7 +31,7 @@ function before(a, b) {
   return b.revenue - a.revenue || (a.customer < b.customer ? -1 : 1);
 }
 
-/** Keeps the rows of a result: what is taken back goes unless it was replaced already. */
+/** Applies the changes of a result. A removed row stays if it was replaced already. */
 function into(rows) {
   return (changes) => {
     for (const [[key, row], times] of changes.getInner()) {

@@ -1,4 +1,4 @@
-//! Those who fold the same events into the same views.
+//! The contenders, which fold the same events into the same views.
 
 use std::ffi::OsString;
 use std::fs;
@@ -11,37 +11,37 @@ use serde_json::Value;
 use super::native;
 use crate::{project, shell};
 
-/// The folder of what is measured from npm, with packages of its own.
+/// The folder of the contenders from npm, with packages of its own.
 pub(super) const NPM_PEERS: &str = "crates/xtask/bench/peers";
 
-/// Everyone is compared with this one.
+/// The contender with which all others are compared.
 pub(super) const JAVASCRIPT: &str = "javascript";
 
-/// Where the program comes from.
+/// The origin of a contender's program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     /// Everview's npm package.
     Wasm,
     /// A mode of the native program.
     Native(&'static str),
-    /// A mode of the native program that holds others too.
+    /// A mode of the native program when it is built with its peers.
     NativePeer(&'static str),
-    /// Written by hand.
+    /// A script without packages.
     Script,
-    /// With packages from npm.
+    /// A script with packages from npm.
     NpmPeer(&'static str),
 }
 
-/// A program that folds a file of events, writes the rows it comes to, and times itself.
+/// A program that folds a file of events, writes the resulting rows, and times itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Contender {
     pub(super) name: &'static str,
     pub(super) kind: Kind,
-    /// More events than these take it too long.
+    /// The most events that it can fold in reasonable time.
     pub(super) most: u64,
 }
 
-/// Everyone.
+/// All contenders.
 pub(super) const ALL: &[Contender] = &[
     contender("everview-wasm", Kind::Wasm),
     contender("everview-native", Kind::Native("declared")),
@@ -59,12 +59,12 @@ const fn contender(name: &'static str, kind: Kind) -> Contender {
     Contender { name, kind, most: u64::MAX }
 }
 
-/// What a contender says of one run.
+/// The figures that a contender prints for one run.
 #[derive(Debug, Clone)]
 pub(super) struct Measurement(Value);
 
 impl Contender {
-    /// The same from stored batches, if it can read them, and the file of those.
+    /// Returns the same contender for stored batches, with their file, if it can read them.
     pub(super) fn with_batches(&self, events: &Path) -> Option<(Self, PathBuf)> {
         let mut file = events.as_os_str().to_owned();
         file.push(".batches");
@@ -76,7 +76,7 @@ impl Contender {
         Some((Self { kind, ..*self }, file.into()))
     }
 
-    /// Folds the events once, then so many more one at a time. `package` is Everview's npm package.
+    /// Folds the events once, then `live` more one at a time. `package` is Everview's npm package.
     pub(super) fn run(&self, events: &Path, live: u64, package: &Path) -> Result<Measurement> {
         let mut command = self.command(package);
         command.arg(events).arg(self.rows()).arg(live.to_string());
@@ -106,7 +106,7 @@ impl Contender {
         project::target("bench").join(format!("{}.rows", self.name))
     }
 
-    /// Makes sure that it came to the same rows as another: only then is it the same work.
+    /// Checks that it came to the same rows as another: only then did both do the same work.
     pub(super) fn require_rows_of(&self, other: &Self) -> Result<()> {
         let (expected, found) =
             (fs::read_to_string(other.rows())?, fs::read_to_string(self.rows())?);
@@ -122,7 +122,7 @@ impl Contender {
 }
 
 impl Measurement {
-    /// A figure, or NaN where there is none.
+    /// Returns a figure, or NaN if it is missing.
     pub(super) fn figure(&self, name: &str) -> f64 {
         self.0[name].as_f64().unwrap_or(f64::NAN)
     }

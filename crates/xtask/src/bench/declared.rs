@@ -1,4 +1,4 @@
-//! The views of the orders, declared and written in Rust.
+//! The order views, declared and written in Rust.
 
 use anyhow::Result;
 

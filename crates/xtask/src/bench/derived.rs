@@ -1,4 +1,4 @@
-//! Keeping derived views up from the same changes, beside differential dataflow.
+//! Keeping derived views up to date from the same changes, beside differential dataflow.
 
 use std::path::Path;
 
@@ -7,19 +7,19 @@ use anyhow::Result;
 use super::contender::{Measurement, measured};
 use super::native;
 use super::report::Report;
-use super::{Options, Size, median};
+use super::{BenchOptions, Size, median};
 
-/// Differential dataflow would take minutes for more when they come one at a time.
+/// The most events: with one at a time, more would take differential dataflow minutes.
 const MOST_EVENTS: u64 = 200_000;
 
-/// What is kept up, by the names that the programs print.
+/// The derived views, by the names that the programs print.
 const VIEWS: [&str; 4] = ["group", "top", "join", "distinct"];
 
-/// How many events come at once, and what that is called.
+/// The numbers of events in a batch, each with the suffix of its figures.
 const BATCHES: [(u64, &str); 2] = [(1_000, ""), (1, "-single")];
 
 /// Measures each kind of view, in turns.
-pub(super) fn run(options: &Options, size: Size, report: &mut Report) -> Result<()> {
+pub(super) fn run(options: &BenchOptions, size: Size, report: &mut Report) -> Result<()> {
     let everyone = [("everview-native", "derived"), ("differential-dataflow", "differential")];
     let wanted: Vec<_> = everyone.iter().filter(|(name, _)| options.wants_who(name)).collect();
     let events = native::events(size.events.min(MOST_EVENTS))?;

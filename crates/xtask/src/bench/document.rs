@@ -1,5 +1,5 @@
-//! The figures in docs/measured.md: of what stands between two markers, each section that was measured
-//! again is replaced, and the others stay as they are.
+//! Writes the figures between two markers in docs/measured.md. Sections that were measured again
+//! are replaced, and the others stay.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -15,10 +15,10 @@ const FILE: &str = "docs/measured.md";
 const BEGIN: &str = "<!-- Written by `cargo xtask bench --document`. -->\n";
 const END: &str = "<!-- The end of what is written. -->\n";
 
-/// What is written of a kind of figures; nothing if none of them is in the report.
+/// Returns the text of a section, which is empty if the report has none of its figures.
 type Body = fn(&Report) -> String;
 
-/// The sections, in their order.
+/// The sections, in order.
 const SECTIONS: [(&str, Body); 6] = [
     ("Order events into the four order views", folding),
     ("The same views declared and written in Rust", declared),
@@ -28,7 +28,7 @@ const SECTIONS: [(&str, Body); 6] = [
     ("Sizes", sizes),
 ];
 
-/// Puts the figures into the document.
+/// Writes the figures into the document.
 pub(super) fn write(report: &Report, size: Size) -> Result<()> {
     let text = project::read(FILE)?;
     let (before, rest) = text.split_once(BEGIN).context("the begin marker is missing")?;
@@ -42,7 +42,7 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
     fs::write(project::path(FILE), text).with_context(|| format!("cannot write {FILE}"))
 }
 
-/// When and how it is measured.
+/// Returns the date and the conditions of the measurement.
 fn how(Size { events, rounds }: Size) -> Result<String> {
     let today = shell::output(
         shell::command("node").args(["-p", "new Date().toISOString().slice(0, 10)"]),
@@ -52,7 +52,7 @@ fn how(Size { events, rounds }: Size) -> Result<String> {
     Ok(format!("{today}, {cores} cores, {events} events, medians of {rounds} rounds in turns."))
 }
 
-/// The section with this title as it was written before; nothing if it was not.
+/// Returns the section with this title as it was written before, or nothing.
 fn section<'a>(written: &'a str, title: &str) -> &'a str {
     let Some(at) = written.find(&format!("## {title}\n")) else { return "" };
     let section = &written[at..];
@@ -177,7 +177,7 @@ fn number(row: &Row) -> String {
     grouped(whole.parse().unwrap_or_default())
 }
 
-/// A number with a comma after each three digits.
+/// Returns a number with a comma after every three digits.
 fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut out = String::new();

@@ -1,4 +1,4 @@
-//! Everyone folds the same file and then takes events one at a time, in turns.
+//! All contenders fold the same file and then take events one at a time, in turns.
 
 use std::path::{Path, PathBuf};
 
@@ -7,10 +7,10 @@ use anyhow::Result;
 use super::contender::{ALL, Contender, JAVASCRIPT, Kind, Measurement, NPM_PEERS};
 use super::native;
 use super::report::Report;
-use super::{Bench, Options, Size, median};
+use super::{Bench, BenchOptions, Size, median};
 use crate::{node, npm};
 
-/// How many events are taken one at a time.
+/// The number of events that are taken one at a time.
 const LIVE: u64 = 20_000;
 
 /// Contenders that fold the same number of events; JavaScript is among them.
@@ -21,7 +21,7 @@ struct Heat {
     contenders: Vec<Runs>,
 }
 
-/// What each run of a contender said.
+/// The measurements of each run of a contender.
 #[derive(Debug)]
 struct Runs {
     contender: Contender,
@@ -29,8 +29,8 @@ struct Runs {
     from_batches: Vec<Measurement>,
 }
 
-/// Measures replay, live events and memory, as far as they are wanted.
-pub(super) fn run(options: &Options, size: Size, report: &mut Report) -> Result<()> {
+/// Measures replay, live events and memory, as far as the options ask for them.
+pub(super) fn run(options: &BenchOptions, size: Size, report: &mut Report) -> Result<()> {
     let wanted =
         |contender: &&Contender| contender.name == JAVASCRIPT || options.wants_who(contender.name);
     let contenders: Vec<Contender> = ALL.iter().filter(wanted).copied().collect();
@@ -61,7 +61,7 @@ fn build(contenders: &[Contender]) -> Result<PathBuf> {
     if any(|kind| *kind == Kind::Wasm) { npm::build() } else { Ok(PathBuf::new()) }
 }
 
-/// Those who can take all events, and those who can take fewer.
+/// Groups the contenders by the number of events that they can take.
 fn heats(contenders: &[Contender], events: u64) -> Result<Vec<Heat>> {
     let mut counts: Vec<u64> = contenders.iter().map(|one| one.most.min(events)).collect();
     counts.sort_unstable_by(|a, b| b.cmp(a));
@@ -70,7 +70,7 @@ fn heats(contenders: &[Contender], events: u64) -> Result<Vec<Heat>> {
         let takes = |one: &&Contender| one.name == JAVASCRIPT || one.most.min(events) == count;
         let mut contenders: Vec<_> =
             contenders.iter().filter(takes).map(|one| Runs::new(*one)).collect();
-        // The others are compared with it, so it comes first.
+        // JavaScript comes first, because the others are compared with it.
         contenders.sort_by_key(|runs| runs.contender.name != JAVASCRIPT);
         Ok(Heat { events: count, file: native::events(count)?, contenders })
     };
@@ -107,11 +107,11 @@ impl Heat {
         Ok(())
     }
 
-    fn report(&self, options: &Options, is_smaller: bool, report: &mut Report) {
+    fn report(&self, options: &BenchOptions, is_smaller: bool, report: &mut Report) {
         let of = if is_smaller { format!(" ({} events)", self.events) } else { String::new() };
         let javascript = median(self.contenders[0].from_json.iter().map(Measurement::speed));
         for Runs { contender, from_json: runs, from_batches } in &self.contenders {
-            // It has its figures from the others' heat.
+            // JavaScript has its figures from the heat with all events.
             if is_smaller && contender.name == JAVASCRIPT {
                 continue;
             }

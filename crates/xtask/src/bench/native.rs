@@ -8,7 +8,7 @@ use anyhow::Result;
 
 use crate::{project, shell};
 
-/// Builds it: with others that it holds beside Everview, or without, which is quicker.
+/// Builds the program. Without peers this is quicker.
 pub(super) fn build(with: Peers) -> Result<()> {
     let features = match with {
         Peers::Compiled => "peers",
@@ -18,28 +18,28 @@ pub(super) fn build(with: Peers) -> Result<()> {
     shell::run(build.arg(features))
 }
 
-/// Whether the program can run others too.
+/// Selects whether the program includes other contenders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Peers {
     Compiled,
     LeftOut,
 }
 
-/// The program in one of its modes.
+/// Returns a command that runs the program in one of its modes.
 pub(super) fn command(mode: &str) -> Command {
     let mut command = Command::new(project::target("release/bench-native"));
     command.arg(mode);
     command
 }
 
-/// A file with so many events as Everview stores them.
+/// Returns a file with this many events as Everview stores them.
 pub(super) fn batches(count: u64) -> Result<PathBuf> {
     let mut path = events(count)?.into_os_string();
     path.push(".batches");
     Ok(path.into())
 }
 
-/// A file with so many events, which all read.
+/// Returns a file with this many events, which all contenders read.
 pub(super) fn events(count: u64) -> Result<PathBuf> {
     let folder = project::target("bench");
     fs::create_dir_all(&folder)?;

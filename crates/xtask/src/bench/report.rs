@@ -6,13 +6,13 @@ use std::path::Path;
 use anyhow::{Context as _, Result};
 use serde_json::json;
 
-/// What was measured.
+/// The measured figures.
 #[derive(Debug, Default)]
 pub(super) struct Report {
     rows: Vec<Row>,
 }
 
-/// A figure.
+/// A figure of one contender.
 #[derive(Debug)]
 pub(super) struct Row {
     pub(super) bench: String,
@@ -22,7 +22,7 @@ pub(super) struct Row {
 }
 
 impl Report {
-    /// Adds a figure. One that could not be measured here is left out.
+    /// Adds a figure, unless it could not be measured.
     pub(super) fn add(
         &mut self,
         bench: &str,
@@ -35,24 +35,24 @@ impl Report {
         }
     }
 
-    /// A figure, if it was measured.
+    /// Returns a figure, if it was measured.
     pub(super) fn get(&self, bench: &str, who: &str) -> Option<&Row> {
         self.rows.iter().find(|row| row.bench == bench && row.who == who)
     }
 
-    /// What was measured, in the order in which it was.
+    /// Returns the names of the figures, in the order of their measurement.
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {
         self.rows.iter().map(|row| &*row.bench)
     }
 
-    /// Everyone of whom there is such a figure, the highest first.
+    /// Returns a figure of all contenders that have it, the highest first.
     pub(super) fn ranked(&self, bench: &str) -> Vec<&Row> {
         let mut rows: Vec<_> = self.rows.iter().filter(|row| row.bench == bench).collect();
         rows.sort_by(|a, b| b.value.total_cmp(&a.value));
         rows
     }
 
-    /// Prints a table.
+    /// Prints the figures as a table.
     pub(super) fn print(&self) {
         for Row { bench, who, value, unit } in &self.rows {
             let digits = if *value < 100.0 { 2 } else { 0 };

@@ -1,4 +1,4 @@
-//! How much the simulator plays, and what it says of failovers.
+//! The speed of the simulator, and the times of its failovers.
 
 use anyhow::Result;
 
@@ -6,7 +6,7 @@ use super::contender::measured;
 use super::report::Report;
 use super::{Size, median, native};
 
-/// What is measured, in what, and what is to be reached.
+/// The figures, each with its unit and its target.
 pub(super) const FIGURES: [(&str, &str, &str); 4] = [
     ("sim-seeds-per-cpu-second", "five-node minutes", "≥ 50"),
     ("sim-quiet-year", "s", "≤ 1"),
@@ -14,7 +14,7 @@ pub(super) const FIGURES: [(&str, &str, &str); 4] = [
     ("sim-failover-p99", "simulated s", "≤ 3"),
 ];
 
-/// Measures it natively.
+/// Measures the simulator natively.
 pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {
     let run = || measured("everview-native", &mut native::command("simulator"));
     let runs = (0..size.rounds).map(|_| run()).collect::<Result<Vec<_>>>()?;

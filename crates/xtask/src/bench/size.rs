@@ -1,4 +1,4 @@
-//! How much a visitor downloads.
+//! The bytes that a visitor downloads.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::report::Report;
 use crate::{project, shell};
 
-/// The files of a folder that reach a browser: not declarations, licences and manuals.
+/// Returns the files of a folder that reach a browser, without declarations, licences and manuals.
 pub(super) fn shipped(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(folder)? {
@@ -25,7 +25,7 @@ pub(super) fn shipped(folder: &Path) -> Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// Adds the sizes of files, as they are and compressed.
+/// Adds the total size of files, raw and compressed.
 pub(super) fn report(what: &str, files: &[PathBuf], report: &mut Report) -> Result<()> {
     let script = project::path("crates/xtask/bench/size.mjs");
     let sizes = shell::output(shell::command("node").arg(script).args(files))?;

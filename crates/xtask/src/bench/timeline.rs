@@ -1,4 +1,4 @@
-//! Going about in the past, natively and in WebAssembly.
+//! Time travel, natively and in WebAssembly.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -9,10 +9,10 @@ use anyhow::Result;
 use super::contender::{Measurement, measured};
 use super::native;
 use super::report::Report;
-use super::{Options, Size, median};
+use super::{BenchOptions, Size, median};
 use crate::{chromium, node, npm, project, shell};
 
-/// What is said with the number of events, and in what.
+/// The figures that depend on the length of the log, with their units.
 const OF_A_LOG: [(&str, &str); 5] = [
     ("seek-p50", "ms"),
     ("seek-p99", "ms"),
@@ -21,7 +21,7 @@ const OF_A_LOG: [(&str, &str); 5] = [
     ("reopen", "ms"),
 ];
 
-/// What does not depend on it.
+/// The figures that do not.
 const FIGURES: [(&str, &str); 12] = [
     ("step", "µs"),
     ("diff-10k", "ms"),
@@ -37,15 +37,15 @@ const FIGURES: [(&str, &str); 12] = [
     ("bisect", "ms"),
 ];
 
-/// How many times longer the long log is.
+/// The length of the longer log, as a multiple of the shorter one.
 const LONG: u64 = 5;
 
-/// Where the engine runs.
+/// The platforms on which the engine runs.
 pub(super) const WHERE: [&str; 3] = ["everview-native", "everview-wasm", "everview-chromium"];
 
-/// Measures seeking in a log and in one that is five times longer and, in the first, stepping,
-/// comparing positions and the history of a row.
-pub(super) fn run(options: &Options, size: Size, report: &mut Report) -> Result<()> {
+/// Measures seeks in a log and in a longer one. In the shorter log it also measures steps, diffs,
+/// the history of a row and more.
+pub(super) fn run(options: &BenchOptions, size: Size, report: &mut Report) -> Result<()> {
     let wanted = WHERE.map(|who| options.wants_who(who));
     let package = if wanted[1] || wanted[2] { Some(npm::build()?) } else { None };
     for (events, figures) in [(size.events, &FIGURES[..]), (size.events * LONG, &[])] {
@@ -58,7 +58,7 @@ pub(super) fn run(options: &Options, size: Size, report: &mut Report) -> Result<
     Ok(())
 }
 
-/// What measures with a file of stored events, natively if there is no package for the place.
+/// Returns the command that measures with stored events; without a package, natively.
 fn command(who: &str, package: Option<&Path>, file: &Path) -> Result<Command> {
     let Some(package) = package.filter(|_| who != "everview-native") else {
         let mut native = native::command("timeline");
@@ -78,7 +78,7 @@ fn command(who: &str, package: Option<&Path>, file: &Path) -> Result<Command> {
     Ok(node)
 }
 
-/// The figures that are in a report, each once.
+/// Returns the names of the time travel figures in a report, each once.
 pub(super) fn figures(report: &Report) -> Vec<&str> {
     let of_a_log = |bench: &str| {
         OF_A_LOG
@@ -108,7 +108,7 @@ fn add(
     Ok(())
 }
 
-/// A number of events as it stands in a name: `1m`, `50k`.
+/// Returns a number of events as it is in the name of a figure: `1m`, `50k`.
 fn short(events: u64) -> String {
     match events {
         events if events.is_multiple_of(1_000_000) => format!("{}m", events / 1_000_000),

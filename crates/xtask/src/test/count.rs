@@ -1,4 +1,4 @@
-//! Counting tests, from what their runners print.
+//! Counts tests from the output of their runners.
 
 use std::fmt;
 use std::process::Command;
@@ -7,14 +7,14 @@ use anyhow::{Result, ensure};
 
 use crate::shell;
 
-/// How many tests ran.
+/// The numbers of passed and failed tests.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Count {
     passed: u64,
     failed: u64,
 }
 
-/// Who runs the tests, and so how the numbers are printed.
+/// The runner of the tests, which determines how it prints their numbers.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Runner {
     /// `test result: ok. 3 passed; 0 failed; …`, once for each binary.
@@ -26,7 +26,7 @@ pub(super) enum Runner {
 }
 
 impl Count {
-    /// Runs a test runner and counts. A runner that runs no test at all fails.
+    /// Runs a test runner and counts its tests. Fails if it runs none.
     pub(super) fn run(&mut self, runner: Runner, command: &mut Command) -> Result<()> {
         let before = *self;
         shell::run_observed(command, |line| self.note(runner, line))?;
@@ -34,7 +34,7 @@ impl Count {
         Ok(())
     }
 
-    /// Makes sure that a failure shows, also one of a step that counts nothing.
+    /// Counts at least one failure, for a failed step that counts no tests.
     pub(super) fn fail_at_least_once(&mut self) {
         self.failed = self.failed.max(1);
     }

@@ -1,15 +1,17 @@
-//! The npm package, as somebody gets it who installs it.
+//! Tests of the npm package, installed from its tarball.
 
 use std::fs;
 
 use anyhow::Result;
 
 use super::count::{Count, Runner};
-use crate::{chromium, node, npm, project, shell};
+use crate::{api, chromium, node, npm, project, shell};
 
 pub(super) fn run(count: &mut Count) -> Result<()> {
     let chromium = chromium::require()?;
-    let tarball = npm::pack(&npm::build()?)?;
+    let package = npm::build()?;
+    api::check_package(&package)?;
+    let tarball = npm::pack(&package)?;
     let consumer = project::target("npm/consumer");
     if consumer.exists() {
         fs::remove_dir_all(&consumer)?;
@@ -20,9 +22,18 @@ pub(super) fn run(count: &mut Count) -> Result<()> {
     install.current_dir(&consumer);
     install.args(["install", "--ignore-scripts", "--no-audit", "--no-fund"]).arg(tarball);
     shell::run(&mut install)?;
-    let mut test = node::command(npm::SOURCES, "node")?;
-    test.args(["--test", "--test-reporter=spec", "test/package.test.mjs"])
-        .env("CHROMIUM", chromium.browser)
-        .env("CONSUMER", consumer);
-    count.run(Runner::Node, &mut test)
+    shell::run(&mut shell::cargo("build --package everview-server"))?;
+    let own = ["test/package", "test/border", "test/live", "test/everview"];
+    let setups = format!("{}/test/setups", npm::SOURCES);
+    let folders: [(&str, &[&str]); 2] = [(npm::SOURCES, &own), (&setups, &["setups"])];
+    for (folder, tests) in folders {
+        let mut test = node::command(folder, "node")?;
+        test.args(["--test", "--test-reporter=spec"])
+            .args(tests.iter().map(|name| format!("{name}.test.mjs")))
+            .env("CHROMIUM", &chromium.browser)
+            .env("EVERVIEW", project::target("debug/everview"))
+            .env("CONSUMER", &consumer);
+        count.run(Runner::Node, &mut test)?;
+    }
+    Ok(())
 }

@@ -1,9 +1,8 @@
-//! The commands in README.md.
+//! Running the commands in README.md.
 //!
-//! Every block fenced as `sh` is run by bash at the root of the project and must succeed. In such
-//! a block a line that serves the dashboard is run until the dashboard answers, and `cargo xtask
-//! test` is left out, since it is what runs this. Blocks with another name, such as `console`, are
-//! not run.
+//! Every block fenced as `sh` is run by bash at the root of the project and must succeed. A line
+//! that serves the dashboard runs until the dashboard answers. `cargo xtask test` is left out,
+//! since it runs this step. Blocks with another name, such as `console`, are not run.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::process::{Child, Command};
@@ -13,9 +12,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail, ensure};
 
 use super::count::Count;
+use crate::tool::{self, Tool};
 use crate::{dashboard, project, shell};
 
-/// How long building the dashboard may take on a slow machine.
+/// The longest time to build the dashboard on a slow machine.
 const PATIENCE: Duration = Duration::from_mins(20);
 
 pub(super) fn run(_: &mut Count) -> Result<()> {
@@ -35,13 +35,20 @@ pub(super) fn run(_: &mut Count) -> Result<()> {
     Ok(())
 }
 
-/// The text of each block that is to be run.
+/// Returns the blocks to run.
 fn blocks(markdown: &str) -> Vec<&str> {
     markdown
         .split("\n```sh\n")
         .skip(1)
         .filter_map(|rest| rest.split_once("\n```").map(|(block, _)| block))
         .collect()
+}
+
+/// Checks that plain `trunk serve` shows the dashboard. It needs no server, and rebuilds the page
+/// when it changes.
+pub(super) fn trunk(_: &mut Count) -> Result<()> {
+    tool::require(&[Tool::Trunk, Tool::WasmBindgen, Tool::WasmOpt])?;
+    serve_until_it_answers("trunk serve")
 }
 
 fn serves(line: &str) -> bool {
@@ -78,7 +85,7 @@ fn wait_for_dashboard(child: &mut Child, address: SocketAddr) -> Result<()> {
     bail!("the dashboard did not answer within {PATIENCE:?}")
 }
 
-/// Puts a command into a process group, so that what it starts can be stopped with it.
+/// Puts a command into a process group, so that its child processes can be stopped with it.
 #[cfg(unix)]
 fn in_own_group(command: &mut Command) -> &mut Command {
     std::os::unix::process::CommandExt::process_group(command, 0)

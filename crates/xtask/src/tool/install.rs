@@ -1,4 +1,4 @@
-//! Installing a missing tool, the fastest way there is.
+//! Installs a missing tool in the fastest way there is.
 
 use std::path::Path;
 use std::process::Command;
@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result, bail};
 use super::{Tool, cargo_root, private_root};
 use crate::shell;
 
-/// Installs a tool, into cargo's folder unless another version of it is there.
+/// Installs a tool, into cargo's folder unless another version is there.
 pub(super) fn install(tool: Tool, version: &str, found: Option<&str>) -> Result<()> {
     let program = tool.program();
     let is_taken = ["", ".exe", ".cmd"]
@@ -50,13 +50,13 @@ fn from_crate(name: &str, version: &str, root: &Path) -> Result<()> {
     shell::run(quick_to_compile(&mut install, name))
 }
 
-/// These tools wait for files and other programs: time spent optimising them is never won back.
+/// These tools wait for files and other programs, so it does not pay to optimise them.
 fn quick_to_compile<'a>(install: &'a mut Command, name: &str) -> &'a mut Command {
     install
         .env("CARGO_PROFILE_RELEASE_LTO", "off")
         .env("CARGO_PROFILE_RELEASE_CODEGEN_UNITS", "16");
     if name == "trunk" {
-        // Without the updater, which asks the network for a newer version at every start.
+        // Without the updater, which looks for a newer version on the network at every start.
         install
             .env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0")
             .args(["--locked", "--no-default-features"])
@@ -68,11 +68,11 @@ fn quick_to_compile<'a>(install: &'a mut Command, name: &str) -> &'a mut Command
 
 fn from_npm(name: &str, version: &str, root: &Path) -> Result<()> {
     if shell::find("npm").is_none() {
-        bail!("it comes from npm, which is not installed: get Node.js 20 or later");
+        bail!("it comes from npm, which is not installed: get Node.js (the README names versions)");
     }
     eprintln!("Downloading it takes some seconds.");
     let package = format!("{name}@{version}.0.0");
-    // On Windows npm puts programs right into its prefix, elsewhere into a folder `bin` of it.
+    // On Windows, npm puts programs directly into its prefix, elsewhere into its `bin` folder.
     let prefix = if cfg!(windows) { root.join("bin") } else { root.to_owned() };
     let mut npm = shell::command("npm");
     npm.args(["install", "--global", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix"]);

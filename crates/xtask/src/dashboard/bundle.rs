@@ -1,0 +1,136 @@
+//! Bundling the dashboard as trunk does, without trunk, which takes minutes to install.
+//!
+//! The links with `data-trunk` in `index.html` name the parts. The files are those of trunk's
+//! release build, except that the script that starts the page is a file too. So a server can forbid
+//! scripts inside pages.
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context as _, Result, bail};
+use wasm_bindgen_cli_support::Bindgen;
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::Build;
+use crate::tool::Tool;
+use crate::{npm, project, shell};
+
+const MARK: &str = "<link data-trunk ";
+
+impl Build {
+    pub(super) const fn tools(self) -> &'static [Tool] {
+        match self {
+            Self::Quick => &[],
+            Self::Published => &[Tool::WasmOpt],
+        }
+    }
+
+    const fn profile(self) -> &'static str {
+        match self {
+            Self::Quick => "demo",
+            Self::Published => "web",
+        }
+    }
+}
+
+/// Builds the dashboard into a folder, and deletes what was there.
+pub(super) fn bundle(build: Build, folder: &Path) -> Result<()> {
+    // Node.js is only needed at the end. Without it, the build would fail after minutes.
+    shell::find("node").context("Node.js is missing: install it (README.md names versions)")?;
+    let page = project::read("index.html")?;
+    let profile = build.profile();
+    shell::run(&mut shell::cargo(&format!(
+        "build --package everview-dashboard --bins --target wasm32-unknown-unknown --profile {profile}"
+    )))?;
+    if folder.exists() {
+        fs::remove_dir_all(folder)?;
+    }
+    fs::create_dir_all(folder)?;
+    let (first, links) = page.split_once(MARK).context("index.html names nothing to build")?;
+    let mut finished = first.to_owned();
+    for link in links.split(MARK) {
+        let (link, rest) = link.split_once("/>").context("a link of index.html has no end")?;
+        finished
+            .push_str(&replace(link, build, folder).with_context(|| format!("{MARK}{link}/>"))?);
+        finished.push_str(rest);
+    }
+    fs::write(folder.join("index.html"), finished)?;
+    let mut name_worker = shell::command("node");
+    shell::run(name_worker.arg("web/name-worker.mjs").env("TRUNK_STAGING_DIR", folder))
+}
+
+/// Builds the part that a link names, and returns the HTML that replaces the link.
+fn replace(link: &str, build: Build, folder: &Path) -> Result<String> {
+    let href = attribute(link, "href").context("it has no href")?;
+    let source = project::path(href);
+    match attribute(link, "rel") {
+        Some("css") => {
+            let text = fs::read(&source)?;
+            let stem = source.file_stem().unwrap_or_default().to_string_lossy();
+            let name = format!("{stem}-{:016x}.css", xxh3_64(&text));
+            fs::write(folder.join(&name), text)?;
+            Ok(format!(r#"<link rel="stylesheet" href="/{name}" />"#))
+        }
+        Some("copy-file") => {
+            fs::copy(&source, folder.join(source.file_name().unwrap_or_default()))?;
+            Ok(String::new())
+        }
+        Some("rust") => {
+            let program = attribute(link, "data-bin").context("it has no data-bin")?;
+            let module = bind(program, build)?;
+            if attribute(link, "data-type") == Some("worker") {
+                // `name-worker.mjs` moves it to a folder that is named after its hash.
+                write(program, &module, folder)?;
+                return Ok(String::new());
+            }
+            let name = format!("{program}-{:016x}", xxh3_64(&module.wasm));
+            write(&name, &module, folder)?;
+            Ok(format!(
+                r#"<link rel="modulepreload" href="/{name}.js" />
+    <link rel="preload" href="/{name}_bg.wasm" as="fetch" type="application/wasm" crossorigin />
+    <script type="module" src="/{name}_loader.js"></script>"#
+            ))
+        }
+        other => bail!("expected css, copy-file or rust, found {other:?}"),
+    }
+}
+
+/// Returns the value of a tag's attribute.
+fn attribute<'a>(tag: &'a str, name: &str) -> Option<&'a str> {
+    let (_, rest) = tag.split_once(&format!("{name}=\""))?;
+    rest.split_once('"').map(|(value, _)| value)
+}
+
+/// A WebAssembly module and its JavaScript.
+struct WebProgram {
+    wasm: Vec<u8>,
+    script: Vec<u8>,
+}
+
+/// Generates the JavaScript of a built program.
+fn bind(program: &str, build: Build) -> Result<WebProgram> {
+    let wasm = format!("wasm32-unknown-unknown/{}/{program}.wasm", build.profile());
+    let folder = project::target("wasm-bindgen").join(build.profile());
+    let mut bindgen = Bindgen::new();
+    bindgen.input_path(project::target(&wasm)).out_name(program).web(true)?.generate(&folder)?;
+    let wasm = folder.join(format!("{program}_bg.wasm"));
+    if build == Build::Published {
+        npm::optimise(program, &["-Oz"], &wasm, &wasm)?;
+    }
+    Ok(WebProgram {
+        wasm: fs::read(wasm)?,
+        script: fs::read(folder.join(format!("{program}.js")))?,
+    })
+}
+
+/// Writes a module, its JavaScript and a script that starts it.
+fn write(name: &str, module: &WebProgram, folder: &Path) -> Result<()> {
+    let start = format!(
+        "import init from './{name}.js';\
+         await init({{module_or_path:new URL('./{name}_bg.wasm',import.meta.url)}});"
+    );
+    fs::write(folder.join(format!("{name}_bg.wasm")), &module.wasm)?;
+    fs::write(folder.join(format!("{name}.js")), &module.script)?;
+    fs::write(folder.join(format!("{name}_loader.js")), start)?;
+    Ok(())
+}

@@ -1,0 +1,50 @@
+//! Putting the built dashboard into the `everview` command.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::path::Path;
+
+use anyhow::Result;
+use flate2::Compression;
+use flate2::write::GzEncoder;
+
+use super::Build;
+use crate::project;
+
+/// The folder that the server's build script reads. It is inside the crate, so that a published
+/// crate has the page.
+const FOLDER: &str = "crates/server/page";
+
+/// Compresses a built dashboard into the folder that the server's build reads.
+pub(crate) fn embed(build: Build, dashboard: &Path) -> Result<()> {
+    let folder = project::path(FOLDER);
+    for entry in fs::read_dir(&folder)? {
+        let path = entry?.path();
+        if path.is_dir() {
+            fs::remove_dir_all(path)?;
+        } else if path.extension().is_some_and(|extension| extension == "gz") {
+            fs::remove_file(path)?;
+        }
+    }
+    let level = match build {
+        Build::Quick => Compression::fast(),
+        Build::Published => Compression::best(),
+    };
+    pack(dashboard, &folder, level)
+}
+
+fn pack(from: &Path, to: &Path, level: Compression) -> Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let path = entry?.path();
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        if path.is_dir() {
+            pack(&path, &to.join(&*name), level)?;
+            continue;
+        }
+        let mut packed = GzEncoder::new(File::create(to.join(format!("{name}.gz")))?, level);
+        io::copy(&mut File::open(&path)?, &mut packed)?;
+        packed.finish()?.flush()?;
+    }
+    Ok(())
+}

@@ -1,0 +1,58 @@
+//! Programs of other projects that tests run, from Debian or conda-forge.
+
+use std::path::PathBuf;
+
+use anyhow::{Context as _, Result, bail};
+
+use crate::{project, shell};
+
+/// Returns the path of a program. If it is missing, installs the Debian package that has it.
+pub(crate) fn require(program: &str, package: &str) -> Result<PathBuf> {
+    if let Some(found) = shell::find(program) {
+        return Ok(found);
+    }
+    install(&[package])?;
+    shell::find(program).with_context(|| format!("{package} was installed without {program}"))
+}
+
+/// Returns the path of a program. If it is missing, gets it from conda-forge, or returns none if
+/// there is no micromamba to do so.
+pub(crate) fn from_conda(program: &str, version: &str) -> Result<Option<PathBuf>> {
+    if let Some(found) = shell::find(program) {
+        return Ok(Some(found));
+    }
+    let folder = project::target("tools").join(program);
+    let installed = folder.join("bin").join(program);
+    if !installed.exists() {
+        let Some(micromamba) = shell::find("micromamba") else { return Ok(None) };
+        let mut create = shell::command(&micromamba.display().to_string());
+        create.args(["create", "--yes", "--quiet", "--channel", "conda-forge", "--prefix"]);
+        shell::run(create.arg(&folder).arg(format!("{program}={version}")))?;
+    }
+    Ok(Some(installed))
+}
+
+/// Installs Debian packages.
+pub(crate) fn install(packages: &[&str]) -> Result<()> {
+    let names = packages.join(" ");
+    if shell::find("apt-get").is_none() {
+        bail!("install what Debian calls {names}, so that its programs are on the PATH");
+    }
+    eprintln!("Installing {names}; this takes about a minute.");
+    apt_get(&["update"], &names)?;
+    apt_get(&[&["install", "--yes", "--no-install-recommends"], packages].concat(), &names)
+}
+
+fn apt_get(arguments: &[&str], names: &str) -> Result<()> {
+    let user = shell::output(shell::command("id").arg("-u"))?;
+    let mut command = if user.trim() == "0" {
+        shell::command("apt-get")
+    } else if shell::find("sudo").is_some() {
+        let mut sudo = shell::command("sudo");
+        sudo.arg("apt-get");
+        sudo
+    } else {
+        bail!("run this as root: apt-get install {names}");
+    };
+    shell::run(command.env("DEBIAN_FRONTEND", "noninteractive").args(arguments))
+}

@@ -1,0 +1,22 @@
+//! `cargo xtask page`: builds the dashboard into the server.
+
+use anyhow::Result;
+
+use crate::dashboard::{self, Build};
+
+/// Build the dashboard for the server. Every server that is built afterwards contains it.
+#[derive(Debug, clap::Args)]
+pub(crate) struct PageOptions {
+    /// Build quickly. The dashboard is larger and slower.
+    #[arg(long)]
+    quick: bool,
+}
+
+/// Builds the dashboard and puts it into the server's folder.
+pub(crate) fn run(options: &PageOptions) -> Result<()> {
+    put(if options.quick { Build::Quick } else { Build::Published })
+}
+
+pub(crate) fn put(build: Build) -> Result<()> {
+    dashboard::embed(build, &dashboard::build(build)?)
+}
