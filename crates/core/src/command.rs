@@ -1,5 +1,7 @@
 //! Commands: requests that may be refused, and the bus that decides them.
 
+pub(crate) mod aggregate;
+mod context;
 mod decider;
 mod desk;
 mod message;
@@ -23,8 +25,12 @@ use crate::json::JsonError;
 use crate::{AppendError, Epoch, Position, Timestamp};
 
 use desk::Desk;
+#[cfg(feature = "serde")]
+pub(crate) use message::WHOLE_NUMBER;
 pub(crate) use receipt::Receipts;
 
+pub use aggregate::{Aggregate, Decided};
+pub use context::{Context, Envelope};
 pub use decider::{AnyDecider, Decider, Decision, Draft};
 pub use message::{Fields, Message, MessageError, ObjectWriter};
 pub use middleware::{Middleware, Next};
@@ -69,6 +75,22 @@ impl Command {
     pub fn with_key(mut self, key: impl Into<String>) -> Self {
         self.idempotency_key = Some(key.into());
         self
+    }
+
+    /// Short for [`Command::with_key`].
+    pub fn key(self, key: impl Into<String>) -> Self {
+        self.with_key(key)
+    }
+
+    /// Returns the same command, which fails unless its stream has this many events.
+    pub const fn expecting(mut self, version: u64) -> Self {
+        self.expected_version = Some(version);
+        self
+    }
+
+    /// Returns the command with a value of metadata for its decider.
+    pub fn metadata(self, name: impl Into<String>, value: impl Into<String>) -> Envelope {
+        Envelope::from(self).metadata(name, value)
     }
 }
 
@@ -243,10 +265,35 @@ impl CommandBus {
         now: Timestamp,
         command: &Command,
     ) -> Result<Outcome, DispatchError> {
+        self.run(log, epoch, now, (command, &[]))
+    }
+
+    /// Decides a command with metadata like [`CommandBus::dispatch`].
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`CommandBus::dispatch`].
+    pub fn dispatch_envelope(
+        &mut self,
+        log: &mut dyn EventStore,
+        epoch: Epoch,
+        now: Timestamp,
+        envelope: &Envelope,
+    ) -> Result<Outcome, DispatchError> {
+        self.run(log, epoch, now, (&envelope.command, &envelope.metadata))
+    }
+
+    fn run(
+        &mut self,
+        log: &mut dyn EventStore,
+        epoch: Epoch,
+        now: Timestamp,
+        (command, metadata): (&Command, &[(String, String)]),
+    ) -> Result<Outcome, DispatchError> {
         let Self { deciders, middleware, receipts } = self;
         let mut decide = |command: &Command| {
             let receipts = Some(&mut *receipts);
-            Desk { log: &mut *log, epoch, now, receipts }.dispatch(deciders, command)
+            Desk { log: &mut *log, epoch, now, metadata, receipts }.dispatch(deciders, command)
         };
         Next { rest: middleware, now, decide: &mut decide }.run(command)
     }
@@ -296,7 +343,8 @@ impl CommandBus {
         let mut passed = None;
         let mut decide = |command: &Command| {
             passed = Some(command.clone());
-            Desk { log: &mut *log, epoch, now, receipts: None }.dispatch(deciders, command)
+            Desk { log: &mut *log, epoch, now, metadata: &[], receipts: None }
+                .dispatch(deciders, command)
         };
         let outcome = Next { rest: middleware, now, decide: &mut decide }.run(command);
         (passed, outcome)
@@ -310,7 +358,7 @@ impl CommandBus {
         now: Timestamp,
         command: &Command,
     ) -> Result<Outcome, DispatchError> {
-        Desk { log, epoch, now, receipts: None }.follow(&self.deciders, command)
+        Desk { log, epoch, now, metadata: &[], receipts: None }.follow(&self.deciders, command)
     }
 }
 

@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
 
+use crate::command::Message;
 use crate::input::cloud_event;
 use crate::json::{Json, quote};
 use crate::{ColumnType, Epoch, Position, RefuseReason, Timestamp};
@@ -29,6 +30,29 @@ pub struct NewEvent {
 }
 
 impl NewEvent {
+    /// Creates an event of a stream, without a time.
+    pub fn new(
+        source: impl Into<String>,
+        id: impl Into<String>,
+        subject: impl Into<String>,
+        event: &impl Message,
+    ) -> Self {
+        let (id, source, subject) = (id.into(), source.into(), subject.into());
+        Self {
+            id,
+            source,
+            event_type: event.type_name().into(),
+            subject,
+            time: None,
+            data: event.data(),
+        }
+    }
+
+    /// Returns the same event with a time.
+    pub fn at(self, time: Timestamp) -> Self {
+        Self { time: Some(time), ..self }
+    }
+
     /// Reads an event from CloudEvents 1.0 JSON. Without `data`, its data is `null`. Without
     /// `subject`, its stream is named like its source.
     ///

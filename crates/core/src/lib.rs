@@ -35,6 +35,8 @@ mod table;
 pub mod testkit;
 mod text;
 mod time;
+#[cfg(feature = "serde")]
+pub mod typed;
 mod upcast;
 mod value;
 mod version;
@@ -68,6 +70,8 @@ pub use rng::Rng;
 pub use sql::{EvaluateError, SqlError, SqlProblem};
 pub use table::Delta;
 pub(crate) use time::Civil;
-pub use time::{TimeFormat, TimeFormatError, TimeProblem, Timestamp, TimestampError};
+pub use time::{
+    Date, DateError, TimeFormat, TimeFormatError, TimeProblem, Timestamp, TimestampError,
+};
 pub use upcast::{UpcastError, UpcastProblem};
 pub use value::{Key, Row, Value};

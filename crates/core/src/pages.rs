@@ -116,7 +116,7 @@ mod tests {
         assert_eq!(copy.get(changed), Some(&[changed, changed * 2][..]));
         assert_eq!(pages.get(changed), Some(&[changed, 7][..]));
         assert_eq!(pages.unshared(&copy).collect::<Vec<_>>(), (ROWS..2 * ROWS).collect::<Vec<_>>());
-        assert_eq!(copy.rows().map(|row| row[0]).sum::<usize>(), (0..3 * ROWS).sum());
+        assert_eq!(copy.rows().map(|row| row[0]).sum::<usize>(), (0..3 * ROWS).sum::<usize>());
     }
 
     #[test]

@@ -88,14 +88,14 @@ pub(crate) struct QueryState {
 type Errors = BTreeMap<(u16, Key), EvaluateError>;
 
 /// The data that all operators use.
-struct Context<'a> {
+struct QueryContext<'a> {
     /// The table of the result.
     table: &'a mut Table,
     dictionary: &'a mut Dictionary,
     errors: &'a mut Errors,
 }
 
-impl Context<'_> {
+impl QueryContext<'_> {
     /// Notes why a row could not be computed at a stage. Without an error, removes an earlier one.
     #[inline]
     fn record(&mut self, stage: u16, error: Option<EvaluateError>, key: &[&[Cell]]) {
@@ -188,7 +188,7 @@ impl Query {
         let (branch, input) = self.inputs[input];
         let branch = &mut self.branches[branch];
         let errors = Rc::make_mut(&mut self.errors);
-        let mut context = Context { table, dictionary, errors };
+        let mut context = QueryContext { table, dictionary, errors };
         let reads = core::mem::take(&mut branch.reads[input]);
         let (mut rows, mut changes) = (source.rows(), source.changes());
         let changes: &mut dyn Iterator<Item = _> =
@@ -228,7 +228,7 @@ impl Query {
     /// Updates the result with the changes that were taken in.
     pub(crate) fn finish(&mut self, table: &mut Table, dictionary: &mut Dictionary) {
         let errors = Rc::make_mut(&mut self.errors);
-        let mut context = Context { table, dictionary, errors };
+        let mut context = QueryContext { table, dictionary, errors };
         for branch in &mut self.branches {
             branch.finish(&mut self.result, &mut context);
         }
@@ -276,7 +276,7 @@ impl Branch {
         input: usize,
         changes: &Stream,
         result: &mut ResultRows,
-        context: &mut Context<'_>,
+        context: &mut QueryContext<'_>,
     ) {
         if changes.len() == 0 {
             return;
@@ -303,7 +303,7 @@ impl Branch {
         &mut self,
         change: StreamChange<'_>,
         result: &mut ResultRows,
-        context: &mut Context<'_>,
+        context: &mut QueryContext<'_>,
     ) {
         let error = match &mut self.plan {
             ResultPlan::Group(group) => group.change(change, context),
@@ -325,7 +325,7 @@ impl Branch {
     }
 
     /// Computes the rows of the groups that changed.
-    fn finish(&mut self, result: &mut ResultRows, context: &mut Context<'_>) {
+    fn finish(&mut self, result: &mut ResultRows, context: &mut QueryContext<'_>) {
         let ResultPlan::Group(group) = &mut self.plan else { return };
         let mut row = Vec::new();
         while let Some(slot) = group.next_changed() {

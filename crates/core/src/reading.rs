@@ -59,6 +59,28 @@ pub struct Read {
     pub after: Option<String>,
 }
 
+impl Read {
+    /// Creates a read of all rows of a view.
+    pub fn new(view: impl Into<String>) -> Self {
+        Self { view: view.into(), ..Self::default() }
+    }
+
+    /// Returns the read with a condition, in SQL over the view's columns.
+    pub fn filter(self, condition: impl Into<String>) -> Self {
+        Self { filter: Some(condition.into()), ..self }
+    }
+
+    /// Returns the read with an order, as in `ORDER BY`.
+    pub fn order(self, columns: impl Into<String>) -> Self {
+        Self { order: Some(columns.into()), ..self }
+    }
+
+    /// Returns the read with at most this many rows.
+    pub fn limit(self, rows: usize) -> Self {
+        Self { limit: Some(rows), ..self }
+    }
+}
+
 /// The rows that a query found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answer {

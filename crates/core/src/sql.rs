@@ -22,7 +22,7 @@ use alloc::string::{String, ToString as _};
 
 pub use evaluate::EvaluateError;
 pub(crate) use evaluate::{Scope, binary};
-pub(crate) use expr::{Aggregate, Expr, Leaf, Name, Operator, PathStep};
+pub(crate) use expr::{Aggregation, Expr, Leaf, Name, Operator, PathStep};
 pub(crate) use function::Function;
 pub(crate) use over::{Frame, OverCall, OverFunction, first_over};
 pub(crate) use parser::parse_expr;

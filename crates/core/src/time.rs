@@ -1,6 +1,7 @@
 //! Timestamps, and how they are read from text and printed. Nothing here reads a clock: callers
 //! pass in the current time.
 
+mod date;
 mod format;
 pub(crate) mod moment;
 pub(crate) mod written;
@@ -8,6 +9,7 @@ pub(crate) mod written;
 use alloc::string::{String, ToString as _};
 use core::fmt;
 
+pub use date::{Date, DateError};
 pub(crate) use format::{DateOrder, TimeUnit, digits, number_in, whole};
 pub use format::{TimeFormat, TimeFormatError, TimeProblem};
 pub(crate) use written::{DateNumbers, WrittenTime};

@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::fmt::Display;
 
-use super::{DispatchError, Message};
+use super::{Context, DispatchError, Message};
 use crate::Event;
 use crate::json::Json;
 
@@ -41,6 +41,21 @@ pub trait Decider {
         state: &Self::State,
         command: Self::Command,
     ) -> Result<Vec<Self::Event>, Self::Rejection>;
+
+    /// Decides like [`Decider::decide`], and is told the time, stream and metadata of the command.
+    /// A bus calls this one.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if the rules do not allow the command.
+    fn decide_with(
+        &self,
+        state: &Self::State,
+        command: Self::Command,
+        _context: &Context<'_>,
+    ) -> Result<Vec<Self::Event>, Self::Rejection> {
+        self.decide(state, command)
+    }
 }
 
 /// The events that a command causes, or the reason for its refusal.
@@ -53,6 +68,13 @@ pub struct Draft {
     pub event_type: Cow<'static, str>,
     /// The data, as JSON text.
     pub data: String,
+}
+
+impl Draft {
+    /// Returns the draft of a typed event.
+    pub fn of(event: &impl Message) -> Self {
+        Self { event_type: Cow::Borrowed(event.type_name()), data: event.data() }
+    }
 }
 
 /// A decider whose messages are type names and JSON text, such as one in another language. Every
@@ -75,6 +97,21 @@ pub trait AnyDecider {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<Decision, DispatchError>;
+
+    /// Decides like [`AnyDecider::decide`], and is told the time, stream and metadata of the
+    /// command. A bus calls this one.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`AnyDecider::decide`].
+    fn decide_in(
+        &self,
+        context: &Context<'_>,
+        command_type: &str,
+        data: Json<'_>,
+    ) -> Result<Decision, DispatchError> {
+        self.decide(context.events, command_type, data)
+    }
 }
 
 impl<D: Decider> AnyDecider for D {
@@ -92,29 +129,39 @@ impl<D: Decider> AnyDecider for D {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<Decision, DispatchError> {
-        let command = D::Command::read(command_type, data).map_err(|error| {
-            DispatchError::InvalidCommand { command_type: command_type.into(), error }
-        })?;
+        self.decide_in(&Context::after(stream), command_type, data)
+    }
+
+    fn decide_in(
+        &self,
+        context: &Context<'_>,
+        command_type: &str,
+        data: Json<'_>,
+    ) -> Result<Decision, DispatchError> {
+        let command = read_command(command_type, data)?;
         let mut state = D::State::default();
-        for event in stream {
+        for event in context.events {
             if let Some(event) = read_event::<D::Event>(event)? {
                 self.evolve(&mut state, &event);
             }
         }
-        let decided = Decider::decide(self, &state, command);
-        Ok(decided.map_err(|reason| reason.to_string()).map(|events| {
-            let draft = |event: &D::Event| Draft {
-                event_type: Cow::Borrowed(event.type_name()),
-                data: event.data(),
-            };
-            events.iter().map(draft).collect()
-        }))
+        let decided =
+            self.decide_with(&state, command, context).map_err(|reason| reason.to_string());
+        Ok(decided.map(|events| events.iter().map(Draft::of).collect()))
     }
+}
+
+pub(super) fn read_command<C: Message>(
+    command_type: &str,
+    data: Json<'_>,
+) -> Result<C, DispatchError> {
+    C::read(command_type, data)
+        .map_err(|error| DispatchError::InvalidCommand { command_type: command_type.into(), error })
 }
 
 /// Reads a typed event. Returns none if the decider does not know the type: others may write to the
 /// stream too.
-fn read_event<E: Message>(event: &Event<'_>) -> Result<Option<E>, DispatchError> {
+pub(super) fn read_event<E: Message>(event: &Event<'_>) -> Result<Option<E>, DispatchError> {
     if !E::TYPES.contains(&event.event_type) {
         return Ok(None);
     }

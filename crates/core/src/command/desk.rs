@@ -12,7 +12,8 @@ use alloc::vec::Vec;
 use super::receipt::{Receipts, fingerprint, identity};
 use super::store::{EventStore, StoreError};
 use super::{
-    AnyDecider, Command, Deciders, DispatchError, Draft, LONGEST_KEY, Outcome, Receipt, is_event_of,
+    AnyDecider, Command, Context, Deciders, DispatchError, Draft, LONGEST_KEY, Outcome, Receipt,
+    is_event_of,
 };
 use crate::json::Json;
 use crate::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, Value};
@@ -22,6 +23,7 @@ pub(super) struct Desk<'a> {
     pub(super) log: &'a mut dyn EventStore,
     pub(super) epoch: Epoch,
     pub(super) now: Timestamp,
+    pub(super) metadata: &'a [(String, String)],
     /// The receipts that the log does not keep. None if the command is decided ahead of the server,
     /// which leaves no receipt.
     pub(super) receipts: Option<&'a mut Receipts>,
@@ -50,14 +52,20 @@ impl Desk<'_> {
         };
         let stream = self.log.stream(&command.stream);
         let version = self.log.version(&command.stream);
+        let context = Context {
+            stream: &command.stream,
+            time: self.now,
+            events: &stream,
+            metadata: self.metadata,
+        };
         if let Some(key) = key
-            && let Some(outcome) = first_outcome((decider, key, command), &stream, version, known)?
+            && let Some(outcome) = first_outcome((decider, key, command), &context, version, known)?
         {
             return Ok(outcome);
         }
         check_whole(&command.stream, &stream, version)?;
         check_version(command, version)?;
-        let decision = decider.decide(&stream, &command.command_type, data_of(command)?)?;
+        let decision = decider.decide_in(&context, &command.command_type, data_of(command)?)?;
         let mut last = stream.last().map(identity);
         let outcome = match decision {
             Err(reason) => Outcome::Rejected(reason),
@@ -148,16 +156,17 @@ impl Desk<'_> {
 /// Returns the first answer to a command with this key, if there was one.
 fn first_outcome(
     (decider, key, command): (&dyn AnyDecider, &str, &Command),
-    stream: &[Event<'_>],
+    context: &Context<'_>,
     version: u64,
     known: KeyUse,
 ) -> Result<Option<Outcome>, DispatchError> {
+    let stream = context.events;
     let is_its = match (outcome_of(decider, key, stream), known) {
         (Some((_, outcome)), KeyUse::Receipt(_)) => return Ok(Some(outcome)),
         (None, KeyUse::Receipt(receipt)) => return Ok(Some(receipt.outcome)),
         (None, KeyUse::Nothing) => return Ok(None),
         (Some((first, outcome)), KeyUse::Events | KeyUse::Nothing) => {
-            is_cause((decider, key, command), stream, first)?.then_some(outcome)
+            is_cause((decider, key, command), context, first)?.then_some(outcome)
         }
         (None, KeyUse::Events) => {
             // The key's events may be among those of the stream that the log lacks.
@@ -224,13 +233,15 @@ fn outcome_of(
 /// `first`. Fields that only one side has are ignored, because rules gain fields over time.
 fn is_cause(
     (decider, key, command): (&dyn AnyDecider, &str, &Command),
-    stream: &[Event<'_>],
+    context: &Context<'_>,
     first: usize,
 ) -> Result<bool, DispatchError> {
-    let (before, after) = stream.split_at(first);
+    let (before, after) = context.events.split_at(first);
     let version = after.first().map_or(0, |event| event.version.saturating_sub(1));
     check_whole(&command.stream, before, version)?;
-    let Ok(drafts) = decider.decide(before, &command.command_type, data_of(command)?)? else {
+    let time = after.first().and_then(|event| event.time).unwrap_or(context.time);
+    let then = Context { time, events: before, ..*context };
+    let Ok(drafts) = decider.decide_in(&then, &command.command_type, data_of(command)?)? else {
         return Ok(false);
     };
     let mut events = after.iter().filter(|event| is_named(event, decider, key));

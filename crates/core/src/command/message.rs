@@ -76,6 +76,12 @@ pub enum MessageError {
         /// The start of the JSON text that was found, or `nothing`.
         found: String,
     },
+    /// The data does not fit a type that is read by serde.
+    #[error("{problem}")]
+    Data {
+        /// The field, if it is known, and the message of serde.
+        problem: String,
+    },
 }
 
 impl MessageError {
@@ -86,7 +92,7 @@ impl MessageError {
 }
 
 /// The name of an integer in error messages.
-pub(super) const WHOLE_NUMBER: &str = "a whole number";
+pub(crate) const WHOLE_NUMBER: &str = "a whole number";
 
 /// Reads the fields of a message's data by type.
 #[derive(Debug, Clone, Copy)]

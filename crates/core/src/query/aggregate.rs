@@ -10,7 +10,7 @@ use super::{Operand, RowScope};
 use crate::cell::{Cell, Dictionary};
 use crate::pages::Pages;
 use crate::sorted::Sorted;
-use crate::sql::{Aggregate, EvaluateError, Expr};
+use crate::sql::{Aggregation, EvaluateError, Expr};
 use crate::table::Slot;
 use crate::{Decimal, Value};
 
@@ -73,12 +73,12 @@ impl Default for AggregateState {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Measure {
     Rows,
-    Sum(usize, Aggregate),
+    Sum(usize, Aggregation),
     Least(usize),
     Greatest(usize),
     Distinct(usize),
     /// SUM or AVG with DISTINCT.
-    SumOfDistinct(usize, Aggregate),
+    SumOfDistinct(usize, Aggregation),
 }
 
 /// The contribution of one row to the aggregates. The allocation is reused for each row.
@@ -157,19 +157,19 @@ impl Aggregates {
     /// Adds an aggregate, unless it is there already, and returns its number.
     pub(super) fn add_measure(
         &mut self,
-        aggregate: Aggregate,
+        aggregate: Aggregation,
         argument: Option<Expr<Operand>>,
     ) -> usize {
         let measure = match (aggregate, argument) {
             (_, None) => Measure::Rows,
-            (Aggregate::Min, Some(expr)) => Measure::Least(self.bag(expr)),
-            (Aggregate::Max, Some(expr)) => Measure::Greatest(self.bag(expr)),
-            (Aggregate::CountDistinct, Some(expr)) => Measure::Distinct(self.set(expr, false)),
-            (Aggregate::SumDistinct | Aggregate::AverageDistinct, Some(expr)) => {
+            (Aggregation::Min, Some(expr)) => Measure::Least(self.bag(expr)),
+            (Aggregation::Max, Some(expr)) => Measure::Greatest(self.bag(expr)),
+            (Aggregation::CountDistinct, Some(expr)) => Measure::Distinct(self.set(expr, false)),
+            (Aggregation::SumDistinct | Aggregation::AverageDistinct, Some(expr)) => {
                 Measure::SumOfDistinct(self.set(expr, true), aggregate)
             }
             (aggregate, Some(expr)) => {
-                let summed = (expr, aggregate != Aggregate::Count);
+                let summed = (expr, aggregate != Aggregation::Count);
                 let known = self.summed.iter().position(|known| *known == summed);
                 let index = known.unwrap_or(self.summed.len());
                 if known.is_none() {
@@ -248,7 +248,7 @@ impl Aggregates {
         let argument = self.argument(measure);
         let cell = argument.map_or(Ok(Cell::TRUE), |argument| argument.evaluate(scope))?;
         let counts =
-            matches!(self.measures[measure], Measure::Rows | Measure::Sum(_, Aggregate::Count));
+            matches!(self.measures[measure], Measure::Rows | Measure::Sum(_, Aggregation::Count));
         let amount = if counts { scope.dictionary.integer(1) } else { cell };
         Ok((!cell.is_null()).then_some(amount))
     }
@@ -457,17 +457,17 @@ impl Sum {
 
     pub(super) fn result(
         self,
-        aggregate: Aggregate,
+        aggregate: Aggregation,
         dictionary: &mut Dictionary,
     ) -> Result<Cell, EvaluateError> {
         let overflow = EvaluateError::Overflow { operation: aggregate.name() };
-        if aggregate == Aggregate::Count {
+        if aggregate == Aggregation::Count {
             return Ok(dictionary.integer(self.values));
         }
         if self.values == 0 {
             return Ok(Cell::NULL);
         }
-        let is_sum = matches!(aggregate, Aggregate::Sum | Aggregate::SumDistinct);
+        let is_sum = matches!(aggregate, Aggregation::Sum | Aggregation::SumDistinct);
         if self.decimals == 0 && is_sum {
             return i64::try_from(self.whole)
                 .map(|whole| dictionary.integer(whole))

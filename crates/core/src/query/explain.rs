@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 
 use super::stream::StreamChange;
-use super::{Branch, Context, Operand, Query, ResultPlan, RowScope};
+use super::{Branch, Operand, Query, QueryContext, ResultPlan, RowScope};
 use crate::cell::{Cell, Dictionary};
 use crate::order;
 use crate::sql::Expr;
@@ -53,7 +53,7 @@ impl Query {
         let inputs: Vec<usize> = self.inputs.iter().enumerate().filter_map(of_branch).collect();
         let tables: Vec<&Table> = inputs.iter().map(|input| sources[*input]).collect();
         let errors = Rc::make_mut(&mut self.errors);
-        let mut context = Context { table, dictionary, errors };
+        let mut context = QueryContext { table, dictionary, errors };
         let branch = &mut self.branches[number];
         let (mut parts, is_upwards) = branch.parts(key, column, &tables, &mut context);
         let rest = parts.len().saturating_sub(most);
@@ -98,7 +98,7 @@ impl Branch {
         key: &[Cell],
         column: Option<usize>,
         tables: &[&Table],
-        context: &mut Context<'_>,
+        context: &mut QueryContext<'_>,
     ) -> (Vec<RowAmount>, bool) {
         let ResultPlan::Group(group) = &mut self.plan else {
             let width: usize = tables.iter().map(|table| table.key_width()).sum();

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use super::aggregate::{AggregateState, Aggregates};
 use super::stream::StreamChange;
-use super::{Context, Operand, RowScope, passes};
+use super::{Operand, QueryContext, RowScope, passes};
 use crate::cell::{Cell, Dictionary};
 use crate::pages::Pages;
 use crate::sql::{EvaluateError, Expr, Function};
@@ -99,7 +99,7 @@ impl Group {
     pub(super) fn change(
         &mut self,
         change: StreamChange<'_>,
-        context: &mut Context<'_>,
+        context: &mut QueryContext<'_>,
     ) -> Option<EvaluateError> {
         let mut error = None;
         for (row, sign) in [(change.before, -1), (change.after, 1)] {

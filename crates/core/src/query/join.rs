@@ -3,7 +3,7 @@
 mod pairing;
 mod side;
 
-use super::Context;
+use super::QueryContext;
 use super::stream::Stream;
 use crate::pages::Pages;
 use crate::table::Slot;
@@ -78,7 +78,7 @@ impl Join {
         &mut self,
         changes: &Stream,
         out: &mut Stream,
-        context: &mut Context<'_>,
+        context: &mut QueryContext<'_>,
     ) {
         let Self { left, right, pairing, partners } = self;
         for change in changes.iter() {
@@ -115,7 +115,7 @@ impl Join {
     }
 
     /// Adds all pairs to `out`, and the left rows without a partner, as new.
-    pub(super) fn all(&mut self, out: &mut Stream, context: &mut Context<'_>) {
+    pub(super) fn all(&mut self, out: &mut Stream, context: &mut QueryContext<'_>) {
         let Self { left, right, pairing, partners } = self;
         for (half, equal) in left.all() {
             let new = Half { before: None, ..half };
@@ -136,7 +136,7 @@ impl Join {
         &mut self,
         changes: &Stream,
         out: &mut Stream,
-        context: &mut Context<'_>,
+        context: &mut QueryContext<'_>,
     ) {
         let Self { left, right, pairing, partners } = self;
         for change in changes.iter() {

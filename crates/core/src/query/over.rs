@@ -10,10 +10,10 @@ use core::ops::Range;
 
 use super::aggregate::{Sum, part};
 use super::top::{Ground, ResultCells, Top, TopState};
-use super::{Context, Operand, RowScope};
+use super::{Operand, QueryContext, RowScope};
 use crate::cell::{Cell, Dictionary};
 use crate::pages::Pages;
-use crate::sql::{Aggregate, EvaluateError, Expr, Frame, OverFunction};
+use crate::sql::{Aggregation, EvaluateError, Expr, Frame, OverFunction};
 use crate::table::Slot;
 
 /// The stage under which errors are noted. Only a query without further branches has window
@@ -103,13 +103,13 @@ impl Overs {
         slot: Slot,
         after: Option<&[Cell]>,
         rows: &mut ResultCells,
-        context: &mut Context<'_>,
+        context: &mut QueryContext<'_>,
     ) {
         if rows.get(slot) == after {
             return;
         }
         self.touched.insert(slot);
-        let Context { table, dictionary, .. } = context;
+        let QueryContext { table, dictionary, .. } = context;
         if rows.get(slot).is_some() {
             let ground = Ground { rows, table, dictionary };
             for (number, (order, _)) in self.orders.iter_mut().enumerate() {
@@ -129,10 +129,15 @@ impl Overs {
 
     /// Computes the partitions that changed, and shows the rows with other values. The first
     /// `columns` cells of a row are those of the result.
-    pub(super) fn finish(&mut self, rows: &ResultCells, columns: usize, context: &mut Context<'_>) {
+    pub(super) fn finish(
+        &mut self,
+        rows: &ResultCells,
+        columns: usize,
+        context: &mut QueryContext<'_>,
+    ) {
         while let Some((number, partition)) = self.changed.pop_first() {
             let (order, functions) = &self.orders[number];
-            let Context { table, dictionary, .. } = context;
+            let QueryContext { table, dictionary, .. } = context;
             let slots: Vec<Slot> = order.rows_of(partition).collect();
             let ground = Ground { rows, table, dictionary };
             let equal = |a: &Slot, b: &Slot| order.is_equal(*a, *b, ground);
@@ -259,8 +264,8 @@ impl OrderedRows<'_> {
                     }
                     OverFunction::First => Ok(argument(frame.start)),
                     OverFunction::Last => Ok(argument(frame.end - 1)),
-                    OverFunction::Aggregate(aggregate @ (Aggregate::Min | Aggregate::Max)) => {
-                        let is_least = aggregate == Aggregate::Min;
+                    OverFunction::Aggregate(aggregate @ (Aggregation::Min | Aggregation::Max)) => {
+                        let is_least = aggregate == Aggregation::Min;
                         Ok(moving.extreme(frame, is_least, argument, dictionary))
                     }
                     OverFunction::Aggregate(aggregate) => {
@@ -295,11 +300,11 @@ impl Moving {
     fn sum(
         &mut self,
         frame: Range<usize>,
-        aggregate: Aggregate,
+        aggregate: Aggregation,
         cell: impl Fn(usize) -> Cell,
         dictionary: &mut Dictionary,
     ) -> Result<Cell, EvaluateError> {
-        let is_number = aggregate != Aggregate::Count;
+        let is_number = aggregate != Aggregation::Count;
         while self.end < frame.end {
             match part(cell(self.end), is_number, dictionary) {
                 Ok(part) => self.sum.add(1, part),

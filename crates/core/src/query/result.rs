@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::over::{OverState, Overs};
 use super::top::{Ground, ResultCells, Shown, Term, Top, TopState};
-use super::{Context, Operand, RowScope};
+use super::{Operand, QueryContext, RowScope};
 use crate::cell::{Cell, Dictionary};
 use crate::sql::{EvaluateError, Expr};
 use crate::table::{Slot, Table};
@@ -138,7 +138,7 @@ impl ResultRows {
         branch: usize,
         slot: Slot,
         after: Option<&[Cell]>,
-        context: &mut Context<'_>,
+        context: &mut QueryContext<'_>,
     ) {
         if let Some(overs) = &mut self.overs {
             return overs.put(slot, after, &mut self.rows, context);
@@ -172,15 +172,15 @@ impl ResultRows {
     }
 
     /// Computes the window functions of the rows that changed.
-    pub(super) fn finish(&mut self, context: &mut Context<'_>) {
+    pub(super) fn finish(&mut self, context: &mut QueryContext<'_>) {
         if let Some(overs) = &mut self.overs {
             overs.finish(&self.rows, self.columns, context);
         }
     }
 
     /// Adds a row to the orders or removes it, and updates the rows that are shown.
-    fn enter_or_leave(&mut self, branch: usize, change: Shown, context: &mut Context<'_>) {
-        let Context { table, dictionary, .. } = context;
+    fn enter_or_leave(&mut self, branch: usize, change: Shown, context: &mut QueryContext<'_>) {
+        let QueryContext { table, dictionary, .. } = context;
         let Self { rows, qualify, order, skipped, columns, .. } = self;
         let qualified = step(qualify[branch].as_mut(), change, rows, table, dictionary);
         for change in qualified.into_iter().flatten() {

@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::expr::{Aggregate, Expr, Leaf};
+use super::expr::{Aggregation, Expr, Leaf};
 use super::function::{DatePart, Function, Modifier, TimeSpan, unknown_format};
 use super::lexer::TokenKind;
 use super::parser::Parser;
@@ -22,9 +22,9 @@ impl Parser<'_> {
     #[inline(never)]
     pub(super) fn call(&mut self, word: &str, offset: usize) -> Result<Expr<Leaf>, SqlError> {
         let expr = match word.to_ascii_lowercase().as_str() {
-            "avg" => self.aggregate(Aggregate::Average, offset),
-            "count" => self.aggregate(Aggregate::Count, offset),
-            "sum" => self.aggregate(Aggregate::Sum, offset),
+            "avg" => self.aggregate(Aggregation::Average, offset),
+            "count" => self.aggregate(Aggregation::Count, offset),
+            "sum" => self.aggregate(Aggregation::Sum, offset),
             name @ ("min" | "max") => self.extreme(name == "min", offset),
             "cast" => self.cast(),
             "extract" => self.extract(),
@@ -93,9 +93,9 @@ impl Parser<'_> {
         arguments.try_into().map_err(|_| miscounted(function, expected, found, offset))
     }
 
-    fn aggregate(&mut self, aggregate: Aggregate, offset: usize) -> Result<Expr<Leaf>, SqlError> {
+    fn aggregate(&mut self, aggregate: Aggregation, offset: usize) -> Result<Expr<Leaf>, SqlError> {
         let mut aggregate = aggregate;
-        let argument = if aggregate == Aggregate::Count && self.take_symbol("*") {
+        let argument = if aggregate == Aggregation::Count && self.take_symbol("*") {
             None
         } else {
             if self.is_word("DISTINCT") {
@@ -115,7 +115,7 @@ impl Parser<'_> {
         self.take_word("DISTINCT");
         let mut arguments = self.list()?;
         if arguments.len() == 1 {
-            let aggregate = if is_least { Aggregate::Min } else { Aggregate::Max };
+            let aggregate = if is_least { Aggregation::Min } else { Aggregation::Max };
             let argument = arguments.pop().map(Box::new);
             return Ok(Expr::Leaf(Leaf::Aggregate(aggregate, argument, offset)));
         }

@@ -82,11 +82,11 @@ impl Operator {
 pub(crate) enum Leaf {
     Name(Name),
     /// An aggregate with its argument and its offset in the text. `COUNT(*)` has no argument.
-    Aggregate(Aggregate, Option<Box<Expr<Leaf>>>, usize),
+    Aggregate(Aggregation, Option<Box<Expr<Leaf>>>, usize),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Aggregate {
+pub(crate) enum Aggregation {
     Average,
     AverageDistinct,
     Count,
@@ -97,7 +97,7 @@ pub(crate) enum Aggregate {
     SumDistinct,
 }
 
-impl Aggregate {
+impl Aggregation {
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Average | Self::AverageDistinct => "AVG",

@@ -4,7 +4,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::SqlError;
-use super::expr::{Aggregate, Expr, Leaf, Name, PathStep};
+use super::expr::{Aggregation, Expr, Leaf, Name, PathStep};
 use super::parser::Parser;
 use super::select::{Select, SortTerm, partition_and_order, whole};
 use crate::Value;
@@ -35,7 +35,7 @@ pub(crate) enum OverFunction {
     Lag(i64),
     First,
     Last,
-    Aggregate(Aggregate),
+    Aggregate(Aggregation),
 }
 
 /// The rows of the partition that an aggregate, `FIRST_VALUE` or `LAST_VALUE` reads.
@@ -102,7 +102,7 @@ impl Parser<'_> {
             return Err(SqlError::unsupported("OVER after this function", offset));
         };
         if aggregate.of_distinct() == aggregate
-            && !matches!(aggregate, Aggregate::Min | Aggregate::Max)
+            && !matches!(aggregate, Aggregation::Min | Aggregation::Max)
         {
             return Err(SqlError::unsupported("DISTINCT before OVER", offset));
         }

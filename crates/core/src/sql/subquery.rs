@@ -12,7 +12,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::SqlError;
-use super::expr::{Aggregate, Expr, Leaf, Name, Operator, PathStep};
+use super::expr::{Aggregation, Expr, Leaf, Name, Operator, PathStep};
 use super::function::Function;
 use super::parser::{Parser, binary};
 use super::select::{
@@ -210,7 +210,7 @@ impl Parser<'_> {
             body.group_by(keys);
             for (_, value) in values {
                 let only = Some(Box::new(value.clone()));
-                *value = Expr::Leaf(Leaf::Aggregate(Aggregate::Max, only, offset));
+                *value = Expr::Leaf(Leaf::Aggregate(Aggregation::Max, only, offset));
             }
         }
         Ok(SubqueryView { name, body, columns, outside, offset })
@@ -304,7 +304,7 @@ impl SubqueryView {
         let value = columns.pop().map(|(_, value)| value);
         body.group_by(&columns);
         let count = |argument: Option<Expr<Leaf>>| {
-            Expr::Leaf(Leaf::Aggregate(Aggregate::Count, argument.map(Box::new), offset))
+            Expr::Leaf(Leaf::Aggregate(Aggregation::Count, argument.map(Box::new), offset))
         };
         columns.push((UNSURE.into(), binary(Operator::Greater, count(None), count(value))));
         Self { name: null_view(&name), body, columns, outside, offset }
@@ -333,9 +333,10 @@ impl Subquery {
         }
         let nothing = expr.try_map(&mut |node| {
             Ok::<_, SqlError>(match node {
-                Expr::Leaf(Leaf::Aggregate(Aggregate::Count | Aggregate::CountDistinct, ..)) => {
-                    Some(Expr::Literal(Value::Int(0)))
-                }
+                Expr::Leaf(Leaf::Aggregate(
+                    Aggregation::Count | Aggregation::CountDistinct,
+                    ..,
+                )) => Some(Expr::Literal(Value::Int(0))),
                 Expr::Leaf(_) => Some(Expr::Literal(Value::Null)),
                 _ => None,
             })
@@ -400,7 +401,7 @@ impl Select {
     fn group_by(&mut self, columns: &[(String, Expr<Leaf>)]) {
         self.group = columns.iter().map(|(_, expr)| expr.clone()).collect();
         if columns.is_empty() {
-            let count = Expr::Leaf(Leaf::Aggregate(Aggregate::Count, None, self.offset));
+            let count = Expr::Leaf(Leaf::Aggregate(Aggregation::Count, None, self.offset));
             self.having = Some(binary(Operator::Greater, count, Expr::Literal(Value::Int(0))));
         }
     }
@@ -538,7 +539,7 @@ fn use_in_groups(select: &mut Select, name: &str) -> Result<(), SqlError> {
                 node if group.contains(node) => Some(node.clone()),
                 Expr::Leaf(Leaf::Name(of)) if is_it(of) => {
                     let argument = Some(Box::new(node.clone()));
-                    Some(Expr::Leaf(Leaf::Aggregate(Aggregate::Max, argument, of.offset)))
+                    Some(Expr::Leaf(Leaf::Aggregate(Aggregation::Max, argument, of.offset)))
                 }
                 Expr::Leaf(_) => Some(node.clone()),
                 _ => None,

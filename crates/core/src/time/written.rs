@@ -52,7 +52,7 @@ const ZONES: [(&[u8], i64); 15] = [
 ];
 
 /// A date. Its year may follow after the time.
-struct Date {
+struct WrittenDate {
     year: Option<i64>,
     /// The month and the day, or the first two numbers if it is not clear which is which.
     month_and_day: (i64, i64),
@@ -72,7 +72,7 @@ enum DateAmbiguity {
     Everything,
 }
 
-impl Date {
+impl WrittenDate {
     const fn of(year: i64, month: i64, day: i64) -> Self {
         Self {
             year: Some(year),
@@ -171,7 +171,7 @@ impl<'a> TimeRest<'a> {
         self.number().filter(|(_, count)| *count <= 2).map(|(number, _)| number)
     }
 
-    fn date(&mut self) -> Option<Date> {
+    fn date(&mut self) -> Option<WrittenDate> {
         let mut word = self.word();
         if number_of_name(&WEEKDAYS, word).is_some() {
             self.take(|byte| b", ".contains(byte));
@@ -182,21 +182,21 @@ impl<'a> TimeRest<'a> {
         }
         let (first, count) = self.number()?;
         if count == 8 {
-            let date = Date::of(first / 10_000, first / 100 % 100, first % 100);
+            let date = WrittenDate::of(first / 10_000, first / 100 % 100, first % 100);
             // Eight digits alone are a plain number.
-            return (!self.0.is_empty()).then_some(Date { is_compact: true, ..date });
+            return (!self.0.is_empty()).then_some(WrittenDate { is_compact: true, ..date });
         }
         let separator = self.one_of(b"-/. ")?;
         self.spaces();
         if self.0.first()?.is_ascii_alphabetic() {
             let month = number_of_name(&MONTHS, self.word())?;
             self.take(|byte| b"-/., ".contains(byte));
-            return Some(Date::of(self.year()?, month, (count <= 2).then_some(first)?));
+            return Some(WrittenDate::of(self.year()?, month, (count <= 2).then_some(first)?));
         }
         let second = self.short_number()?;
         self.one_of(&[separator]).filter(|separator| *separator != b' ')?;
         if count == 4 {
-            return Some(Date::of(first, second, self.short_number()?));
+            return Some(WrittenDate::of(first, second, self.short_number()?));
         }
         // A date such as `24-01-02` may begin with its year, so `-` needs a year of four digits.
         let before = self.0.len();
@@ -204,23 +204,23 @@ impl<'a> TimeRest<'a> {
         let is_short = count == 2 && before - self.0.len() == 2;
         let open = if is_short { DateAmbiguity::Everything } else { DateAmbiguity::DayAndMonth };
         let is_dotted = separator == b'.';
-        let date = Date::of(year, first, (count <= 2).then_some(second)?);
-        Some(Date { open, is_dotted, ..date })
+        let date = WrittenDate::of(year, first, (count <= 2).then_some(second)?);
+        Some(WrittenDate { open, is_dotted, ..date })
     }
 
     /// Reads the rest of `Jan 2, 2026`, or of `Jan 2` with the year after the time.
-    fn date_after_month(&mut self, month: i64) -> Option<Date> {
+    fn date_after_month(&mut self, month: i64) -> Option<WrittenDate> {
         self.take(|byte| b". ".contains(byte));
         let day = self.short_number()?;
-        let date = Date::of(0, month, day);
+        let date = WrittenDate::of(0, month, day);
         let mut ahead = TimeRest(self.0);
         ahead.take(|byte| b", ".contains(byte));
         match ahead.number() {
             Some((year, 4)) if ahead.0.first() != Some(&b':') => {
                 self.0 = ahead.0;
-                Some(Date { year: Some(year), ..date })
+                Some(WrittenDate { year: Some(year), ..date })
             }
-            _ => Some(Date { year: None, ..date }),
+            _ => Some(WrittenDate { year: None, ..date }),
         }
     }
 

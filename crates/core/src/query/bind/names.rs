@@ -10,7 +10,7 @@ use crate::cell::Dictionary;
 use crate::query::Operand;
 use crate::query::aggregate::Aggregates;
 use crate::sql::{
-    Aggregate, Expr, Function, Leaf, Name, PathStep, Select, SelectItem, SqlError, SqlProblem,
+    Aggregation, Expr, Function, Leaf, Name, PathStep, Select, SelectItem, SqlError, SqlProblem,
 };
 
 /// A source of the SELECT.
@@ -284,7 +284,7 @@ impl<'a> SelectNames<'a> {
 
     fn aggregate(
         &mut self,
-        aggregate: Aggregate,
+        aggregate: Aggregation,
         argument: Option<&Expr<Leaf>>,
     ) -> Result<Expr<Operand>, SqlError> {
         let argument = argument.map(|argument| self.scalar(argument)).transpose()?;

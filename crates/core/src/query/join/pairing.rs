@@ -9,7 +9,7 @@ use super::NO_PARTNER;
 use super::side::Side;
 use crate::cell::Cell;
 use crate::query::stream::Stream;
-use crate::query::{Context, Operand, RowScope};
+use crate::query::{Operand, QueryContext, RowScope};
 use crate::sql::Expr;
 use crate::table::Slot;
 
@@ -71,7 +71,7 @@ impl Pairing {
         &mut self,
         left: Half<'_>,
         right: Half<'_>,
-        context: &mut Context<'_>,
+        context: &mut QueryContext<'_>,
     ) -> (Verdict, Verdict) {
         let was = self.holds(left.before, right.before, context);
         let is = self.holds(left.after, right.after, context);
@@ -86,7 +86,7 @@ impl Pairing {
         &mut self,
         left: Option<&[Cell]>,
         right: Option<&[Cell]>,
-        context: &mut Context<'_>,
+        context: &mut QueryContext<'_>,
     ) -> Result<Verdict, crate::EvaluateError> {
         let (Some(left), Some(right)) = (left, right) else { return Ok(Verdict::NoPair) };
         let Some(residual) = &self.residual else { return Ok(Verdict::Pair) };

@@ -12,7 +12,7 @@ use super::pairing::Half;
 use crate::cell::Cell;
 use crate::pages::Pages;
 use crate::query::stream::StreamChange;
-use crate::query::{Context, Operand, RowScope};
+use crate::query::{Operand, QueryContext, RowScope};
 use crate::sql::{EvaluateError, Expr};
 use crate::table::Slot;
 
@@ -129,7 +129,7 @@ impl Side {
         &mut self,
         change: StreamChange<'_>,
         stage: u16,
-        context: &mut Context<'_>,
+        context: &mut QueryContext<'_>,
     ) {
         let computed = match change.after {
             None => Ok(Presence::Absent),

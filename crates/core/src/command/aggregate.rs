@@ -1,0 +1,107 @@
+//! Rules that are written as methods of a stream's state.
+
+use alloc::borrow::Cow;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::marker::PhantomData;
+
+use super::decider::{read_command, read_event};
+use super::{AnyDecider, Context, Decision, DispatchError, Draft, Message};
+use crate::Event;
+use crate::json::Json;
+
+/// The state of a stream, which decides the stream's commands. Its default is that of a stream
+/// without events.
+///
+/// This is the short form of a [`Decider`](super::Decider) that needs no settings of its own.
+pub trait Aggregate: Default {
+    /// The events of its stream.
+    type Event: Message;
+    /// The commands it decides.
+    type Command: Message;
+
+    /// The `source` of its events.
+    const SOURCE: &'static str = SOURCE;
+
+    /// Folds one event into the state.
+    fn evolve(&mut self, event: Self::Event);
+
+    /// Returns the events that a command causes; none if there is nothing to do.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if the rules do not allow the command.
+    fn decide(&self, command: Self::Command, context: &Context<'_>) -> Decided<Self::Event>;
+
+    /// Returns the decider to register.
+    fn decider() -> impl AnyDecider + Send + 'static
+    where
+        Self: 'static,
+    {
+        AggregateDecider::<Self>(PhantomData)
+    }
+}
+
+/// The events that a command causes, or the reason for its refusal.
+pub type Decided<E> = Result<Vec<E>, String>;
+
+/// The `source` of events whose rules name none.
+pub(crate) const SOURCE: &str = "/commands";
+
+struct AggregateDecider<A>(PhantomData<fn() -> A>);
+
+impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
+    fn command_types(&self) -> Vec<Cow<'static, str>> {
+        A::Command::TYPES.iter().copied().map(Cow::Borrowed).collect()
+    }
+
+    fn source(&self) -> &str {
+        A::SOURCE
+    }
+
+    fn decide(
+        &self,
+        stream: &[Event<'_>],
+        command_type: &str,
+        data: Json<'_>,
+    ) -> Result<Decision, DispatchError> {
+        self.decide_in(&Context::after(stream), command_type, data)
+    }
+
+    fn decide_in(
+        &self,
+        context: &Context<'_>,
+        command_type: &str,
+        data: Json<'_>,
+    ) -> Result<Decision, DispatchError> {
+        let (command, mut state) = (read_command(command_type, data)?, A::default());
+        for event in context.events {
+            match read_event(event)? {
+                Some(event) => state.evolve(event),
+                None => check_foreign(event, A::Event::TYPES)?,
+            }
+        }
+        Ok(state.decide(command, context).map(|events| events.iter().map(Draft::of).collect()))
+    }
+}
+
+/// Returns an error if an unknown event is another version of a known one. Skipping it would decide
+/// from a wrong state.
+fn check_foreign(event: &Event<'_>, types: &[&str]) -> Result<(), DispatchError> {
+    fn name(event_type: &str) -> &str {
+        let parts =
+            event_type.rsplit_once(".v").filter(|(_, number)| number.parse::<u32>().is_ok());
+        parts.map_or(event_type, |(name, _)| name)
+    }
+    let known = types.iter().find(|known| name(known) == name(event.event_type));
+    known.map_or(Ok(()), |known| {
+        Err(DispatchError::UnreadableEvent {
+            position: event.position,
+            event_type: event.event_type.into(),
+            problem: format!(
+                "the rules know `{known}`: keep a variant for each version in the log"
+            ),
+        })
+    })
+}

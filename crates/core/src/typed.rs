@@ -1,0 +1,12 @@
+//! Commands, events and rows as the program's own types, by serde. Needs the feature `serde`.
+
+mod handler;
+#[doc(hidden)]
+pub mod message;
+mod projection;
+mod row;
+mod scalar;
+
+pub use handler::handler;
+pub use projection::Projection;
+pub use row::{IntoKey, NamedRow, RowError};

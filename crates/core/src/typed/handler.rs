@@ -1,0 +1,79 @@
+//! Commands that a function decides.
+
+use alloc::borrow::Cow;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::message;
+use crate::Event;
+use crate::command::aggregate::SOURCE;
+use crate::command::{AnyDecider, Command, Context, Decision, DispatchError, Draft, MessageError};
+use crate::json::Json;
+
+/// Returns a decider for one type of command. The function gets the command's data as a `T`.
+pub fn handler<T: DeserializeOwned>(
+    command_type: &'static str,
+    decide: impl Fn(&Context<'_>, T) -> Decision,
+) -> impl AnyDecider {
+    let decide = move |context: &Context<'_>, data: Json<'_>| {
+        message::read(None, &[], data).map(|data| decide(context, data))
+    };
+    CommandHandler { command_type, decide }
+}
+
+struct CommandHandler<F> {
+    command_type: &'static str,
+    decide: F,
+}
+
+impl<F: Fn(&Context<'_>, Json<'_>) -> Result<Decision, MessageError>> AnyDecider
+    for CommandHandler<F>
+{
+    fn command_types(&self) -> Vec<Cow<'static, str>> {
+        [self.command_type.into()].into()
+    }
+
+    fn source(&self) -> &str {
+        SOURCE
+    }
+
+    fn decide(
+        &self,
+        stream: &[Event<'_>],
+        command_type: &str,
+        data: Json<'_>,
+    ) -> Result<Decision, DispatchError> {
+        self.decide_in(&Context::after(stream), command_type, data)
+    }
+
+    fn decide_in(
+        &self,
+        context: &Context<'_>,
+        command_type: &str,
+        data: Json<'_>,
+    ) -> Result<Decision, DispatchError> {
+        (self.decide)(context, data).map_err(|error| DispatchError::InvalidCommand {
+            command_type: command_type.into(),
+            error,
+        })
+    }
+}
+
+impl Command {
+    /// Creates a command for a stream from the name of its type and any data.
+    pub fn named(stream: impl Into<String>, command_type: &str, data: &impl Serialize) -> Self {
+        let (stream, command_type, data) =
+            (stream.into(), command_type.into(), message::write(data));
+        Self { command_type, stream, data, idempotency_key: None, expected_version: None }
+    }
+}
+
+impl Draft {
+    /// Creates an event from the name of its type and any data.
+    pub fn named(event_type: &'static str, data: &impl Serialize) -> Self {
+        Self { event_type: event_type.into(), data: message::write(data) }
+    }
+}
