@@ -18,6 +18,8 @@
 //! # Ok::<(), everview_protocol::definitions::DefinitionsError>(())
 //! ```
 
+use alloc::string::String;
+
 use everview_core::Definitions;
 
 mod shape;

@@ -1,9 +1,17 @@
 //! The data that the parts of Everview exchange: definitions files, and messages to the dashboard's
 //! worker, to JavaScript and to the followers of a server.
 
+#![cfg_attr(not(any(test, feature = "javascript")), no_std)]
+
+extern crate alloc;
+
 pub mod definitions;
 #[cfg(feature = "javascript")]
 pub mod javascript;
 pub mod proposal;
 pub mod session;
 pub mod wire;
+
+/// The signs with which a spreadsheet begins a formula. In CSV for people, a text that begins with
+/// one gets a `'` before it.
+pub const FORMULA_SIGNS: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];

@@ -3,9 +3,14 @@
 mod draft;
 mod fields;
 
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use everview_core::{Log, Position, Timestamp};
 
 use crate::definitions::ANY_STREAM;
+use crate::wire::AUDIT_TYPE;
 
 pub use draft::{EVERY, Group, ViewDraft, Work, field_name, groups};
 pub use fields::fields;
@@ -18,7 +23,9 @@ const TIMES: u64 = 500;
 pub fn propose(log: &Log, longer: u64) -> String {
     let longer = i64::try_from(longer).unwrap_or(i64::MAX);
     let span = span_ms(log).map(|span| span.saturating_mul(longer));
-    let drafts = ViewDraft::proposed(&fields(log), span);
+    let mut types = fields(log);
+    types.retain(|known| !known.event_type.starts_with(AUDIT_TYPE));
+    let drafts = ViewDraft::proposed(&types, span);
     let own: String = drafts.iter().map(|draft| draft.text() + "\n").collect();
     format!("{own}{ANY_STREAM}")
 }

@@ -23,6 +23,10 @@ mod study;
 mod travel;
 mod view;
 
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 pub use capsule::{OpenedCapsule, SharedCapsule, SharedPlace, Verdict};

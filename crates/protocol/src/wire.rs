@@ -10,6 +10,7 @@ mod link;
 mod mirror;
 mod resume;
 
+use alloc::string::String;
 use core::fmt::Write as _;
 
 use everview_cluster::{History, Lineage, Role};
@@ -20,6 +21,12 @@ pub use decode::{Decoder, FrameError};
 pub use link::{Link, LinkInput, LinkOutput};
 pub use mirror::{Mirror, MirrorError, Mirrored, Request, Wanted};
 pub use resume::{Resume, ResumeError};
+
+/// The stream in which a guarded node records changes of its settings, erasures and refusals.
+pub const AUDIT_STREAM: &str = "$audit";
+
+/// The beginning of the types of its events.
+pub const AUDIT_TYPE: &str = "everview.";
 
 /// A server-sent event.
 #[derive(Debug, Clone, PartialEq, Eq)]

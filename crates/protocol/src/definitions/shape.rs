@@ -1,5 +1,10 @@
 //! Reads definitions from the tree of a file.
 
+use alloc::borrow::ToOwned as _;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use everview_core::{
     Append, Clause, ColumnDefinition, ColumnType, Definitions, IndexDefinition, Retain,
     TableDefinition, ViewDefinition,
@@ -124,7 +129,7 @@ fn clauses(node: &Node<'_>) -> Result<Vec<(String, Clause)>, Wrong> {
         let nodes = match node.as_list() {
             Some([]) => return Err(node.wrong("invalid length 0, expected at least one clause")),
             Some(nodes) => nodes,
-            None if node.is_table() => std::slice::from_ref(node),
+            None if node.is_table() => core::slice::from_ref(node),
             None => return Err(node.unlike("a clause or a list of clauses")),
         };
         for node in nodes {

@@ -1,5 +1,7 @@
 //! Durations as text, such as `30 days`.
 
+use alloc::format;
+use alloc::string::String;
 use core::time::Duration;
 
 /// The units with their seconds, the largest first.

@@ -3,7 +3,10 @@
 mod json;
 mod toml;
 
-use std::borrow::Cow;
+use alloc::borrow::{Cow, ToOwned as _};
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+use alloc::{format, vec};
 
 use super::DefinitionsError;
 

@@ -1,5 +1,10 @@
 //! The part of a definitions file with the upcasters.
 
+use alloc::borrow::ToOwned as _;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use everview_core::{Split, Upcaster};
 use toml_writer::{ToTomlKey as _, ToTomlValue as _};
 

@@ -1,5 +1,10 @@
 //! Writes definitions as TOML, in the way a person would.
 
+use alloc::borrow::ToOwned as _;
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+use alloc::{format, vec};
+
 use everview_core::{
     Append, Clause, ColumnDefinition, Definitions, IndexDefinition, Retain, TableDefinition,
     ViewDefinition,

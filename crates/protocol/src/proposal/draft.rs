@@ -1,5 +1,10 @@
 //! A view that is built by choosing: which events, one row for each what, and what to work out.
 
+use alloc::borrow::ToOwned as _;
+use alloc::string::String;
+use alloc::vec::Vec;
+use alloc::{format, vec};
+
 use crate::session::{FieldFacts, TypeFields};
 
 #[cfg(test)]

@@ -1,6 +1,10 @@
 //! The fields of the events' data, found in a sample.
 
-use std::collections::BTreeSet;
+use alloc::borrow::ToOwned as _;
+use alloc::collections::BTreeSet;
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+use alloc::{format, vec};
 
 use everview_core::json::Json;
 use everview_core::{Log, Position, Value};

@@ -1,5 +1,8 @@
 //! Sessions that are handed on as capsules.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 /// The place in a session that a capsule contains: the playhead, marks, bookmarks and breakpoints.

@@ -1,5 +1,8 @@
 //! A view as a chart, and its rows as a file.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 use super::ViewQuery;

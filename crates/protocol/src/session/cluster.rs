@@ -1,5 +1,8 @@
 //! The simulated cluster, as the dashboard shows it.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 use super::{RegionsState, SlaState};

@@ -1,5 +1,7 @@
 //! Outcomes of commands.
 
+use alloc::string::String;
+
 use serde::{Deserialize, Serialize};
 
 /// The outcome of a command.

@@ -1,5 +1,8 @@
 //! The connection to the server that is followed.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 use super::DigestCheck;

@@ -1,5 +1,8 @@
 //! Differences of a view between two positions.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 use super::Column;

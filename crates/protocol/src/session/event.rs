@@ -1,5 +1,8 @@
 //! The list of events.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 /// A filter for the list of events.

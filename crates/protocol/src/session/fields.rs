@@ -1,5 +1,8 @@
 //! The fields of the open events, from which a user builds a view.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 /// The fields of a type of event.

@@ -1,5 +1,7 @@
 //! Forks of the open session.
 
+use alloc::string::String;
+
 use serde::{Deserialize, Serialize};
 
 /// The change that a fork begins with.

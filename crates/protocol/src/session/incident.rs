@@ -1,5 +1,8 @@
 //! A failover, moment by moment.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 /// A failover, with the time around it.

@@ -1,5 +1,8 @@
 //! Opening a file.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 /// The progress of opening a file.

@@ -1,5 +1,8 @@
 //! Regions with a log each, as the dashboard shows them.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 use super::ObserverCondition;

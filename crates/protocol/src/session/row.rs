@@ -1,5 +1,8 @@
 //! A row of a view: the reasons for its values, and its history.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 use super::RowChange;

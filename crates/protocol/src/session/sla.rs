@@ -1,5 +1,8 @@
 //! The availability of the cluster, as its client saw it.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 /// The objective, the measured availability, and what is left of the error budget.

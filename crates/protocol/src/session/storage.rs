@@ -1,5 +1,8 @@
 //! Sessions and memory in the browser.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 /// Tells if the open session will be there again.

@@ -1,5 +1,8 @@
 //! A study of designs, as the dashboard shows it.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 /// The settings of a study.

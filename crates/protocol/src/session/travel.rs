@@ -1,5 +1,8 @@
 //! Searches for positions, and playback from one to the next.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 /// A part of a search through positions.

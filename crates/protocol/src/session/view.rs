@@ -1,5 +1,8 @@
 //! Views and their rows.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 /// A view in the list of views.

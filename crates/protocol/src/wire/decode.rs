@@ -1,5 +1,8 @@
 //! Reads frames from the bytes that a server sends.
 
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
 use everview_cluster::{History, Lineage, Role, Term};
 use everview_core::json::Json;
 use everview_core::{Digest, Epoch, Position};

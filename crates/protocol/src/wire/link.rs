@@ -3,7 +3,10 @@
 //! The link decides which address to request, and what to do with the answer. It has no network,
 //! clock or views.
 
-use std::sync::Arc;
+use alloc::format;
+use alloc::string::{String, ToString as _};
+use alloc::sync::Arc;
+use alloc::vec::Vec;
 
 use everview_cluster::{
     Answer, Detection, Entry, Follower, FollowerConfig, FollowerInput, FollowerOutput, Health,

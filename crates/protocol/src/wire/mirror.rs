@@ -1,5 +1,8 @@
 //! Copies the log of a server into an engine.
 
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
 use everview_core::{
     Engine, Epoch, Format, Limits, Mapping, MappingError, Position, Reader, Timestamp,
 };

@@ -1,5 +1,7 @@
 //! The cursor from which a client resumes, as text.
 
+use alloc::string::String;
+use alloc::vec::Vec;
 use core::fmt;
 use core::str::FromStr;
 

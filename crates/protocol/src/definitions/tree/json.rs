@@ -1,6 +1,9 @@
 //! Reads a JSON text into a tree.
 
-use std::borrow::Cow;
+use alloc::borrow::Cow;
+use alloc::format;
+use alloc::string::ToString as _;
+use alloc::vec::Vec;
 
 use everview_core::json::Json;
 

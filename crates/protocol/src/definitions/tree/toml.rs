@@ -1,8 +1,10 @@
 //! Reads a TOML text into a tree.
 
-use std::borrow::Cow;
-use std::mem;
-use std::slice::Iter;
+use alloc::borrow::{Cow, ToOwned as _};
+use alloc::format;
+use alloc::vec::Vec;
+use core::mem;
+use core::slice::Iter;
 
 use toml_parser::decoder::ScalarKind;
 use toml_parser::lexer::Token;
