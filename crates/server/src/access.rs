@@ -58,9 +58,18 @@ impl Access {
         Ok(Self { policy, buckets: Buckets::default() })
     }
 
-    /// Reads the file again if it changed. An invalid file changes nothing.
-    pub(crate) fn refresh(&self) {
+    /// Reads the file again if it changed, and describes the changes. An invalid file changes
+    /// nothing.
+    pub(crate) fn refresh(&self) -> Vec<String> {
+        let earlier = self.policy.get();
         self.policy.refresh(|files| Policy::read(&files[0]));
+        let policy = self.policy.get();
+        if policy.digest == earlier.digest { Vec::new() } else { policy.changes_since(&earlier) }
+    }
+
+    /// Returns the digest of the file.
+    pub(crate) fn digest(&self) -> String {
+        self.policy.get().digest.clone()
     }
 
     /// Returns the identity that an API key or token proves.
@@ -77,6 +86,7 @@ impl Access {
     pub(crate) async fn take(&self, identity: &Identity, permission: Permission) -> Option<Taken> {
         let policy = self.policy.get();
         let rate = policy.rate(permission)?;
+        #[cfg(feature = "redis")]
         if let Some(shared) = &policy.shared {
             let key = format!("{}:{}", permission.name(), identity.name);
             if let Some(taken) = shared.take(&key, rate).await {
@@ -88,6 +98,7 @@ impl Access {
 
     /// Returns true if the nodes count requests together, in Redis. Tries to reach it again if it
     /// did not answer.
+    #[cfg(feature = "redis")]
     pub(crate) async fn counts_together(&self) -> bool {
         let policy = self.policy.get();
         let Some(shared) = &policy.shared else { return false };

@@ -95,7 +95,8 @@ impl NewLogKey {
     pub(crate) fn run(&self) -> Result<(), LogError> {
         let count = LogKeys::add(&self.file)?;
         eprint_line(&format!(
-            "everview: wrote key {count} to {}. Without this file, nobody can read the log again",
+            "everview: wrote key {count} to {0}. Without this file and {0}.subjects, which the node \
+             writes, nobody can read the log again",
             self.file.display()
         ));
         Ok(())

@@ -1,14 +1,21 @@
-//! `everview capsule`: replays a capsule and checks that its views are the same.
+//! `everview capsule`: makes a capsule, or replays one and checks that its views are the same.
 
 use std::fs;
 use std::io::{self, Read as _, Write as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use everview_core::{Capsule, CapsuleError, DefineError, Divergence, Engine, Limits, StoredError};
+use everview_core::{
+    Capsule, CapsuleError, DefineError, Divergence, Engine, Limits, Position, StoredError,
+};
 use everview_protocol::definitions::{self, DefinitionsError};
+
+use crate::replay::{ReplayError, ReplayOutcome, Sources};
 
 /// The largest capsule that is read, in bytes.
 const MOST_BYTES: u64 = 64 << 20;
+
+/// The number of positions at which the views of a new capsule are compared.
+const DIGESTS: u32 = 64;
 
 /// The options of `everview capsule`.
 #[derive(Debug, clap::Args)]
@@ -17,18 +24,40 @@ const MOST_BYTES: u64 = 64 << 20;
   1  the file could not be read, or the output not written
   2  the capsule does not contain its events
   3  it is damaged, or its definitions are wrong
+  4  a capsule was made, but some records were refused or quarantined
   5  the views differ")]
+#[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
 pub(crate) struct CapsuleOptions {
-    /// A capsule that the dashboard saved
-    #[arg(value_name = "FILE")]
-    file: PathBuf,
+    /// The capsule to check
+    #[arg(value_name = "FILE", required = true)]
+    file: Option<PathBuf>,
+
+    #[command(subcommand)]
+    command: Option<CapsuleCommand>,
 }
 
-/// Why a capsule could not be checked, or what differed.
+#[derive(Debug, clap::Subcommand)]
+enum CapsuleCommand {
+    /// Make a capsule of events and views, which the dashboard opens
+    Make {
+        #[command(flatten)]
+        sources: Sources,
+
+        /// The capsule to write, such as shop.everview; it must not exist yet
+        #[arg(long, value_name = "FILE")]
+        out: PathBuf,
+    },
+}
+
+/// Why a capsule could not be made or checked, or what differed.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum CheckError {
+pub(crate) enum CapsuleFailure {
     #[error("{file}: {error}")]
-    Read { file: String, error: io::Error },
+    File { file: String, error: io::Error },
+    #[error(transparent)]
+    Replay(#[from] ReplayError),
+    #[error("expected a capsule of at most {} MiB: take fewer events", MOST_BYTES >> 20)]
+    TooLarge,
     #[error("the output: {0}")]
     Write(#[from] io::Error),
     #[error("the capsule does not contain its events, which are in {name}")]
@@ -45,21 +74,45 @@ pub(crate) enum CheckError {
     Diverged(#[from] Divergence),
 }
 
-impl CheckError {
+impl CapsuleFailure {
     /// Returns the exit code, as listed in the help.
     pub(crate) fn exit_code(&self) -> u8 {
         match self {
-            Self::Read { .. } | Self::Write(_) => 1,
-            Self::Elsewhere { .. } => 2,
+            Self::File { .. } | Self::Write(_) => 1,
+            Self::Replay(error) => error.exit_code(),
+            Self::Elsewhere { .. } | Self::TooLarge => 2,
             Self::Capsule(_) | Self::Events(_) | Self::Parse(_) | Self::Define(_) => 3,
             Self::Diverged(_) => 5,
         }
     }
 }
 
-/// Checks the capsule and writes the result to standard output.
-pub(crate) fn run(options: &CapsuleOptions) -> Result<(), CheckError> {
-    let capsule = Capsule::from_bytes(&read(options)?, MOST_BYTES)?;
+/// Runs `everview capsule`.
+pub(crate) fn run(options: CapsuleOptions) -> Result<ReplayOutcome, CapsuleFailure> {
+    match options.command {
+        Some(CapsuleCommand::Make { sources, out }) => make(&sources, &out),
+        None => check(&options.file.unwrap_or_default()).map(|()| ReplayOutcome::Clean),
+    }
+}
+
+fn make(sources: &Sources, out: &Path) -> Result<ReplayOutcome, CapsuleFailure> {
+    let (definitions, parsed) = sources.definitions()?;
+    let (mut engine, mut report) = sources.replay(&parsed, Limits::default())?;
+    let outcome = report.finish(&engine);
+    let name = out.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+    let (proof, events) =
+        (Capsule::proof(&mut engine, DIGESTS), Some(engine.store(Position::START)));
+    let bytes = Capsule { name, events, definitions, proof, ..Capsule::default() }.to_bytes();
+    // The limit is on the unpacked bytes.
+    Capsule::from_bytes(&bytes, MOST_BYTES).map_err(|_| CapsuleFailure::TooLarge)?;
+    let written = fs::File::create_new(out).and_then(|mut file| file.write_all(&bytes));
+    written.map_err(|error| CapsuleFailure::File { file: out.display().to_string(), error })?;
+    Ok(outcome)
+}
+
+/// Checks a capsule and writes the result to standard output.
+fn check(file: &Path) -> Result<(), CapsuleFailure> {
+    let capsule = Capsule::from_bytes(&read(file)?, MOST_BYTES)?;
     let mut out = io::stdout().lock();
     writeln!(
         out,
@@ -69,7 +122,7 @@ pub(crate) fn run(options: &CapsuleOptions) -> Result<(), CheckError> {
         capsule.forks.len()
     )?;
     let Some(events) = &capsule.events else {
-        return Err(CheckError::Elsewhere { name: capsule.name });
+        return Err(CapsuleFailure::Elsewhere { name: capsule.name });
     };
     let mut engine = Engine::new(Limits::default());
     engine.define(&definitions::parse(&capsule.definitions)?)?;
@@ -79,10 +132,10 @@ pub(crate) fn run(options: &CapsuleOptions) -> Result<(), CheckError> {
     Ok(())
 }
 
-fn read(options: &CapsuleOptions) -> Result<Vec<u8>, CheckError> {
-    let named = |error| CheckError::Read { file: options.file.display().to_string(), error };
+fn read(path: &Path) -> Result<Vec<u8>, CapsuleFailure> {
+    let named = |error| CapsuleFailure::File { file: path.display().to_string(), error };
     let mut bytes = Vec::new();
-    let file = fs::File::open(&options.file).map_err(named)?;
+    let file = fs::File::open(path).map_err(named)?;
     // Reading one byte more shows that a file is too large.
     file.take(MOST_BYTES + 1).read_to_end(&mut bytes).map_err(named)?;
     Ok(bytes)

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
-use crate::{access, backup, capsule, replay, serve, study, tls};
+use crate::{access, backup, capsule, erase, replay, serve, study, tls};
 
 /// Read models that stay up.
 #[derive(Debug, Parser)]
@@ -22,13 +22,14 @@ enum Command {
     Key(access::NewKey),
     Certificate(tls::NewCertificate),
     LogKey(backup::NewLogKey),
+    Erase(erase::EraseOptions),
     /// Copy the log of a node to one file, also while the node runs
     Backup(backup::Backup),
     /// Create a log from a backup
     Restore(backup::Restore),
     /// Replay event files into views and write the views to standard output
     Replay(replay::ReplayOptions),
-    /// Replay a capsule that the dashboard saved, and check that its views are the same
+    /// Replay a capsule and check that its views are the same, or make one
     Capsule(capsule::CapsuleOptions),
     /// Compare cluster designs over many simulated years of failures
     Study(study::StudyOptions),
@@ -46,13 +47,14 @@ pub fn main() -> ExitCode {
             Err(error) => Err((error.to_string(), 1)),
         },
         Command::Certificate(options) => match options.run() {
-            Ok(key) => {
-                eprint_line(&format!("everview: the private key is in {}", key.display()));
+            Ok(file) => {
+                eprint_line(&format!("everview: the private key is in {}", file.display()));
                 Ok(())
             }
             Err(error) => Err((error.to_string(), 1)),
         },
         Command::LogKey(options) => options.run().map_err(|error| (error.to_string(), 1)),
+        Command::Erase(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Backup(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Restore(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Replay(options) => match replay::run(&options) {
@@ -60,9 +62,11 @@ pub fn main() -> ExitCode {
             Ok(replay::ReplayOutcome::SomeRefused) => return ExitCode::from(4),
             Err(error) => Err((error.to_string(), error.exit_code())),
         },
-        Command::Capsule(options) => {
-            capsule::run(&options).map_err(|error| (error.to_string(), error.exit_code()))
-        }
+        Command::Capsule(options) => match capsule::run(options) {
+            Ok(replay::ReplayOutcome::Clean) => Ok(()),
+            Ok(replay::ReplayOutcome::SomeRefused) => return ExitCode::from(4),
+            Err(error) => Err((error.to_string(), error.exit_code())),
+        },
         Command::Study(options) => {
             study::run(&options).map_err(|error| (error.to_string(), error.exit_code()))
         }

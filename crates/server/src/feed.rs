@@ -144,6 +144,7 @@ pub(crate) enum Next {
 pub(crate) struct Feed {
     recent: RwLock<RecentCommits>,
     head: watch::Sender<Position>,
+    history: watch::Sender<History>,
     /// Wakes only the followers of a stream when it changes, since there may be thousands of
     /// others.
     streams: Mutex<HashMap<String, Arc<Notify>>>,
@@ -157,9 +158,32 @@ struct RecentCommits {
 
 impl Feed {
     /// Creates a feed for a log that ends at `head`.
-    pub(crate) fn new(head: Position) -> Self {
+    pub(crate) fn new(history: History, head: Position) -> Self {
         let (head, _) = watch::channel(head);
-        Self { recent: RwLock::default(), head, streams: Mutex::default() }
+        Self {
+            recent: RwLock::default(),
+            head,
+            history: watch::Sender::new(history),
+            streams: Mutex::default(),
+        }
+    }
+
+    /// Returns the history of the log.
+    pub(crate) fn history(&self) -> History {
+        self.history.borrow().clone()
+    }
+
+    /// Waits until the log has another history than this one.
+    pub(crate) fn until_other_than(&self, history: &History) -> impl Future<Output = ()> + use<> {
+        let (mut histories, lineage) = (self.history.subscribe(), history.lineage());
+        // Without a sender the node is stopping, which also ends the history.
+        async move { drop(histories.wait_for(|history| history.lineage() != lineage).await) }
+    }
+
+    /// Drops all commits, since they may have erased events, and begins another history.
+    pub(crate) fn begin(&self, history: History) {
+        *self.recent.write().unwrap_or_else(PoisonError::into_inner) = RecentCommits::default();
+        self.history.send_replace(history);
     }
 
     /// Returns the position of the last event that was published.
@@ -261,7 +285,7 @@ mod tests {
 
     #[test]
     fn streams_without_followers_are_dropped() {
-        let feed = Feed::new(Position::START);
+        let feed = Feed::new(History::default(), Position::START);
         let followed = feed.follow("order-0");
 
         for number in 1..1_000 {

@@ -3,6 +3,7 @@
 mod bodies;
 mod commands;
 mod definitions;
+mod erasure;
 mod events;
 mod following;
 mod guard;
@@ -27,6 +28,7 @@ use utoipa_axum::routes;
 
 use crate::node::Node;
 use crate::traces;
+use crate::views::Stopped;
 pub(crate) use guard::Guard;
 pub(crate) use listener::Listener;
 pub(crate) use origin::Allowed;
@@ -37,6 +39,7 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
     OpenApiRouter::with_openapi(openapi::begin())
         .routes(routes!(events::follow, events::append))
         .routes(routes!(events::follow_stream, events::append_to))
+        .routes(routes!(erasure::erase))
         .routes(routes!(commands::known))
         .routes(routes!(commands::dispatch))
         .routes(routes!(views::list))
@@ -62,9 +65,16 @@ pub(crate) fn routes(node: Arc<Node>, allowed: Allowed, guard: Guard) -> Router 
         .layer(DefaultBodyLimit::disable())
         .layer(from_fn_with_state(bodies::Memory::new(), bodies::receive))
         .layer(from_fn(problem::explain))
-        .layer(from_fn_with_state(guard, guard::check))
+        .layer(from_fn_with_state((guard, Arc::clone(&node)), guard::check))
         .layer(from_fn(gzip::pack))
         .layer(from_fn(traces::request))
         .layer(from_fn_with_state(Arc::new(allowed), origin::check))
         .with_state(node)
+}
+
+/// Runs a change to its end, so that a client cannot keep it out of the audit by hanging up.
+async fn to_its_end<T: Send + 'static>(
+    change: impl Future<Output = T> + Send + 'static,
+) -> Result<T, Stopped> {
+    tokio::spawn(change).await.map_err(|_| Stopped)
 }

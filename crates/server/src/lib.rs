@@ -2,7 +2,7 @@
 //!
 //! A node stores events in a log on disk, decides commands, folds events into views, and streams
 //! events to clients over HTTP. [`Server`] starts a node with the commands and views of a Rust
-//! program.
+//! program, and [`Everview`] is a node inside a program. The crate `everview` has both, with a guide.
 
 mod access;
 mod backup;
@@ -10,6 +10,8 @@ mod capsule;
 mod clock;
 #[doc(hidden)]
 pub mod command_line;
+mod erase;
+mod everview;
 mod example;
 mod feed;
 mod http;
@@ -33,5 +35,7 @@ mod watched;
 mod writer;
 
 pub use access::AccessError;
+pub use everview::{Error, Everview, NamedView, Result};
 pub use server::{Running, ServeError, Server};
 pub use tls::CertificateError;
+pub use writer::WriteError;

@@ -3,15 +3,36 @@
 //! A node uses any storage that implements [`EventLog`] and [`LogReader`]. One writer appends
 //! events in groups, and any number of readers run beside it.
 
+mod memory;
 mod sqlite;
 
 use std::fmt;
 use std::path::Path;
 
-use everview_cluster::{History, Term};
+use everview_cluster::{History, Lineage, Term};
 use everview_core::{Epoch, NewEvent, Position, RefuseReason};
 
+pub(crate) use memory::MemoryLog;
+pub(crate) use sqlite::for_owner;
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
+
+/// The most JSON that is read at once, in bytes. Only a single event may have more.
+const PAGE_BYTES: usize = 8 << 20;
+
+/// The source of the events that a node makes itself.
+pub(crate) const OWN_SOURCE: &str = "$everview";
+
+/// The beginning of the name that an erased stream gets. A number follows.
+pub(crate) const ERASED_STREAM: &str = "$erased-";
+
+/// An erased stream.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Erasure {
+    /// The number of its events.
+    pub events: u64,
+    /// The name that its events have from now on.
+    pub stream: String,
+}
 
 /// An event to append.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -146,6 +167,12 @@ pub enum LogError {
         /// The problem.
         problem: String,
     },
+    /// The stream is erased. It takes no more events, so that no retry brings its data back.
+    #[error("the stream is erased, and takes no more events: give a new one another name")]
+    Erased,
+    /// The log has no key to destroy.
+    #[error("only an encrypted log can erase: back it up, and restore it with --log-keys")]
+    NotEncrypted,
     /// The storage failed.
     #[error("{0}")]
     Other(Box<dyn std::error::Error + Send + Sync>),
@@ -186,8 +213,18 @@ pub trait EventLog: Send + fmt::Debug {
     ///
     /// # Errors
     ///
-    /// When the log cannot be read.
+    /// When the log cannot be read, or the stream is erased.
     fn version(&mut self, stream: &str) -> Result<u64, LogError>;
+
+    /// Destroys the key of a stream, and gives the log another history. The events keep only their
+    /// positions, types and times. Returns none if there is no such stream.
+    ///
+    /// # Errors
+    ///
+    /// When the log is not encrypted, the stream is erased already, or its key cannot be destroyed.
+    fn erase(&mut self, _stream: &str) -> Result<Option<Erasure>, LogError> {
+        Err(LogError::NotEncrypted)
+    }
 
     /// Returns the position of the event with this source and id.
     ///
@@ -246,4 +283,15 @@ pub trait LogReader: Send + fmt::Debug {
     ///
     /// When the file exists or cannot be written, or when the log is damaged.
     fn back_up(&mut self, file: &Path) -> Result<(), LogError>;
+}
+
+/// Creates a term with a new lineage and the next epoch, which begins after `head`.
+fn new_term(latest: Epoch, head: Position) -> Result<Term, LogError> {
+    let mut lineage = [0; 16];
+    getrandom::fill(&mut lineage).map_err(|error| LogError::Other(error.into()))?;
+    Ok(Term {
+        lineage: Lineage::new(u128::from_le_bytes(lineage)),
+        epoch: Epoch::new(latest.get().saturating_add(1)),
+        first: head.next(),
+    })
 }

@@ -80,7 +80,7 @@ pub(crate) async fn text(node: &Arc<Node>) -> String {
         ("log_head", "Position of the last event", head),
         ("views_position", "Position of the views", position),
         ("views_lag", "Events that the views have not folded yet", head.saturating_sub(position)),
-        ("epoch", "Leadership term of the log", node.history.epoch().get()),
+        ("epoch", "Leadership term of the log", node.feed.history().epoch().get()),
         ("quarantined_events", "Events in quarantine", quarantined),
         ("ready", "1 if the log accepts events and the views are current", is_ready),
     ] {

@@ -1,25 +1,27 @@
 //! A running node: connects the log, the writer, the views and the followers.
 
+mod audit;
 mod definitions;
 mod readers;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::thread::JoinHandle;
+use std::thread::{self, JoinHandle};
 
 use bytes::Bytes;
-use everview_cluster::{History, Role};
+use everview_cluster::{Lineage, Role};
 use everview_core::Digest;
 use everview_protocol::wire::{Frame, Pulse};
 use tokio::sync::watch;
 
 use crate::feed::Feed;
-use crate::log::EventLog;
+use crate::log::{Erasure, EventLog, LogKeys};
 use crate::metrics::Metrics;
 use crate::server::{NodeSetup, ServeError};
 use crate::views::{SnapshotFile, Views, ViewsState};
-use crate::writer::Writer;
-pub(crate) use definitions::{DefinitionsText, ReplaceError};
+use crate::writer::{LogChange, WriteError, Writer};
+pub(crate) use audit::{Action, Audit, RefusedRequest};
+pub(crate) use definitions::{CHOSEN, DefinitionsText, ReplaceError};
 pub(crate) use readers::Readers;
 
 /// The file in the data folder with a snapshot of the views.
@@ -28,95 +30,155 @@ const VIEWS: &str = "views.snapshot";
 /// The parts of a running node, which all requests share.
 pub(crate) struct Node {
     pub(crate) name: String,
-    pub(crate) history: History,
+    pub(crate) audit: Audit,
     pub(crate) feed: Arc<Feed>,
     pub(crate) writer: Writer,
     pub(crate) views: Views,
     pub(crate) readers: Readers,
     pub(crate) metrics: Metrics,
-    folder: PathBuf,
+    /// The folder for definitions and snapshots, if they are stored.
+    folder: Option<PathBuf>,
+    /// The keys of an encrypted log.
+    keys: Option<Arc<LogKeys>>,
     /// Locked while definitions are replaced.
     definitions: tokio::sync::Mutex<DefinitionsText>,
-    /// The digest of the views, and the heartbeat that is sent with it.
-    heartbeat: Mutex<(Digest, Bytes)>,
+    /// The digest of the views, the lineage of the log, and the heartbeat with both.
+    heartbeat: Mutex<(Digest, Lineage, Bytes)>,
     stopping: watch::Sender<bool>,
 }
 
-/// The threads of a node. They end after the node is dropped.
-pub(crate) type Threads = Vec<JoinHandle<()>>;
+/// The threads of a node. They end after the node is dropped, and dropping this waits for that.
+pub(crate) struct Threads(Vec<JoinHandle<()>>);
+
+impl Drop for Threads {
+    fn drop(&mut self) {
+        // A task on one of the threads may own the last handle, and must not wait for itself.
+        if self.0.iter().all(|own| own.thread().id() != thread::current().id()) {
+            self.0.drain(..).for_each(|own| drop(own.join()));
+        }
+    }
+}
 
 impl Node {
     /// Begins a new term of the log and starts the threads of the node.
     pub(crate) fn start(
-        (name, folder): (String, PathBuf),
+        folder: Option<PathBuf>,
         mut log: Box<dyn EventLog>,
         setup: NodeSetup,
     ) -> Result<(Arc<Self>, Threads), ServeError> {
         log.lead()?;
         let (history, head) = (log.history().clone(), log.head());
-        let feed = Arc::new(Feed::new(head));
+        let feed = Arc::new(Feed::new(history.clone(), head));
         let readers = Readers::new([log.reader()?, log.reader()?]);
-        let NodeSetup { register_commands, make_engine, definitions, keys } = setup;
-        let kept = SnapshotFile::new(folder.join(VIEWS), history.clone(), head).with_keys(keys);
+        let NodeSetup { register_commands, make_engine, definitions, keys, is_audited } = setup;
+        let kept =
+            SnapshotFile::new(folder.as_ref().map(|folder| folder.join(VIEWS)), history, head)
+                .with_keys(keys.clone());
         let (views, folding) = Views::start((log.reader()?, kept), make_engine)?;
         let metrics = Metrics::default();
         let publish = {
             let (feed, views) = (Arc::clone(&feed), views.clone());
-            Box::new(move |commit: &_| {
-                views.fold(commit);
-                feed.publish(commit);
+            Box::new(move |change| match change {
+                LogChange::Appended(commit) => {
+                    views.fold(&commit);
+                    feed.publish(&commit);
+                }
+                LogChange::Erased(history) => {
+                    views.fold_again(history.clone());
+                    feed.begin(history);
+                }
             })
         };
         let (writer, writing) = Writer::start((log, metrics.clone()), register_commands, publish)?;
         let (stopping, _) = watch::channel(false);
         let heartbeat = Mutex::default();
         let node = Self {
-            name,
-            history,
+            name: "everview".into(),
+            audit: Audit::new(is_audited.then(|| writer.clone())),
             feed,
             writer,
             views,
             readers,
             metrics,
             folder,
+            keys,
             definitions: definitions.into(),
             heartbeat,
             stopping,
         };
-        Ok((Arc::new(node), vec![writing, folding]))
+        Ok((Arc::new(node), Threads(vec![writing, folding])))
     }
 
     /// Returns the state of the node, for heartbeats and `/cluster`.
     pub(crate) fn pulse(&self) -> Pulse {
-        let (digest, _) = &*self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner);
+        let digest = self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner).0;
+        let history = self.feed.history();
         Pulse {
             node: self.name.clone(),
             role: Role::Leader,
-            epoch: self.history.epoch(),
-            lineage: self.history.lineage(),
+            epoch: history.epoch(),
+            lineage: history.lineage(),
             head: self.feed.head(),
             position: self.views.state().position,
-            digest: *digest,
+            digest,
         }
     }
 
     /// Returns the latest heartbeat as server-sent event.
     pub(crate) fn heartbeat(&self) -> Bytes {
-        self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner).1.clone()
+        let (_, lineage, text) =
+            self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        // A follower hangs up on a heartbeat of the history before an erasure.
+        if lineage == self.feed.history().lineage() {
+            text
+        } else {
+            self.keep_heartbeat(self.pulse())
+        }
     }
 
     /// Reads the digest of the views and prepares the next heartbeat.
     pub(crate) async fn refresh_heartbeat(&self) {
         let latest = self.views.run_on_latest(|engine| (engine.position(), engine.digest()));
-        let mut pulse = self.pulse();
-        if let Ok((position, digest)) = latest.await {
+        let (latest, mut pulse) = (latest.await, self.pulse());
+        if let Ok((position, digest)) = latest {
             (pulse.position, pulse.digest) = (position, digest);
         }
-        let digest = pulse.digest;
+        self.keep_heartbeat(pulse);
+    }
+
+    fn keep_heartbeat(&self, pulse: Pulse) -> Bytes {
+        let (digest, lineage) = (pulse.digest, pulse.lineage);
         let mut text = String::new();
         Frame::Heartbeat(pulse).write(&mut text);
         let mut heartbeat = self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner);
-        *heartbeat = (digest, text.into());
+        *heartbeat = (digest, lineage, text.into());
+        heartbeat.2.clone()
+    }
+
+    /// Erases a stream, and returns when no view has its data. Returns none if there is no such
+    /// stream.
+    pub(crate) async fn erase(
+        &self,
+        stream: String,
+        by: Option<String>,
+    ) -> Result<Option<Erasure>, WriteError> {
+        let erased = self.writer.erase(stream).await?;
+        if let Some(Erasure { events, stream }) = erased.clone() {
+            self.audit.record(&Action::SubjectErased { by, stream, events }).await;
+            self.refresh_heartbeat().await;
+        }
+        Ok(erased)
+    }
+
+    /// Records that the node has taken over the log, and with which settings: they may have changed
+    /// while it was stopped. `access` is the digest of the access file.
+    pub(crate) async fn record_start(&self, access: Option<String>) {
+        let (log_keys, erased) = self.keys.as_deref().map(LogKeys::counts).unwrap_or_default();
+        let definitions = blake3::hash(self.definitions().await.as_bytes()).to_string();
+        let epoch = self.feed.history().epoch().get();
+        self.audit
+            .record(&Action::LogTakenOver { epoch, log_keys, erased, definitions, access })
+            .await;
     }
 
     /// Returns why the node is not ready, or None if it is.
@@ -128,12 +190,12 @@ impl Node {
         })
     }
 
-    /// Ends the connections of all followers.
-    pub(crate) fn stop(&self) {
-        self.stopping.send_replace(true);
+    /// Ends the connections of all followers, or accepts them again.
+    pub(crate) fn set_stopping(&self, is_stopping: bool) {
+        self.stopping.send_replace(is_stopping);
     }
 
-    /// Waits until [`Node::stop`] is called.
+    /// Waits until the node is stopping.
     pub(crate) async fn stopping(&self) {
         // This cannot fail: the sender is a field of the node.
         let _ = self.stopping.subscribe().wait_for(|is_stopping| *is_stopping).await;

@@ -1,4 +1,4 @@
-//! Writes views as JSON, CSV or tables.
+//! Writes views as JSON, NDJSON, CSV, tables or lists.
 
 pub(crate) mod csv;
 pub(crate) mod json;
@@ -17,6 +17,10 @@ pub(crate) enum Format {
     Csv,
     /// For reading in a terminal.
     Table,
+    /// A line for each cell, for views that are too wide for a table.
+    List,
+    /// The rows of one view, an object in each line.
+    Ndjson,
 }
 
 /// The rows of a view, to be written once.
@@ -51,6 +55,10 @@ pub(crate) fn write(
     match format {
         Format::Json => json::write(position, views, out)?,
         Format::Csv => views.into_iter().try_for_each(|view| csv::write(view, &mut *out))?,
+        Format::Ndjson => {
+            views.into_iter().try_for_each(|view| json::write_lines(view, &mut *out))?;
+        }
+        Format::List => table::write_turned(position, views, out)?,
         Format::Table => table::write(position, views, out)?,
     }
     out.flush()

@@ -11,15 +11,20 @@ use everview_core::{
 use everview_protocol::definitions::{self, DefinitionsError};
 
 use crate::input::{self, Input, InputError};
+use crate::log::SqliteLog;
 use crate::mapping::{self, FieldAssignment, MappingNeeded};
+use crate::node::CHOSEN;
 use crate::output::{self, Listing};
-use crate::progress::Progress;
 use crate::report::Report;
 use crate::selection::Selection;
+use crate::views::LogEngine;
 
 const MAP_HELP: &str = "\
 For files that are not CloudEvents: the field of a record that is the event's id, source, type, \
 subject, time, sequence or data, such as type=event_name; may be repeated";
+
+/// The number of events that are folded together. Derived views are updated once for all of them.
+const FOLDED_TOGETHER: u64 = 1 << 15;
 
 /// The options of `everview replay`.
 #[derive(Debug, clap::Args)]
@@ -30,14 +35,8 @@ subject, time, sequence or data, such as type=event_name; may be repeated";
   3  the definitions are wrong
   4  some records were refused or quarantined; the views of the others were written")]
 pub(crate) struct ReplayOptions {
-    /// Event files, in the order of their events: NDJSON, a JSON array or CSV, also with gzip; `-`
-    /// is standard input. docs/opening.md lists other formats
-    #[arg(value_name = "FILE", required = true)]
-    files: Vec<PathBuf>,
-
-    /// The definitions of the views, TOML or JSON
-    #[arg(long, value_name = "DEFS")]
-    views: PathBuf,
+    #[command(flatten)]
+    sources: Sources,
 
     /// Write only this view; may be repeated
     #[arg(long = "view", value_name = "NAME")]
@@ -50,6 +49,22 @@ pub(crate) struct ReplayOptions {
     /// The format of the output
     #[arg(long, value_enum, default_value = "json")]
     format: output::Format,
+
+    #[command(flatten)]
+    selection: Selection,
+}
+
+// The events and definitions of a replay. A doc comment would replace the help of its commands.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Sources {
+    /// Event files, in the order of their events: NDJSON, a JSON array or CSV, also with gzip; `-`
+    /// is standard input. docs/opening.md lists other formats. Or the folder of a log
+    #[arg(value_name = "FILE", required = true)]
+    files: Vec<PathBuf>,
+
+    /// The definitions of the views, TOML or JSON; `-` is standard input. A log has its own
+    #[arg(long, value_name = "DEFS")]
+    views: Option<PathBuf>,
 
     #[arg(long = "map", value_name = "FIELD=PATH", help = MAP_HELP)]
     assignments: Vec<FieldAssignment>,
@@ -66,8 +81,9 @@ pub(crate) struct ReplayOptions {
     #[arg(long, value_name = "BYTES", default_value_t = Limits::default().record_bytes)]
     max_record: usize,
 
-    #[command(flatten)]
-    selection: Selection,
+    /// Report only problems, without progress and totals
+    #[arg(long, short)]
+    quiet: bool,
 }
 
 /// The result of a replay that wrote its views.
@@ -90,6 +106,10 @@ pub(crate) enum ReplayError {
     StandardInputTwice,
     #[error("{file}: {reason}")]
     Foreign { file: String, reason: RefuseReason },
+    #[error("expected the definitions of the views: name their file with --views")]
+    NoDefinitions,
+    #[error("{folder}: {problem}")]
+    Log { folder: PathBuf, problem: String },
     #[error("--by-time: {0}")]
     Order(AppendError),
     #[error("{file}: {error}")]
@@ -114,8 +134,13 @@ impl ReplayError {
     /// Returns the exit code, as listed in the help.
     pub(crate) const fn exit_code(&self) -> u8 {
         match self {
-            Self::Read(_) | Self::Write(_) | Self::Foreign { .. } | Self::Order(_) => 1,
+            Self::Read(_)
+            | Self::Write(_)
+            | Self::Foreign { .. }
+            | Self::Log { .. }
+            | Self::Order(_) => 1,
             Self::StandardInputTwice
+            | Self::NoDefinitions
             | Self::MappingNeeded { .. }
             | Self::Mapping(_)
             | Self::UnknownView { .. }
@@ -129,23 +154,11 @@ impl ReplayError {
 
 /// Replays the files and writes the views to standard output.
 pub(crate) fn run(options: &ReplayOptions) -> Result<ReplayOutcome, ReplayError> {
-    if options.files.iter().filter(|file| **file == Path::new("-")).count() > 1 {
-        return Err(ReplayError::StandardInputTwice);
-    }
-    let definitions = read_definitions(&options.views)?;
+    let (_, definitions) = options.sources.definitions()?;
     let names = chosen_views(options, &definitions)?;
-    let mut engine = Engine::new(Limits { record_bytes: options.max_record, ..Limits::default() });
-    let mut pending = PendingDefinitions { definitions: &definitions, error: None };
-    pending.define(&mut engine);
-    let mut report = Report::new(Progress::start());
-    for file in &options.files {
-        read_events(file, options, (&mut engine, &mut pending), &mut report)?;
-    }
-    pending.end(options)?;
-    if options.by_time {
-        engine.order_by_time().map_err(ReplayError::Order)?;
-        engine.seek(engine.head());
-    }
+    // Checkpoints pay only for several seeks.
+    let limits = Limits { checkpoint_events: u32::MAX, ..Limits::default() };
+    let (mut engine, mut report) = options.sources.replay(&definitions, limits)?;
     if let Some(at) = options.at {
         let (head, found) = (engine.head(), Position::new(at));
         if found > head {
@@ -158,12 +171,62 @@ pub(crate) fn run(options: &ReplayOptions) -> Result<ReplayOutcome, ReplayError>
     Ok(finding)
 }
 
-fn read_definitions(path: &Path) -> Result<Definitions, ReplayError> {
-    let text = input::read_text(path)?;
-    definitions::parse(&text).map_err(|error| {
-        let file = path.display().to_string();
-        ReplayError::Definitions { file, error }
-    })
+impl Sources {
+    /// Returns the folder of the log, if that is what is replayed.
+    fn log(&self) -> Option<&PathBuf> {
+        self.files.first().filter(|folder| self.files.len() == 1 && SqliteLog::is_in(folder))
+    }
+
+    fn views(&self) -> Result<PathBuf, ReplayError> {
+        let of_log = || self.log().map(|folder| folder.join(CHOSEN)).filter(|file| file.exists());
+        self.views.clone().or_else(of_log).ok_or(ReplayError::NoDefinitions)
+    }
+
+    /// Returns the definitions, as text and parsed.
+    pub(crate) fn definitions(&self) -> Result<(String, Definitions), ReplayError> {
+        let path = self.views()?;
+        if self.files.iter().chain([&path]).filter(|file| **file == Path::new("-")).count() > 1 {
+            return Err(ReplayError::StandardInputTwice);
+        }
+        let (text, file) = (input::read_text(&path)?, path.display().to_string());
+        let parsed =
+            definitions::parse(&text).map_err(|error| ReplayError::Definitions { file, error })?;
+        Ok((text, parsed))
+    }
+
+    /// Returns an engine with all events, and the report that is yet to be finished.
+    pub(crate) fn replay(
+        &self,
+        definitions: &Definitions,
+        limits: Limits,
+    ) -> Result<(Engine, Report), ReplayError> {
+        let mut engine = Engine::new(Limits { record_bytes: self.max_record, ..limits });
+        let mut pending = PendingDefinitions { definitions, error: None };
+        pending.define(&mut engine);
+        let mut report = Report::new(self.quiet);
+        if let Some(folder) = self.log() {
+            engine = read_log(folder, engine)?;
+            pending.go_on(&mut engine, self)?;
+        } else {
+            for file in &self.files {
+                read_events(file, self, (&mut engine, &mut pending), &mut report)?;
+            }
+        }
+        pending.end(self)?;
+        if self.by_time {
+            engine.order_by_time().map_err(ReplayError::Order)?;
+        }
+        engine.seek(engine.head());
+        Ok((engine, report))
+    }
+}
+
+fn read_log(folder: &Path, engine: Engine) -> Result<Engine, ReplayError> {
+    let failed = |problem| ReplayError::Log { folder: folder.into(), problem };
+    let mut log = SqliteLog::read(folder).map_err(|error| failed(error.to_string()))?;
+    let mut folding = LogEngine::new(engine);
+    while folding.read(&mut *log, usize::MAX).map_err(failed)? {}
+    Ok(folding.engine)
 }
 
 /// Returns the names of the views to write, each once.
@@ -185,6 +248,7 @@ fn chosen_views(
     let only_one = match (options.format, options.selection.is_used()) {
         (_, true) => Some("a query reads"),
         (output::Format::Csv, false) => Some("CSV holds"),
+        (output::Format::Ndjson, false) => Some("NDJSON holds"),
         _ => None,
     };
     if let Some(what) = only_one.filter(|_| names.len() != 1) {
@@ -206,7 +270,7 @@ impl PendingDefinitions<'_> {
     }
 
     /// Tries again after more events were read, if the engine refused the definitions so far.
-    fn go_on(&mut self, engine: &mut Engine, options: &ReplayOptions) -> Result<(), ReplayError> {
+    fn go_on(&mut self, engine: &mut Engine, options: &Sources) -> Result<(), ReplayError> {
         if self.error.is_none() {
             return Ok(());
         }
@@ -215,8 +279,8 @@ impl PendingDefinitions<'_> {
     }
 
     /// Returns the last error of the definitions, if there is one.
-    fn end(&mut self, options: &ReplayOptions) -> Result<(), ReplayError> {
-        let file = options.views.display().to_string();
+    fn end(&mut self, options: &Sources) -> Result<(), ReplayError> {
+        let file = options.views()?.display().to_string();
         let error = self.error.take().map(Box::new);
         error.map_or(Ok(()), |error| Err(ReplayError::Define { file, error }))
     }
@@ -232,7 +296,7 @@ impl PendingDefinitions<'_> {
 
 fn read_events(
     path: &Path,
-    options: &ReplayOptions,
+    options: &Sources,
     (engine, pending): (&mut Engine, &mut PendingDefinitions<'_>),
     report: &mut Report,
 ) -> Result<(), ReplayError> {
@@ -252,11 +316,10 @@ fn read_events(
         reader = reader.with_time_format(format);
     }
     while !piece.is_empty() {
-        if options.by_time {
-            // The events are folded later, when they are sorted.
-            engine.receive(&mut reader, piece);
-        } else {
-            engine.read(&mut reader, piece);
+        engine.receive(&mut reader, piece);
+        // With `--by-time` the events are folded when they are sorted.
+        if !options.by_time && FOLDED_TOGETHER <= engine.head().get() - engine.position().get() {
+            engine.seek(engine.head());
         }
         pending.go_on(engine, options)?;
         report.note(&name, engine);

@@ -13,6 +13,8 @@ const MAX_LISTED: usize = 20;
 /// The report of a replay.
 pub(crate) struct Report {
     progress: Progress,
+    /// True if only problems are reported.
+    is_quiet: bool,
     /// How many refused records of the engine's list were reported.
     refusals: usize,
     /// How many gaps were reported.
@@ -21,8 +23,8 @@ pub(crate) struct Report {
 
 impl Report {
     /// Creates an empty report.
-    pub(crate) fn new(progress: Progress) -> Self {
-        Self { progress, refusals: 0, gaps: 0 }
+    pub(crate) fn new(is_quiet: bool) -> Self {
+        Self { progress: Progress::start(), is_quiet, refusals: 0, gaps: 0 }
     }
 
     /// Reports new problems. They are all in `file`.
@@ -46,6 +48,9 @@ impl Report {
             ));
         }
         self.gaps = intake.gaps.len();
+        if self.is_quiet {
+            return;
+        }
         let events = engine.head().get();
         self.progress.show(|so_far| format!("{file}: {}", so_far.described(events, "events")));
     }
@@ -82,7 +87,9 @@ impl Report {
         for (count, one, several) in counts.into_iter().filter(|(count, _, _)| *count > 0) {
             summary.push(format!("{count} {}", if count == 1 { one } else { several }));
         }
-        self.print(&summary.join(", "));
+        if !self.is_quiet || summary.len() > 1 {
+            self.print(&summary.join(", "));
+        }
         let is_clean = intake.refused == 0 && quarantined == 0 && left_out.is_empty();
         if is_clean { ReplayOutcome::Clean } else { ReplayOutcome::SomeRefused }
     }

@@ -67,8 +67,8 @@ impl Selection {
             eprint_line(&format!("found by: {}", answer.explain));
         }
         for (key, error) in &answer.errors {
-            let key: Vec<String> = key.iter().map(ToString::to_string).collect();
-            eprint_line(&format!("left out: {}: {error}", printable(&key.join(", "))));
+            let row: Vec<String> = key.iter().map(ToString::to_string).collect();
+            eprint_line(&format!("left out: {}: {error}", printable(&row.join(", "))));
         }
         if let Some(next) = &answer.next {
             eprint_line(&format!("there are more rows: continue with --after {next}"));

@@ -41,6 +41,10 @@ pub(crate) struct ServeOptions {
     #[arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"])]
     tls: Option<Vec<PathBuf>>,
 
+    /// Accept only clients with a certificate that is in this PEM file, or signed by one in it
+    #[arg(long, value_name = "FILE", requires = "tls")]
+    tls_clients: Option<PathBuf>,
+
     /// Accept only the requests that this file allows; `everview key` writes one
     #[arg(long, value_name = "FILE")]
     access: Option<PathBuf>,
@@ -70,7 +74,11 @@ pub(crate) fn run(options: ServeOptions) -> Result<(), ServeError> {
     server = options.hosts.into_iter().fold(server, Server::allow_host);
     let mut scheme = "http";
     if let Some([certificate, key]) = options.tls.as_deref() {
-        (server, scheme) = (server.tls(certificate, key), "https");
+        scheme = "https";
+        server = match options.tls_clients {
+            Some(clients) => server.mutual_tls(certificate, key, clients),
+            None => server.tls(certificate, key),
+        };
     }
     if let Some(access) = options.access {
         server = server.access(access);

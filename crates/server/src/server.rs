@@ -1,30 +1,26 @@
 //! Starting and stopping a node from a Rust program.
 
+mod running;
+
 use std::fmt;
 use std::io;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
 use everview_core::command::CommandBus;
-use everview_core::{DefineError, Engine, Limits};
+use everview_core::{DefineError, Definitions, Engine, Limits};
 use everview_protocol::definitions::DefinitionsError;
-use tokio::runtime::Runtime;
-use tokio::sync::oneshot;
 
-use crate::access::{Access, AccessError, CHECK_PAUSE};
+use crate::access::{Access, AccessError};
 use crate::command_line::eprint_line;
-use crate::example;
-use crate::http::{self, Allowed, Guard, Listener};
+use crate::http::Allowed;
 use crate::log::{LogError, LogKeys, SqliteLog};
-use crate::metrics::Metrics;
-use crate::node::{DefinitionsText, Node, Threads};
+use crate::node::DefinitionsText;
 use crate::tls::{Certificate, CertificateError};
-
-/// The most connections at once, and the number of files that the log and the rest need.
-const CONNECTIONS: usize = 15_000;
-const FILES: usize = 64;
+use crate::{Everview, example};
+use running::Entrance;
+pub use running::Running;
 
 /// Creates the engine on the thread of the views.
 pub(crate) type MakeEngine = Box<dyn FnOnce() -> Result<Engine, ServeError> + Send>;
@@ -36,6 +32,7 @@ pub(crate) struct NodeSetup {
     pub(crate) definitions: DefinitionsText,
     /// The keys of an encrypted log.
     pub(crate) keys: Option<Arc<LogKeys>>,
+    pub(crate) is_audited: bool,
 }
 
 /// Why a node did not start.
@@ -124,6 +121,7 @@ pub struct Server {
     allowed: Allowed,
     example: Option<f64>,
     certificate: Option<[PathBuf; 2]>,
+    client_certificates: Option<PathBuf>,
     access: Option<PathBuf>,
     is_unguarded: bool,
     log_keys: Option<PathBuf>,
@@ -153,6 +151,7 @@ impl Server {
             allowed: Allowed::default(),
             example: None,
             certificate: None,
+            client_certificates: None,
             access: None,
             is_unguarded: false,
             log_keys: None,
@@ -196,6 +195,18 @@ impl Server {
     pub fn tls(mut self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
         self.certificate = Some([certificate.into(), key.into()]);
         self
+    }
+
+    /// Encrypts like [`Server::tls`], and accepts only clients whose own certificate is in the PEM
+    /// file `clients`, or is signed by one in it.
+    pub fn mutual_tls(
+        mut self,
+        certificate: impl Into<PathBuf>,
+        key: impl Into<PathBuf>,
+        clients: impl Into<PathBuf>,
+    ) -> Self {
+        self.client_certificates = Some(clients.into());
+        self.tls(certificate, key)
     }
 
     /// Accepts only the requests that an access file allows.
@@ -242,81 +253,93 @@ impl Server {
     ///
     /// When the log, the definitions or the address cannot be used.
     pub fn start(self) -> Result<Running, ServeError> {
-        let (access, certificate) =
-            (open_access(self.access)?, open_certificate(self.certificate)?);
-        let is_guarded = access.is_some() && certificate.is_some();
-        if !self.listen.ip().is_loopback() && !is_guarded && !self.is_unguarded {
-            return Err(ServeError::Exposed { address: self.listen });
-        }
-        let keys = self.log_keys.as_deref().map(LogKeys::read).transpose()?.map(Arc::new);
-        let log = SqliteLog::open_with(&self.folder, keys.clone())?;
-        if let Some(bytes) = log.cut() {
-            eprint_line(&format!(
-                "everview: removed {bytes} bytes of an unfinished write from the end of the log. \
-                 No client had been told that it succeeded"
-            ));
-        }
-        let are_given = self.definitions.is_some();
-        let (text, definitions) = DefinitionsText::read(
-            &self.folder,
-            self.definitions.as_deref(),
-            self.first_definitions,
-        )?;
+        let entrance = self.entrance()?;
+        let keys = self.log_keys.map(|file| open_keys(&file, &self.folder)).transpose()?;
+        let log = open_log(&self.folder, keys.clone())?;
+        let given = self.definitions.as_deref();
+        let (text, definitions) =
+            DefinitionsText::read(&self.folder, given, self.first_definitions, keys.as_deref())?;
         let are_proposed = text.are_proposed();
-        let register_views = self.register_views;
-        let make_engine = Box::new(move || {
-            // The log drops repeated events, so the engine need not remember their ids.
-            let mut engine = Engine::new(Limits { duplicate_window: 1, ..Limits::default() });
-            register_views(&mut engine);
-            match engine.define(&definitions) {
-                // Only chosen definitions must fit the views written in Rust.
-                Err(error) if !are_proposed => {
-                    let file = "the definitions do not fit the views written in Rust".to_owned();
-                    Err(ServeError::Define { file, error: Box::new(error) })
-                }
-                _ => Ok(engine),
-            }
-        });
-        let register_commands = self.register_commands;
-        let setup = NodeSetup { register_commands, make_engine, definitions: text, keys };
-        let name = "everview".to_owned();
-        let (node, threads) = Node::start((name, self.folder), Box::new(log), setup)?;
-        let runtime = Runtime::new().map_err(ServeError::System)?;
-        let address = self.listen;
-        let listener = runtime.block_on(Listener::bind(address, connections()));
-        let listener = listener.map_err(|error| ServeError::Listen { address, error })?;
-        let address = listener.address().map_err(ServeError::System)?;
-        let (stop, stopped) = oneshot::channel::<()>();
-        let beating = Arc::clone(&node);
-        runtime.spawn(async move {
-            loop {
-                beating.refresh_heartbeat().await;
-                tokio::time::sleep(Duration::from_millis(500)).await;
-            }
-        });
-        if are_given && let Err(error) = runtime.block_on(node.store_definitions()) {
+        let setup = NodeSetup {
+            register_commands: self.register_commands,
+            make_engine: new_engine(self.register_views, definitions, are_proposed),
+            definitions: text,
+            is_audited: entrance.access.is_some() || keys.is_some(),
+            keys,
+        };
+        let running = entrance.open(Everview::start(Some(self.folder), Box::new(log), setup)?)?;
+        let (runtime, node) = (&running.runtime, Arc::clone(running.everview().node()));
+        if given.is_some()
+            && let Err(error) = runtime.block_on(node.store_definitions())
+        {
             // A full disk must not keep the node from starting.
             eprint_line(&format!(
                 "everview: the definitions are not stored for the next start: {error}"
             ));
         }
-        if are_proposed {
-            let proposing = Arc::clone(&node);
-            runtime.spawn(async move { proposing.propose_views().await });
-        }
         if let Some(rate) = self.example {
             runtime.spawn(example::run(Arc::clone(&node), rate));
         }
-        let tls = certificate.as_ref().map(Certificate::acceptor).transpose()?;
-        let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
-        runtime.spawn(read_again(access, certificate, node.metrics.clone()));
-        let routes = http::routes(Arc::clone(&node), self.allowed, guard);
-        let serving = runtime.spawn(listener.serve(routes, tls, async {
-            // `Running` may be dropped without `stop`, which also ends the server.
-            let _ = stopped.await;
-        }));
-        Ok(Running { address, node: Some(node), threads, runtime, stop, serving })
+        if are_proposed {
+            runtime.spawn(async move { node.propose_views().await });
+        }
+        Ok(running)
     }
+
+    pub(crate) fn entrance(&self) -> Result<Entrance, ServeError> {
+        let (address, access) = (self.listen, open_access(self.access.clone())?);
+        let certificate = open_certificate(self.certificate.clone())?;
+        let is_guarded = access.is_some() && certificate.is_some();
+        if !address.ip().is_loopback() && !is_guarded && !self.is_unguarded {
+            return Err(ServeError::Exposed { address });
+        }
+        let clients = self.client_certificates.as_deref();
+        let tls = certificate.as_ref().map(|own| own.acceptor(clients)).transpose()?;
+        Ok(Entrance { address, allowed: self.allowed.clone(), access, certificate, tls })
+    }
+}
+
+pub(crate) fn new_engine(
+    register_views: Box<dyn FnOnce(&mut Engine) + Send>,
+    definitions: Definitions,
+    are_proposed: bool,
+) -> MakeEngine {
+    Box::new(move || {
+        // The log drops repeated events, so the engine need not remember their ids.
+        let mut engine = Engine::new(Limits { duplicate_window: 1, ..Limits::default() });
+        register_views(&mut engine);
+        match engine.define(&definitions) {
+            // Only chosen definitions must fit the views written in Rust.
+            Err(error) if !are_proposed => {
+                let file = "the definitions do not fit the views written in Rust".to_owned();
+                Err(ServeError::Define { file, error: Box::new(error) })
+            }
+            _ => Ok(engine),
+        }
+    })
+}
+
+pub(crate) fn open_log(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<SqliteLog, ServeError> {
+    let failed = |error| ServeError::File { file: folder.display().to_string(), error };
+    std::fs::create_dir_all(folder).map_err(failed)?;
+    let log = SqliteLog::open_with(folder, keys)?;
+    if let Some(bytes) = log.cut() {
+        eprint_line(&format!(
+            "everview: removed {bytes} bytes of an unfinished write from the end of the log. \
+             No client had been told that it succeeded"
+        ));
+    }
+    Ok(log)
+}
+
+fn open_keys(file: &Path, data: &Path) -> Result<Arc<LogKeys>, LogError> {
+    let keys = LogKeys::read(file)?;
+    let place = file.canonicalize()?;
+    if data.canonicalize().is_ok_and(|data| place.starts_with(data)) {
+        let problem = "every copy of the data folder would have these keys: move them out of it";
+        return Err(LogError::Keys { file: file.display().to_string(), problem: problem.into() });
+    }
+    Ok(Arc::new(keys))
 }
 
 fn open_access(file: Option<PathBuf>) -> Result<Option<Arc<Access>>, ServeError> {
@@ -331,92 +354,4 @@ fn open_certificate(
     files: Option<[PathBuf; 2]>,
 ) -> Result<Option<Arc<Certificate>>, CertificateError> {
     files.map(|[certificate, key]| Certificate::open(certificate, key)).transpose()
-}
-
-/// Reads the access file and the certificate again when they change.
-async fn read_again(
-    access: Option<Arc<Access>>,
-    certificate: Option<Arc<Certificate>>,
-    metrics: Metrics,
-) {
-    loop {
-        if let Some(access) = &access {
-            access.refresh();
-            metrics.shared_rates.set(access.counts_together().await.into());
-        }
-        if let Some(certificate) = &certificate {
-            certificate.refresh();
-        }
-        tokio::time::sleep(CHECK_PAUSE).await;
-    }
-}
-
-/// Returns how many connections the system's limit for open files allows.
-fn connections() -> usize {
-    // The usual limit is about a thousand open files, but a process may raise it.
-    let files = rlimit::increase_nofile_limit((CONNECTIONS + FILES) as u64);
-    let files = files.map_or(CONNECTIONS, |files| usize::try_from(files).unwrap_or(CONNECTIONS));
-    files.saturating_sub(FILES).clamp(1, CONNECTIONS)
-}
-
-/// A running node. Call [`Running::stop`] to end it.
-pub struct Running {
-    address: SocketAddr,
-    node: Option<Arc<Node>>,
-    threads: Threads,
-    runtime: Runtime,
-    stop: oneshot::Sender<()>,
-    serving: tokio::task::JoinHandle<()>,
-}
-
-impl fmt::Debug for Running {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Running").field("address", &self.address).finish_non_exhaustive()
-    }
-}
-
-impl Running {
-    /// Returns the address that the node listens on.
-    pub const fn address(&self) -> SocketAddr {
-        self.address
-    }
-
-    /// Blocks until the process receives Ctrl+C or SIGTERM.
-    pub fn wait_for_signal(&self) {
-        self.runtime.block_on(signal());
-    }
-
-    /// Accepts no more requests, answers the current ones, and ends the node.
-    pub fn stop(mut self) {
-        if let Some(node) = self.node.take() {
-            node.stop();
-        }
-        // The server may have ended already.
-        let _ = self.stop.send(());
-        let _ = self.runtime.block_on(self.serving);
-        // The last references to the node are dropped here, which ends its threads.
-        self.runtime.shutdown_timeout(Duration::from_secs(5));
-        for thread in self.threads {
-            let _ = thread.join();
-        }
-    }
-}
-
-#[cfg(unix)]
-async fn signal() {
-    use tokio::signal::unix::{SignalKind, signal};
-
-    let Ok(mut terminate) = signal(SignalKind::terminate()) else {
-        let _ = tokio::signal::ctrl_c().await;
-        return;
-    };
-    tokio::select! {
-        _ = tokio::signal::ctrl_c() => {}
-        _ = terminate.recv() => {}
-    }
-}
-
-#[cfg(not(unix))]
-async fn signal() {
-    let _ = tokio::signal::ctrl_c().await;
 }

@@ -1,6 +1,5 @@
 //! Encrypts connections with TLS 1.3.
 
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -9,11 +8,12 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::crypto::aws_lc_rs::default_provider;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem};
-use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert};
+use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert, WebPkiClientVerifier};
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::version::TLS13;
-use tokio_rustls::rustls::{self, ServerConfig};
+use tokio_rustls::rustls::{self, RootCertStore, ServerConfig};
 
+use crate::log::for_owner;
 use crate::watched::Watched;
 
 /// Why a certificate cannot be used.
@@ -49,10 +49,23 @@ impl Certificate {
         self.0.refresh(read);
     }
 
-    /// Returns the acceptor for connections.
-    pub(crate) fn acceptor(self: &Arc<Self>) -> Result<TlsAcceptor, CertificateError> {
-        let builder = ServerConfig::builder_with_provider(Arc::new(default_provider()));
-        let builder = builder.with_protocol_versions(&[&TLS13])?.with_no_client_auth();
+    /// Returns the acceptor for connections. With `clients`, it accepts only those whose own
+    /// certificate is in that file, or is signed by one in it.
+    pub(crate) fn acceptor(
+        self: &Arc<Self>,
+        clients: Option<&Path>,
+    ) -> Result<TlsAcceptor, CertificateError> {
+        let provider = Arc::new(default_provider());
+        let builder = ServerConfig::builder_with_provider(Arc::clone(&provider));
+        let mut verifier = WebPkiClientVerifier::no_client_auth();
+        if let Some(file) = clients {
+            let mut roots = RootCertStore::empty();
+            certificates(file)?.into_iter().try_for_each(|root| roots.add(root))?;
+            let built = WebPkiClientVerifier::builder_with_provider(roots.into(), provider).build();
+            verifier = built.map_err(|error| rustls::Error::General(error.to_string()))?;
+        }
+        let builder =
+            builder.with_protocol_versions(&[&TLS13])?.with_client_cert_verifier(verifier);
         let mut config = builder.with_cert_resolver(Arc::clone(self) as _);
         config.alpn_protocols = vec![b"http/1.1".to_vec()];
         Ok(Arc::new(config).into())
@@ -67,12 +80,20 @@ impl ResolvesServerCert for Certificate {
 
 fn read(files: &[PathBuf]) -> Result<CertifiedKey, CertificateError> {
     let (file, key) = (&files[0], &files[1]);
-    let failed =
-        |file: &Path, error| CertificateError::File { file: file.display().to_string(), error };
-    let chain = CertificateDer::pem_file_iter(file).and_then(Iterator::collect);
-    let chain: Vec<_> = chain.map_err(|error| failed(file, error))?;
+    let chain = certificates(file)?;
     let key = PrivateKeyDer::from_pem_file(key).map_err(|error| failed(key, error))?;
     Ok(CertifiedKey::from_der(chain, key, &default_provider())?)
+}
+
+/// Reads the certificates in a PEM file, of which there must be one at least.
+pub(crate) fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, CertificateError> {
+    let found = CertificateDer::pem_file_iter(file).and_then(Iterator::collect);
+    let found: Vec<_> = found.map_err(|error| failed(file, error))?;
+    if found.is_empty() { Err(failed(file, pem::Error::NoItemsFound)) } else { Ok(found) }
+}
+
+fn failed(file: &Path, error: pem::Error) -> CertificateError {
+    CertificateError::File { file: file.display().to_string(), error }
 }
 
 /// Make a certificate for trying out TLS. Browsers warn of it until it is trusted
@@ -103,11 +124,9 @@ impl NewCertificate {
 fn write_new(file: &Path, text: &str) -> io::Result<()> {
     use std::io::Write as _;
 
-    let mut options = fs::OpenOptions::new();
-    options.write(true).create_new(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options
+    for_owner()
+        .write(true)
+        .create_new(true)
         .open(file)
         .and_then(|mut file| file.write_all(text.as_bytes()))
         .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", file.display())))

@@ -11,6 +11,7 @@ use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
 
+use everview_cluster::History;
 use everview_core::{Engine, Position, Progress};
 use tokio::sync::{oneshot, watch};
 
@@ -18,6 +19,7 @@ use crate::feed::Commit;
 use crate::log::{LogError, LogReader};
 use crate::server::ServeError;
 use folding::Folding;
+pub(crate) use log_engine::LogEngine;
 pub(crate) use snapshot::SnapshotFile;
 
 /// How long the start of a node waits for its views, so that the first requests find them.
@@ -36,6 +38,8 @@ enum Message {
     Commit(Arc<Commit>),
     /// Commits that were not sent, because the views are far behind. The log has their events.
     MoreInLog,
+    /// Events of the past have changed, and the log has this history now.
+    FoldAgain(History),
 }
 
 /// The progress of the views.
@@ -146,6 +150,12 @@ impl Views {
         };
         // If the thread has ended, the node is stopping.
         let _ = self.messages.send(message);
+    }
+
+    /// Drops all rows and folds the log again. Later tasks wait for that.
+    pub(crate) fn fold_again(&self, history: History) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(Message::FoldAgain(history));
     }
 
     /// Returns the current progress.

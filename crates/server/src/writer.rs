@@ -12,13 +12,15 @@ use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use everview_core::command::{Command, CommandBus, DispatchError, Need, Outcome};
-use everview_core::{NewEvent, Position};
+use everview_cluster::History;
+use everview_core::command::{CommandBus, DispatchError, Envelope, Need, Outcome};
+use everview_core::{Limits, NewEvent, Position, RefuseReason};
+use everview_protocol::wire::AUDIT_STREAM;
 use opentelemetry::Context;
 use tokio::sync::{oneshot, watch};
 
 use crate::feed::Commit;
-use crate::log::{EventLog, LogError, LogReader};
+use crate::log::{ERASED_STREAM, Erasure, EventLog, LogError, LogReader, OWN_SOURCE};
 use crate::metrics::Metrics;
 use group::{Group, GroupParts};
 
@@ -48,20 +50,46 @@ pub(crate) struct Appended {
     pub(crate) is_repeated: bool,
 }
 
-/// Why a request was refused. The log is unchanged.
+/// Why a command or events were refused. The log is unchanged.
 #[derive(Debug, Clone, thiserror::Error)]
-pub(crate) enum WriteError {
+#[non_exhaustive]
+pub enum WriteError {
+    /// Other events came first.
     #[error("expected `{stream}` at version {expected}, found it at {found}")]
-    Version { stream: String, expected: u64, found: u64 },
+    Version {
+        /// The stream.
+        stream: String,
+        /// The version in the request.
+        expected: u64,
+        /// The version of the stream.
+        found: u64,
+    },
+    /// The source and id of an event are taken.
     #[error(
         "event {position} of the log also has the source `{source_name}` and the id `{id}`, but other \
          content: give every event an id of its own"
     )]
-    OtherEvent { source_name: String, id: String, position: Position },
+    OtherEvent {
+        /// The source.
+        source_name: String,
+        /// The id.
+        id: String,
+        /// The position of the other event.
+        position: Position,
+    },
+    /// The name of a stream or source is the node's own.
+    #[error("only the node itself writes events of `{0}`: choose another name")]
+    Reserved(String),
+    /// Views and followers could not read an event, as when it is too long.
+    #[error("an event cannot be stored: {0}")]
+    Event(#[from] RefuseReason),
+    /// The command could not be decided.
     #[error(transparent)]
     Command(#[from] DispatchError),
+    /// The log failed.
     #[error("{0}")]
     Log(Arc<LogError>),
+    /// The node is stopping, or a function of the program has panicked on its thread.
     #[error("the node is stopping")]
     Stopped,
 }
@@ -74,18 +102,48 @@ impl From<LogError> for WriteError {
 
 type Answer<T> = oneshot::Sender<Result<T, WriteError>>;
 
-#[derive(Debug)]
 enum Job {
     Append(Append, Answer<Appended>),
-    Command(Command, Answer<Outcome>),
-    Describe(Answer<Vec<CommandNeeds>>),
+    Command(Envelope, Answer<Outcome>),
+    Bus(Box<dyn FnOnce(&mut CommandBus) + Send>),
+    Erase(String, Answer<Option<Erasure>>),
 }
 
 /// The type of a command that the node decides, and the fields that it needs.
 pub(crate) type CommandNeeds = (String, Vec<Need>);
 
-/// Called with each commit, before the requests are answered.
-pub(crate) type Publish = Box<dyn FnMut(&Arc<Commit>) + Send>;
+/// A change of the log.
+pub(crate) enum LogChange {
+    Appended(Arc<Commit>),
+    /// A stream was erased, and the log has this history now.
+    Erased(History),
+}
+
+/// Called with each change, before the requests are answered.
+pub(crate) type Publish = Box<dyn FnMut(LogChange) + Send>;
+
+/// Returns an event as it will be read back, and its line of JSON.
+pub(crate) fn as_line(event: &NewEvent) -> Result<(NewEvent, String), RefuseReason> {
+    // Outside of strings, JSON may have a space for a line end.
+    let json = event.to_json().replace(['\n', '\r'], " ");
+    with_event(json)
+}
+
+/// Returns a line of JSON with its event. An event that engines refuse would stop all views.
+pub(crate) fn with_event(json: String) -> Result<(NewEvent, String), RefuseReason> {
+    // Engines read it with a line end.
+    let limit = Limits::default().record_bytes - 1;
+    if limit < json.len() {
+        return Err(RefuseReason::TooLong { limit });
+    }
+    Ok((NewEvent::from_json(&json)?, json))
+}
+
+/// Returns an error for the streams and the source that only a node itself writes.
+pub(crate) fn check_unreserved(name: &str) -> Result<(), WriteError> {
+    let is_reserved = [AUDIT_STREAM, OWN_SOURCE].contains(&name) || name.starts_with(ERASED_STREAM);
+    if is_reserved { Err(WriteError::Reserved(name.into())) } else { Ok(()) }
+}
 
 /// Sends requests to the thread that writes.
 #[derive(Debug, Clone)]
@@ -119,17 +177,47 @@ impl Writer {
 
     /// Appends events, and returns when they are on disk.
     pub(crate) async fn append(&self, append: Append) -> Result<Appended, WriteError> {
+        for (event, _) in &append.events {
+            check_unreserved(&event.subject)?;
+            check_unreserved(&event.source)?;
+        }
+        self.append_own(append).await
+    }
+
+    /// Appends events that the node made itself.
+    pub(crate) async fn append_own(&self, append: Append) -> Result<Appended, WriteError> {
         self.send(|answer| Job::Append(append, answer)).await
     }
 
+    /// Erases a stream. Returns none if there is no such stream.
+    pub(crate) async fn erase(&self, stream: String) -> Result<Option<Erasure>, WriteError> {
+        check_unreserved(&stream)?;
+        self.send(|answer| Job::Erase(stream, answer)).await
+    }
+
     /// Decides a command, and returns when its events and its receipt are on disk.
-    pub(crate) async fn dispatch(&self, command: Command) -> Result<Outcome, WriteError> {
-        self.send(|answer| Job::Command(command, answer)).await
+    pub(crate) async fn dispatch(
+        &self,
+        command: impl Into<Envelope>,
+    ) -> Result<Outcome, WriteError> {
+        self.send(|answer| Job::Command(command.into(), answer)).await
     }
 
     /// Returns the commands that the node decides.
     pub(crate) async fn commands(&self) -> Result<Vec<CommandNeeds>, WriteError> {
-        self.send(Job::Describe).await
+        self.with_bus(|bus| {
+            bus.command_types().map(|name| (name.into(), bus.needs(name))).collect()
+        })
+        .await
+    }
+
+    /// Runs a closure on the command bus.
+    pub(crate) async fn with_bus<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut CommandBus) -> T + Send + 'static,
+    ) -> Result<T, WriteError> {
+        // The client may have hung up.
+        self.send(|answer| Job::Bus(Box::new(|bus| drop(answer.send(Ok(task(bus))))))).await
     }
 
     async fn send<T>(&self, job: impl FnOnce(Answer<T>) -> Job) -> Result<T, WriteError> {
@@ -188,7 +276,7 @@ impl WriterThread {
     }
 
     fn take(&mut self, (trace, job): (Context, Job), group: &mut Group) {
-        if !matches!(job, Job::Describe(_)) {
+        if matches!(job, Job::Append(..) | Job::Command(..)) {
             group.spans.begin("append", &trace);
         }
         match job {
@@ -200,12 +288,18 @@ impl WriterThread {
                 let result = self.decide(group, &command);
                 group.answer_later(result, answer);
             }
-            Job::Describe(answer) => {
-                let types = self.bus.command_types();
-                let described = types.map(|name| (name.to_owned(), self.bus.needs(name)));
+            Job::Erase(stream, answer) => {
+                // The group may have events of the stream, which need its key to be written.
+                self.commit(std::mem::replace(group, Group::new(Position::START)));
+                *group = Group::new(self.log.head());
+                let erased = self.log.erase(&stream);
+                if let Ok(Some(_)) = erased {
+                    (self.publish)(LogChange::Erased(self.log.history().clone()));
+                }
                 // The client may have hung up.
-                let _ = answer.send(Ok(described.collect()));
+                let _ = answer.send(erased.map_err(WriteError::from));
             }
+            Job::Bus(task) => task(&mut self.bus),
         }
     }
 
@@ -284,7 +378,7 @@ impl WriterThread {
         self.metrics.committed(events.len(), took);
         self.trouble.send_if_modified(|trouble| trouble.take().is_some());
         if let (true, Some(term)) = (has_events, self.log.history().last()) {
-            (self.publish)(&Arc::new(Commit::new(after, term, events, spans)));
+            (self.publish)(LogChange::Appended(Arc::new(Commit::new(after, term, events, spans))));
         }
         replies.answer(&Ok(()));
     }

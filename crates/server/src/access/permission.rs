@@ -1,6 +1,7 @@
 //! The permissions that the addresses of a node need.
 
-use axum::http::Method;
+use axum::extract::Query;
+use axum::http::{Method, Uri};
 use serde::Deserialize;
 
 /// The rights of a person or program. Each role also has the permissions of those before it.
@@ -13,7 +14,7 @@ pub(crate) enum Role {
     Writer,
     /// Also defines views, and reads metrics.
     Operator,
-    /// May do everything.
+    /// Also erases subjects.
     Admin,
 }
 
@@ -23,14 +24,17 @@ pub(crate) enum Permission {
     Read,
     Write,
     Operate,
+    Erase,
 }
 
+#[cfg(feature = "redis")]
 impl Permission {
     pub(super) const fn name(self) -> &'static str {
         match self {
             Self::Read => "read",
             Self::Write => "write",
             Self::Operate => "operate",
+            Self::Erase => "erase",
         }
     }
 }
@@ -41,6 +45,7 @@ impl Role {
             Permission::Read => true,
             Permission::Write => !matches!(self, Self::Viewer),
             Permission::Operate => matches!(self, Self::Operator | Self::Admin),
+            Permission::Erase => matches!(self, Self::Admin),
         }
     }
 
@@ -70,15 +75,21 @@ pub(crate) enum Need {
     Permission(Permission, Target),
 }
 
+/// The part of a query that names a stream.
+#[derive(Deserialize)]
+struct StreamQuery {
+    stream: String,
+}
+
 impl Need {
     /// Returns the need of a request. `route` is the pattern of its address. Returns none for an
     /// address that is not listed here, which nobody may use.
-    pub(crate) fn of(method: &Method, route: &str, path: &str) -> Option<Self> {
-        use Permission::{Operate, Read, Write};
+    pub(crate) fn of(method: &Method, route: &str, address: &Uri) -> Option<Self> {
+        use Permission::{Erase, Operate, Read, Write};
 
         let method = if method == Method::HEAD { &Method::GET } else { method };
         let name = || {
-            let part = path.split('/').nth(2).unwrap_or_default();
+            let part = address.path().split('/').nth(2).unwrap_or_default();
             percent_encoding::percent_decode_str(part).decode_utf8_lossy().into_owned()
         };
         let (permission, target) = match (method.as_str(), route) {
@@ -91,7 +102,12 @@ impl Need {
                 "/events" | "/views" | "/definitions" | "/commands" | "/cluster" | "/snapshot"
                 | "/openapi.json",
             ) => (Read, Target::Everything),
-            ("POST", "/events" | "/commands/{type}") => (Write, Target::Everything),
+            ("POST", "/events") => (Write, Target::Everything),
+            ("POST", "/commands/{type}") => match Query::try_from_uri(address) {
+                Ok(Query(StreamQuery { stream })) => (Write, Target::Stream(stream)),
+                Err(_) => (Write, Target::Everything),
+            },
+            ("DELETE", "/streams/{stream}") => (Erase, Target::Stream(name())),
             ("PUT", "/definitions") | ("GET", "/metrics") => (Operate, Target::Everything),
             _ => return None,
         };

@@ -10,6 +10,7 @@ use serde::Deserialize;
 
 use super::key::{PREFIX, digest};
 use super::permission::{Permission, Role, Target};
+#[cfg(feature = "redis")]
 use super::rate::SharedBuckets;
 use super::token::{TokenRules, TokenSettings};
 use super::{AccessError, key};
@@ -89,12 +90,16 @@ pub(super) struct Policy {
     keys: BTreeMap<String, (String, Grant)>,
     tokens: Option<TokenRules>,
     rates: Rates,
+    #[cfg(feature = "redis")]
     pub(super) shared: Option<SharedBuckets>,
+    /// The digest of the file.
+    pub(super) digest: String,
 }
 
 impl Policy {
     pub(super) fn read(file: &Path) -> Result<Self, AccessError> {
-        let AccessFile { keys, tokens, rates } = toml::from_str(&fs::read_to_string(file)?)?;
+        let text = fs::read_to_string(file)?;
+        let AccessFile { keys, tokens, rates } = toml::from_str(&text)?;
         let folder = file.parent().unwrap_or(Path::new("."));
         let tokens = tokens.map(|tokens| TokenRules::new(&tokens, folder)).transpose()?;
         let mut by_digest = BTreeMap::new();
@@ -110,12 +115,41 @@ impl Policy {
                 return Err(AccessError::Setting { place, problem });
             }
         }
-        let shared = rates.redis.as_deref().map(SharedBuckets::new).transpose();
-        let shared = shared.map_err(|error| AccessError::Setting {
-            place: "rates.redis".into(),
-            problem: format!("expected an address such as redis://localhost: {error}"),
-        })?;
-        Ok(Self { keys: by_digest, tokens, rates, shared })
+        let no_redis = |problem| AccessError::Setting { place: "rates.redis".into(), problem };
+        if rates.redis.is_some() && cfg!(not(feature = "redis")) {
+            return Err(no_redis("this program was built without the feature `redis`".into()));
+        }
+        Ok(Self {
+            #[cfg(feature = "redis")]
+            shared: rates.redis.as_deref().map(SharedBuckets::new).transpose().map_err(
+                |error| no_redis(format!("expected an address such as redis://localhost: {error}")),
+            )?,
+            keys: by_digest,
+            tokens,
+            rates,
+            digest: digest(&text),
+        })
+    }
+
+    /// Describes how the keys and their rights differ from earlier ones, a sentence for each.
+    pub(super) fn changes_since(&self, earlier: &Self) -> Vec<String> {
+        let deleted = earlier.keys.iter().filter(|(digest, _)| !self.keys.contains_key(*digest));
+        let deleted = deleted.map(|(_, (name, _))| format!("the key of {name} was deleted"));
+        let new = self.keys.iter().filter(|(digest, key)| earlier.keys.get(*digest) != Some(key));
+        let new = new.map(|(_, (name, Grant { role, streams, views }))| {
+            let limits = match (streams.len(), views.len()) {
+                (0, 0) => String::new(),
+                (streams, views) => {
+                    format!(", for {streams} of the streams and {views} of the views")
+                }
+            };
+            format!("the key of {name} has the role {}{limits}", role.name())
+        });
+        let mut changes: Vec<String> = deleted.chain(new).collect();
+        if changes.is_empty() {
+            changes.push("the access file changed, but no key in it".into());
+        }
+        changes
     }
 
     pub(super) fn identify(&self, credential: &str) -> Result<Identity, Refusal> {
@@ -144,14 +178,14 @@ impl Policy {
         let rate = match permission {
             Permission::Read => self.rates.read,
             Permission::Write => self.rates.write,
-            Permission::Operate => None,
+            Permission::Operate | Permission::Erase => None,
         };
         rate.map(NonZeroU32::get)
     }
 
     /// Returns the part of a rate that one node allows alone.
     pub(super) fn share(&self, rate: u32) -> u32 {
-        match (&self.shared, self.rates.nodes) {
+        match (&self.rates.redis, self.rates.nodes) {
             (Some(_), Some(nodes)) => rate.div_ceil(nodes.get()),
             _ => rate,
         }

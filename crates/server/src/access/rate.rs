@@ -1,5 +1,6 @@
 //! Limits how many requests an identity sends, with a token bucket each.
 
+#[cfg(feature = "redis")]
 mod shared;
 
 use std::collections::BTreeMap;
@@ -7,6 +8,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use super::permission::Permission;
+#[cfg(feature = "redis")]
 pub(super) use shared::SharedBuckets;
 
 /// After a pause, an identity may send the requests of this many seconds at once.

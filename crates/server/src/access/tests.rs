@@ -23,7 +23,7 @@ fn open(text: &str) -> (tempfile::TempDir, Result<Access, AccessError>) {
 /// Returns whether an identity may read the events of a stream.
 fn reads(identity: &Identity, stream: &str) -> Result<(), Refusal> {
     let path = format!("/streams/{stream}/events");
-    let need = Need::of(&Method::GET, "/streams/{stream}/events", &path);
+    let need = Need::of(&Method::GET, "/streams/{stream}/events", &path.parse().unwrap());
     let Some(Need::Permission(permission, target)) = need else { panic!("{need:?}") };
     identity.check(permission, &target)
 }

@@ -12,6 +12,7 @@ use utoipa::IntoParams;
 
 use super::Problem;
 use super::events::expected_version;
+use super::guard::Caller;
 use crate::node::Node;
 
 /// Returns the commands that the node decides, each with a JSON Schema of its fields.
@@ -58,6 +59,7 @@ pub(super) struct CommandQuery {
         (status = 200, description = "The command was accepted, and its events are on disk", body = Value,
             example = json!({ "outcome": "accepted", "positions": [3], "version": 1 })),
         (status = 404, description = "The node does not decide commands of this type"),
+        (status = 410, description = "The stream is erased"),
         (status = 412, description = "The stream has another version: see `expected` and `found`"),
         (status = 413, description = "The body is too large"),
         (status = 422, description = "The command was rejected for the given `reason`, or it is invalid"),
@@ -68,7 +70,7 @@ pub(super) async fn dispatch(
     State(node): State<Arc<Node>>,
     Path(command_type): Path<String>,
     Query(CommandQuery { stream }): Query<CommandQuery>,
-    headers: HeaderMap,
+    (headers, Caller(identity)): (HeaderMap, Caller),
     data: String,
 ) -> Result<(StatusCode, Json<Value>), Problem> {
     let key =
@@ -82,6 +84,10 @@ pub(super) async fn dispatch(
         data: if data.trim().is_empty() { "{}".into() } else { data },
         idempotency_key: key.map(str::to_owned),
         expected_version: expected_version(&headers)?,
+    };
+    let command = match identity {
+        Some(name) => command.metadata("identity", name),
+        None => command.into(),
     };
     Ok(match node.writer.dispatch(command).await? {
         Outcome::Accepted { positions, version } => {

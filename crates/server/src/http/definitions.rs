@@ -7,8 +7,9 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 
-use super::Problem;
+use super::guard::Caller;
 use super::views::progress;
+use super::{Problem, to_its_end};
 use crate::node::{Node, ReplaceError};
 
 /// Returns the text of the definitions as it was sent, or as the node proposed it.
@@ -41,9 +42,10 @@ pub(super) async fn definitions(State(node): State<Arc<Node>>) -> Response {
 )]
 pub(super) async fn define(
     State(node): State<Arc<Node>>,
+    Caller(by): Caller,
     text: String,
 ) -> Result<(StatusCode, axum::Json<Value>), Problem> {
-    let building = node.define(text).await?;
+    let building = to_its_end(async move { node.define(text, by).await }).await??;
     Ok((StatusCode::ACCEPTED, axum::Json(json!({ "building": building.map(progress) }))))
 }
 

@@ -7,6 +7,7 @@ use axum::body::{Body, Bytes};
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use everview_cluster::History;
 use everview_core::Position;
 use everview_protocol::wire::{Frame, Resume};
 use futures_util::stream;
@@ -100,8 +101,8 @@ async fn answer(
         stream: query.stream,
         types: query.types.iter().flat_map(|types| types.split(',')).map(str::to_owned).collect(),
     };
-    let head = node.feed.head();
-    let shared = resume.shared(&node.history, head);
+    let (history, head) = (node.feed.history(), node.feed.head());
+    let shared = resume.shared(&history, head);
     let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
     if !accept.is_some_and(|accept| accept.contains("text/event-stream")) {
         if shared < resume.position() {
@@ -113,21 +114,21 @@ async fn answer(
                 Problem::new(StatusCode::GONE, "cursor-gone", detail).with("shared", shared.get())
             );
         }
-        return Ok(listing(node, (shared, head), wanted));
+        return Ok(listing(node, &history, (shared, head), wanted));
     }
-    let (epoch, history) = (node.history.epoch(), node.history.clone());
+    let epoch = history.epoch();
     let answer = if shared < resume.position() {
-        Frame::Rewind { epoch, history, position: shared }
+        Frame::Rewind { epoch, history: history.clone(), position: shared }
     } else {
         let last = match shared {
             Position::START => Vec::new(),
             shared => node.readers.read(shared.previous(), 1).await?,
         };
         let event_id = last.first().and_then(|record| record.event().ok()).map(|event| event.id);
-        Frame::Continue { epoch, history, event_id }
+        Frame::Continue { epoch, history: history.clone(), event_id }
     };
     let pause = Duration::from_millis(query.heartbeat.unwrap_or(500).clamp(100, 60_000));
-    let body = FollowerStream::new(node, (shared, wanted), &answer, pause).body();
+    let body = FollowerStream::new(node, (history, shared, wanted), &answer, pause).body();
     let kind = [
         (header::CONTENT_TYPE, "text/event-stream"),
         (header::CACHE_CONTROL, "no-store"),
@@ -138,8 +139,13 @@ async fn answer(
 }
 
 /// Returns the events up to the head as NDJSON.
-fn listing(node: Arc<Node>, (after, head): (Position, Position), wanted: EventFilter) -> Response {
-    let cursor = cursor_at(&node.history, head);
+fn listing(
+    node: Arc<Node>,
+    history: &History,
+    (after, head): (Position, Position),
+    wanted: EventFilter,
+) -> Response {
+    let cursor = cursor_at(history, head);
     let pages = stream::unfold(after, move |after| {
         let (node, wanted) = (Arc::clone(&node), wanted.clone());
         async move {
@@ -188,6 +194,7 @@ fn listing(node: Arc<Node>, (after, head): (Position, Position), wanted: EventFi
         (status = 201, description = "The events are on disk", body = Value, example = json!({ "positions": [1], "version": 1 })),
         (status = 200, description = "The log already has all of the events", body = Value),
         (status = 409, description = "Another event has the same source and id"),
+        (status = 410, description = "A stream is erased"),
         (status = 413, description = "The body is too large"),
         (status = 415, description = "The type of the body is not supported"),
         (status = 422, description = "An event is invalid: `event` is its number in the request"),
@@ -222,6 +229,7 @@ pub(super) async fn append(
         (status = 201, description = "The events are on disk", body = Value, example = json!({ "positions": [2], "version": 1 })),
         (status = 200, description = "The log already has all of the events", body = Value),
         (status = 409, description = "Another event has the same source and id"),
+        (status = 410, description = "The stream is erased"),
         (status = 412, description = "The stream has another version: see `expected` and `found`"),
         (status = 413, description = "The body is too large"),
         (status = 415, description = "The type of the body is not supported"),

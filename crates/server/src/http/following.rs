@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use axum::body::Body;
 use bytes::Bytes;
+use everview_cluster::History;
 use everview_core::Position;
 use everview_protocol::wire::Frame;
-use futures_util::stream;
+use futures_util::{StreamExt as _, stream};
 use http_body_util::StreamBody;
 use hyper::body::Frame as Piece;
 use tokio::sync::{Notify, watch};
@@ -27,6 +28,8 @@ const PAGE_EVENTS: usize = 1_000;
 /// The state of a follower's connection.
 pub(super) struct FollowerStream {
     node: Arc<Node>,
+    /// The history that the follower was told. The connection ends with it.
+    history: History,
     wanted: EventFilter,
     position: Position,
     /// The first event of the response, until it is sent.
@@ -47,7 +50,7 @@ impl FollowerStream {
     /// Creates the events for a follower that is at a position. `answer` is sent first.
     pub(super) fn new(
         node: Arc<Node>,
-        (position, wanted): (Position, EventFilter),
+        (history, position, wanted): (History, Position, EventFilter),
         answer: &Frame,
         pause: Duration,
     ) -> Self {
@@ -62,6 +65,7 @@ impl FollowerStream {
         let has_failed = false;
         Self {
             node,
+            history,
             wanted,
             position,
             answer,
@@ -76,11 +80,12 @@ impl FollowerStream {
 
     /// Returns the body of the response.
     pub(super) fn body(self) -> Body {
+        let ended = self.node.feed.until_other_than(&self.history);
         let pieces = stream::unfold(self, |mut following| async {
             let bytes = following.next().await?;
             Some((Ok::<_, Infallible>(Piece::data(bytes)), following))
         });
-        Body::new(StreamBody::new(pieces))
+        Body::new(StreamBody::new(pieces.take_until(ended)))
     }
 
     /// Returns the next bytes to send, or None to end the connection.
@@ -136,7 +141,7 @@ impl FollowerStream {
         if let Some(last) = records.last() {
             self.position = last.position;
         }
-        Ok(frames(&records, &self.node.history, &self.wanted))
+        Ok(frames(&records, &self.history, &self.wanted))
     }
 }
 

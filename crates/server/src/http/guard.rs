@@ -1,9 +1,11 @@
 //! Refuses requests that the access file does not allow.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::{Body, HttpBody as _};
-use axum::extract::{MatchedPath, Request, State};
+use axum::extract::{FromRequestParts, MatchedPath, Request, State};
+use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{Html, IntoResponse, Response};
@@ -13,6 +15,7 @@ use serde::Deserialize;
 
 use super::Problem;
 use crate::access::{Access, CHECK_PAUSE, Identity, Need, Refusal, Taken};
+use crate::node::{Node, RefusedRequest};
 
 /// The cookie with the API key of a browser. Scripts cannot read it.
 const COOKIE: &str = "everview";
@@ -35,18 +38,38 @@ pub(crate) struct Guard {
     pub(crate) is_encrypted: bool,
 }
 
+/// The name of the key or token of a request, if the node asks for one.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Caller(pub(super) Option<String>);
+
+impl<S: Sync> FromRequestParts<S> for Caller {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
+        Ok(parts.extensions.remove().unwrap_or_default())
+    }
+}
+
 /// Lets a request pass if there is no access file, or if it allows the request.
 pub(super) async fn check(
-    State(Guard { access, .. }): State<Guard>,
+    State((Guard { access, .. }, node)): State<(Guard, Arc<Node>)>,
     route: Option<MatchedPath>,
-    request: Request,
+    mut request: Request,
     next: Next,
 ) -> Response {
     let Some(access) = access else { return next.run(request).await };
     let has_body = !request.body().is_end_stream();
-    let mut response = check_with(access, route, request, next).await;
-    let is_refused = matches!(response.status().as_u16(), 401 | 403 | 429);
-    if has_body && is_refused {
+    let identity = identify(&access, request.headers());
+    let by = identity.as_ref().ok().map(|identity| identity.name.clone());
+    let method =
+        ["GET", "POST", "PUT", "DELETE"].into_iter().find(|name| request.method() == *name);
+    request.extensions_mut().insert(Caller(by.clone()));
+    let mut response = check_with((access, identity), route.as_ref(), request, next).await;
+    let status @ (401 | 403 | 429) = response.status().as_u16() else { return response };
+    let route = route.as_ref().map_or("/", MatchedPath::as_str);
+    let route = format!("{} {route}", method.unwrap_or("OTHER"));
+    node.audit.count(RefusedRequest { by, route, status });
+    if has_body {
         // The body was not read, so the connection cannot be used again.
         response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
     }
@@ -54,12 +77,11 @@ pub(super) async fn check(
 }
 
 async fn check_with(
-    access: Arc<Access>,
-    route: Option<MatchedPath>,
+    (access, identity): (Arc<Access>, Result<Identity, Refusal>),
+    route: Option<&MatchedPath>,
     request: Request,
     next: Next,
 ) -> Response {
-    let identity = identify(&access, request.headers());
     let path = request.uri().path();
     let Some(route) = route else {
         // The files of the dashboard are no secret, but its start page would find nothing.
@@ -69,7 +91,7 @@ async fn check_with(
             _ => next.run(request).await,
         };
     };
-    let (permission, target) = match Need::of(request.method(), route.as_str(), path) {
+    let (permission, target) = match Need::of(request.method(), route.as_str(), request.uri()) {
         Some(Need::Nothing) => return next.run(request).await,
         Some(Need::Permission(permission, target)) => (permission, target),
         None => return refuse(&Refusal::Closed),

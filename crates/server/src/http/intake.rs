@@ -5,6 +5,7 @@ use everview_core::json::{Json, quote};
 use everview_core::{NewEvent, RefuseReason};
 
 use super::Problem;
+use crate::writer::with_event;
 
 /// Returns the events of a request, each with its JSON as one line. Events without a `subject`
 /// belong to `stream`.
@@ -85,8 +86,7 @@ fn event(
         }
         _ => {}
     }
-    let event = NewEvent::from_json(&line).map_err(|reason| Problem::event(number, &reason))?;
-    Ok((event, line))
+    with_event(line).map_err(|reason| Problem::event(number, &reason))
 }
 
 /// Returns an event as JSON. Its attributes are in the headers, and its data is the body.

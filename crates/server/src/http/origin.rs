@@ -23,8 +23,9 @@ pub(crate) struct Allowed {
 }
 
 /// The request headers that pages may send, and the response headers that they may read.
-const SENT: &str = "content-type, idempotency-key, if-match, last-event-id, accept";
-const READ: &str = "etag, everview-cursor, everview-digest, everview-next, everview-position";
+const SENT: &str = "authorization, content-type, idempotency-key, if-match, last-event-id, accept";
+const READ: &str = "etag, everview-cursor, everview-digest, everview-next, everview-position, \
+                    ratelimit, ratelimit-policy, retry-after";
 
 impl Allowed {
     fn has_host(&self, host: &str) -> bool {
@@ -95,7 +96,7 @@ fn allow(headers: &mut HeaderMap, origin: &str) {
     headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
     headers.append(header::VARY, HeaderValue::from_static("origin"));
     for (name, value) in [
-        (header::ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, PUT"),
+        (header::ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, PUT, DELETE"),
         (header::ACCESS_CONTROL_ALLOW_HEADERS, SENT),
         (header::ACCESS_CONTROL_EXPOSE_HEADERS, READ),
         (header::ACCESS_CONTROL_MAX_AGE, "600"),

@@ -106,6 +106,8 @@ impl From<Stopped> for Problem {
 impl From<&LogError> for Problem {
     fn from(error: &LogError) -> Self {
         let (status, code) = match error {
+            LogError::Erased => (StatusCode::GONE, "stream-erased"),
+            LogError::NotEncrypted => (StatusCode::CONFLICT, "log-not-encrypted"),
             LogError::Full => (StatusCode::INSUFFICIENT_STORAGE, "disk-full"),
             LogError::ReadOnly { .. } => (StatusCode::SERVICE_UNAVAILABLE, "log-read-only"),
             LogError::Damaged { .. } => (StatusCode::INTERNAL_SERVER_ERROR, "log-damaged"),
@@ -133,6 +135,10 @@ impl From<WriteError> for Problem {
             }
             WriteError::OtherEvent { position, .. } => {
                 Self::new(StatusCode::CONFLICT, "id-taken", detail).with("position", position.get())
+            }
+            WriteError::Reserved(_) => Self::new(StatusCode::FORBIDDEN, "name-reserved", detail),
+            WriteError::Event(_) => {
+                Self::new(StatusCode::UNPROCESSABLE_ENTITY, "event-invalid", detail)
             }
             WriteError::Command(error) => Self::of_command(&error, detail),
             WriteError::Log(error) => Self::from(&*error),

@@ -63,10 +63,12 @@ pub(super) async fn metrics(State(node): State<Arc<Node>>) -> Response {
         body = Vec<u8>, content_type = "application/octet-stream"))
 )]
 pub(super) async fn snapshot(State(node): State<Arc<Node>>) -> Result<Response, Problem> {
+    // Read first: after an erasure in between, the cursor is outdated instead of the rows.
+    let history = node.feed.history();
     let taken =
         node.views.run(|engine| (engine.head(), engine.digest(), engine.snapshot_of_views()));
     let (position, digest, bytes) = taken.await?;
-    let cursor = cursor_at(&node.history, position);
+    let cursor = cursor_at(&history, position);
     let headers = [
         (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
         (HeaderName::from_static("everview-cursor"), cursor),

@@ -9,6 +9,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_core::{Answer, Engine, Position, Progress, Read, ReadError, Timestamp};
+use everview_protocol::FORMULA_SIGNS;
 use futures_util::stream;
 use http_body_util::StreamBody;
 use hyper::body::Frame as Piece;
@@ -247,7 +248,9 @@ fn write(view: &str, answer: Answer, form: RowFormat) -> Result<Response, Proble
                 digest,
                 columns: answer.columns.to_vec(),
                 len: answer.rows.len(),
-                rows: Box::new(answer.rows.into_iter()),
+                rows: Box::new(
+                    answer.rows.iter().map(|row| row.iter().map(without_formula).collect()),
+                ),
             };
             output::csv::write(listing, &mut bytes).map_err(|error| {
                 Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "csv-failed", error.to_string())
@@ -266,6 +269,16 @@ fn write(view: &str, answer: Answer, form: RowFormat) -> Result<Response, Proble
         Some(next) => (headers, next, out).into_response(),
         None => (headers, out).into_response(),
     })
+}
+
+/// Returns a cell that a spreadsheet does not run: anybody's events may be in a download.
+fn without_formula(cell: &everview_core::Value) -> everview_core::Value {
+    match cell {
+        everview_core::Value::Text(text) if text.starts_with(FORMULA_SIGNS) => {
+            format!("'{text}").as_str().into()
+        }
+        other => other.clone(),
+    }
 }
 
 /// Returns all rows of a view, and then each change, as server-sent events. A slow client gets the

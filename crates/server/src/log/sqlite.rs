@@ -18,10 +18,11 @@ mod fingerprint;
 mod index;
 mod keys;
 mod reader;
+mod subjects;
 mod terms;
 mod torn;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -32,12 +33,16 @@ use rusqlite::{Connection, TransactionBehavior};
 
 use self::answer::StoredAnswer;
 use self::event::StoredEvent;
+use self::fingerprint::Fingerprint;
 use self::index::{Column, Indexer};
 use self::reader::{Shared, SqliteReader, read_latest};
 use self::terms::End;
-use super::{Draft, EventLog, LogError, LogReader, Record, Remembered};
+use super::{
+    Draft, ERASED_STREAM, Erasure, EventLog, LogError, LogReader, Record, Remembered, new_term,
+};
 pub use backup::{RestoreOptions, Restored};
 pub use keys::LogKeys;
+pub(crate) use subjects::for_owner;
 
 /// A log in a folder. Only one process can open it for writing.
 #[derive(Debug)]
@@ -45,6 +50,9 @@ pub struct SqliteLog {
     file: PathBuf,
     /// None after the disk failed. The next use opens the file again.
     connection: Option<Connection>,
+    /// The terms in the file.
+    stored: History,
+    /// The terms as clients see them, with other lineages after each erasure.
     history: History,
     /// The term that this process began.
     term: Option<Term>,
@@ -63,6 +71,14 @@ const ENTRIES_PER_EVENT: usize = 4;
 
 /// The free space, in bytes, that a full log needs before it accepts events again.
 const ROOM: u32 = 1 << 18;
+
+/// The state of a stream.
+#[derive(Debug, Clone, Copy, Default)]
+struct StreamEnd {
+    version: u64,
+    /// The slot of its secret, if it has encrypted events.
+    slot: Option<u32>,
+}
 
 /// The result of writing a group.
 #[derive(Debug)]
@@ -107,7 +123,8 @@ impl SqliteLog {
         Ok(Self {
             file,
             connection: Some(connection),
-            history,
+            history: shared.shown(&history),
+            stored: history,
             term: None,
             end,
             shared: Arc::new(shared),
@@ -127,6 +144,11 @@ impl SqliteLog {
     pub fn read(folder: &Path) -> Result<Box<dyn LogReader>, LogError> {
         let file = folder.join(file::FOLDER).join(file::NAME);
         Ok(Box::new(SqliteReader::open(&file)?))
+    }
+
+    /// Returns true if a folder has a log.
+    pub(crate) fn is_in(folder: &Path) -> bool {
+        folder.join(file::FOLDER).join(file::NAME).exists()
     }
 
     /// Checks a backup and makes it the log of a folder.
@@ -208,9 +230,9 @@ impl SqliteLog {
         let mut connection = file::open(&self.file, seal)?;
         if terms::read(&connection)?.1 != self.end {
             // The last group is in the file, but its senders were told that it was not written.
-            terms::cut(&mut connection, &self.history, self.end)?;
+            terms::cut(&mut connection, &self.stored, self.end)?;
         }
-        if terms::read(&connection)? != (self.history.clone(), self.end) {
+        if terms::read(&connection)? != (self.stored.clone(), self.end) {
             let error = "the disk failed, and the log changed: restart the node";
             return Err(LogError::Other(error.into()));
         }
@@ -225,6 +247,24 @@ impl SqliteLog {
         }
     }
 
+    fn stream_end(
+        &self,
+        connection: &Connection,
+        stream: Fingerprint,
+    ) -> Result<StreamEnd, LogError> {
+        let last = self.shared.recent.last(connection, Column::Stream, stream)?;
+        let Some((position, version)) = last else { return Ok(StreamEnd::default()) };
+        let Some(keys) = &self.shared.keys else { return Ok(StreamEnd { version, slot: None }) };
+        let slot = event::slot_at(connection, position)?;
+        keys.subjects.get(slot)?.ok_or(LogError::Erased)?;
+        Ok(StreamEnd { version, slot: Some(slot) })
+    }
+
+    fn end_of(&mut self, stream: &str) -> Result<StreamEnd, LogError> {
+        let name = self.shared.hide(event::stream_of(stream));
+        self.with_connection(|log, connection| log.stream_end(connection, name))
+    }
+
     fn write(
         &self,
         connection: &mut Connection,
@@ -235,33 +275,39 @@ impl SqliteLog {
         let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         let (mut end, keys) = (self.end, self.shared.keys.as_deref());
         let mut events = Vec::with_capacity(drafts.len());
-        // The last version of each stream in the group, and the identity of each event.
-        let mut group = HashMap::new();
+        let (mut streams, mut identities) = (HashMap::new(), HashSet::new());
         for draft in drafts {
             let NewEvent { source, id, subject, .. } = &draft.event;
             let stream = self.shared.hide(event::stream_of(subject));
             let identity = self.shared.hide(event::identity_of(source, id));
-            let last = |column, name| self.shared.recent.last(&transaction, column, name);
-            if group.insert(identity, 0).is_some() || last(Column::Identity, identity)?.is_some() {
+            let known = self.shared.recent.last(&transaction, Column::Identity, identity)?;
+            if !identities.insert(identity) || known.is_some() {
                 let (source, id) = (source.clone(), id.clone());
                 return Err(LogError::Duplicate { source_name: source, id });
             }
-            let found = match group.get(&stream) {
-                Some(&version) => version,
-                None => last(Column::Stream, stream)?.map_or(0, |(_, version)| version),
+            let StreamEnd { version: found, slot } = match streams.get(&stream) {
+                Some(&in_group) => in_group,
+                None => self.stream_end(&transaction, stream)?,
             };
             if draft.version != found + 1 {
                 let (stream, given) = (subject.clone(), draft.version);
                 return Err(LogError::Version { stream, expected: found + 1, found: given });
             }
-            group.insert(stream, draft.version);
+            let seal = |keys: &LogKeys| {
+                let slot = slot.map_or_else(|| keys.subjects.allot(), Ok)?;
+                let place = (end.position.next().get(), slot);
+                keys.seal_event(place, &draft.event, &draft.json).map(|sealed| (slot, sealed))
+            };
+            let sealed = keys.map(seal).transpose()?;
+            let slot = sealed.as_ref().map(|(slot, _)| *slot);
+            streams.insert(stream, StreamEnd { version: draft.version, slot });
             let record = Record {
                 position: end.position.next(),
                 epoch: term.epoch,
                 version: draft.version,
                 json: draft.json.clone(),
             };
-            let event = StoredEvent::new(record, [stream, identity], end.checksum, keys)?;
+            let event = StoredEvent::new(record, [stream, identity], end.checksum, sealed);
             event.insert(&transaction)?;
             end = event.end();
             events.push(event);
@@ -289,16 +335,17 @@ impl EventLog for SqliteLog {
     }
 
     fn lead(&mut self) -> Result<Term, LogError> {
-        let term = terms::mint(self.history.epoch(), self.end)?;
-        self.history = self.with_connection(|log, connection| {
+        let term = new_term(self.stored.epoch(), self.end.position)?;
+        self.stored = self.with_connection(|log, connection| {
             let transaction =
                 connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-            let history = terms::begin(&transaction, &log.history, term, log.end)?;
+            let history = terms::begin(&transaction, &log.stored, term, log.end)?;
             transaction.commit()?;
             Ok(history)
         })?;
         self.term = Some(term);
-        Ok(term)
+        self.history = self.shared.shown(&self.stored);
+        Ok(self.history.last().unwrap_or(term))
     }
 
     fn append(&mut self, events: &[Draft], answers: &[Remembered]) -> Result<(), LogError> {
@@ -326,11 +373,15 @@ impl EventLog for SqliteLog {
     }
 
     fn version(&mut self, stream: &str) -> Result<u64, LogError> {
-        let name = self.shared.hide(event::stream_of(stream));
-        let last = self.with_connection(|log, connection| {
-            Ok(log.shared.recent.last(connection, Column::Stream, name)?)
-        });
-        Ok(last?.map_or(0, |(_, version)| version))
+        Ok(self.end_of(stream)?.version)
+    }
+
+    fn erase(&mut self, stream: &str) -> Result<Option<Erasure>, LogError> {
+        let keys = self.shared.keys.clone().ok_or(LogError::NotEncrypted)?;
+        let StreamEnd { version, slot: Some(slot) } = self.end_of(stream)? else { return Ok(None) };
+        keys.subjects.erase(slot)?;
+        self.history = self.shared.shown(&self.stored);
+        Ok(Some(Erasure { events: version, stream: format!("{ERASED_STREAM}{slot}") }))
     }
 
     fn find(&mut self, source: &str, id: &str) -> Result<Option<Position>, LogError> {

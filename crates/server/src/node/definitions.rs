@@ -4,22 +4,23 @@
 
 use std::fs;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use everview_core::{DefineError, Definitions, Engine, Position, Progress};
+use everview_core::{DefineError, Definitions, Engine, Position, Progress, text_of};
 use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError};
 use everview_protocol::proposal::propose;
 
-use super::Node;
+use super::{Action, Node};
+use crate::log::LogKeys;
 use crate::server::ServeError;
 use crate::views::Stopped;
 
 /// The files in the data folder with chosen and with proposed definitions.
-const CHOSEN: &str = "views.toml";
+pub(crate) const CHOSEN: &str = "views.toml";
 const PROPOSED: &str = "views.proposed.toml";
 
 /// The text of the definitions, with its comments.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct DefinitionsText {
     text: String,
     /// True if nobody chose them.
@@ -46,15 +47,16 @@ impl DefinitionsText {
         folder: &Path,
         file: Option<&Path>,
         first: Option<String>,
+        keys: Option<&LogKeys>,
     ) -> Result<(Self, Definitions), ServeError> {
         let (chosen, proposed) = (folder.join(CHOSEN), folder.join(PROPOSED));
         let (text, name, are_proposed) =
             if let Some(path) = file.or_else(|| chosen.exists().then_some(&chosen)) {
-                (read(path)?, path.display().to_string(), false)
+                (read(path, keys)?, path.display().to_string(), false)
             } else if let Some(text) = first {
                 (text, "the first definitions".into(), false)
             } else if proposed.exists() {
-                (read(&proposed)?, proposed.display().to_string(), true)
+                (read(&proposed, keys)?, proposed.display().to_string(), true)
             } else {
                 (ANY_STREAM.into(), "the first definitions".into(), true)
             };
@@ -72,8 +74,14 @@ impl DefinitionsText {
     }
 }
 
-fn read(path: &Path) -> Result<String, ServeError> {
-    fs::read_to_string(path)
+/// Reads definitions that a node has encrypted, or that somebody wrote.
+fn read(path: &Path, keys: Option<&LogKeys>) -> Result<String, ServeError> {
+    let text = |bytes: Vec<u8>| {
+        let opened = keys.and_then(|keys| keys.open_whole(0, &bytes));
+        text_of(&opened.unwrap_or(bytes)).ok_or_else(|| io::Error::other("it is not text"))
+    };
+    fs::read(path)
+        .and_then(text)
         .map_err(|error| ServeError::File { file: path.display().to_string(), error })
 }
 
@@ -85,12 +93,18 @@ impl Node {
 
     /// Replaces the definitions, and stores them for the next start. The old views answer until the
     /// new ones are complete.
-    pub(crate) async fn define(&self, text: String) -> Result<Option<Progress>, ReplaceError> {
+    pub(crate) async fn define(
+        &self,
+        text: String,
+        by: Option<String>,
+    ) -> Result<Option<Progress>, ReplaceError> {
         let parsed = definitions::parse(&text)?;
         let mut current = self.definitions.lock().await;
         let building =
             self.views.run(move |engine| engine.begin_define(&parsed).map(|()| engine.building()));
         let building = building.await?.map_err(|error| ReplaceError::Define(Box::new(error)))?;
+        let definitions = blake3::hash(text.as_bytes()).to_string();
+        self.audit.record(&Action::DefinitionsReplaced { by, definitions }).await;
         self.store(CHOSEN, &text)?;
         *current = DefinitionsText { text, are_proposed: false };
         Ok(building)
@@ -105,7 +119,7 @@ impl Node {
     /// or the node stops.
     pub(crate) async fn propose_views(&self) {
         let mut states = self.views.states();
-        let is_new = !self.folder.join(PROPOSED).exists();
+        let is_new = self.folder.as_ref().is_none_or(|folder| !folder.join(PROPOSED).exists());
         let mut next = if is_new { 1 } else { next_proposal(self.feed.head()) };
         loop {
             tokio::select! {
@@ -134,9 +148,13 @@ impl Node {
 
     /// Stores definitions. The old file is replaced as a whole.
     fn store(&self, name: &str, text: &str) -> io::Result<()> {
-        let file: PathBuf = self.folder.join(name);
+        let Some(folder) = &self.folder else { return Ok(()) };
+        // Proposed definitions have the names of event types and fields.
+        let sealed = self.keys.as_ref().map(|keys| keys.seal_whole(0, text.as_bytes()));
+        let sealed = sealed.transpose().map_err(io::Error::other)?;
+        let file = folder.join(name);
         let new = file.with_extension("toml.new");
-        fs::write(&new, text)?;
+        fs::write(&new, sealed.as_deref().unwrap_or(text.as_bytes()))?;
         fs::File::open(&new)?.sync_all()?;
         fs::rename(new, file)
     }

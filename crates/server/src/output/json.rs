@@ -37,6 +37,18 @@ fn write_rows(view: Listing<'_>, out: &mut impl io::Write) -> io::Result<()> {
     Ok(())
 }
 
+/// Writes each row as a line.
+pub(super) fn write_lines(view: Listing<'_>, out: &mut impl io::Write) -> io::Result<()> {
+    let names: Vec<String> = view.columns.iter().map(|name| quoted(name)).collect();
+    let mut line = String::new();
+    for row in view.rows {
+        line.clear();
+        push_row(&names, &row, &mut line);
+        writeln!(out, "{line}")?;
+    }
+    Ok(())
+}
+
 /// Adds a row as an object. The names are already quoted.
 pub(crate) fn push_row(names: &[String], row: &[Value], out: &mut String) {
     out.push('{');

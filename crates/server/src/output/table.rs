@@ -14,9 +14,7 @@ pub(super) fn write(
     out: &mut impl io::Write,
 ) -> io::Result<()> {
     for view in views {
-        let rows = if view.len == 1 { "row" } else { "rows" };
-        let name = printable(view.name);
-        writeln!(out, "{name}: {} {rows} at {position}, digest {}", view.len, view.digest)?;
+        write_title(position, &view, out)?;
         let mut table = Table::new();
         table.load_style(presets::UTF8_FULL_CONDENSED);
         table.set_header(view.columns.iter().map(|name| printable(name)));
@@ -30,6 +28,33 @@ pub(super) fn write(
         writeln!(out)?;
     }
     Ok(())
+}
+
+/// Writes each cell in a line of its own, after the name of its column.
+pub(super) fn write_turned(
+    position: Position,
+    views: Vec<Listing<'_>>,
+    out: &mut impl io::Write,
+) -> io::Result<()> {
+    for view in views {
+        write_title(position, &view, out)?;
+        writeln!(out)?;
+        let names: Vec<String> = view.columns.iter().map(|name| printable(name)).collect();
+        let width = names.iter().map(|name| name.chars().count()).max().unwrap_or(0).min(40);
+        for row in view.rows {
+            for (name, value) in names.iter().zip(&*row) {
+                writeln!(out, "{name:width$}  {}", printable(&value.to_string()))?;
+            }
+            writeln!(out)?;
+        }
+    }
+    Ok(())
+}
+
+fn write_title(position: Position, view: &Listing<'_>, out: &mut impl io::Write) -> io::Result<()> {
+    let rows = if view.len == 1 { "row" } else { "rows" };
+    let name = printable(view.name);
+    writeln!(out, "{name}: {} {rows} at {position}, digest {}", view.len, view.digest)
 }
 
 fn cell(value: &Value) -> Cell {

@@ -8,6 +8,7 @@
 use std::sync::mpsc::{Receiver, RecvError, TryRecvError};
 use std::time::{Duration, Instant};
 
+use everview_cluster::History;
 use everview_core::Engine;
 use tokio::sync::watch;
 
@@ -48,6 +49,9 @@ impl Folding {
         let (mut current, mut kept) = (LogEngine::new(engine), kept);
         let empty = current.engine.clone();
         let whole = kept.restore(&mut current.engine).then(|| LogEngine::new(empty));
+        if whole.is_none() {
+            kept.remove();
+        }
         let mut folding = Self { current, whole, waiting: Vec::new(), log, kept, state };
         folding.read_log();
         folding.state.send_modify(|state| state.is_current = state.failure.is_none());
@@ -96,6 +100,7 @@ impl Folding {
                     }
                 }
                 Ok(Message::MoreInLog) => self.read_log(),
+                Ok(Message::FoldAgain(history)) => self.fold_again(history),
                 Err(TryRecvError::Empty) => {
                     self.work();
                     turn = Instant::now();
@@ -104,6 +109,21 @@ impl Folding {
             }
         }
         self.kept.write_for_next_start(&mut self.current.engine);
+    }
+
+    fn fold_again(&mut self, history: History) {
+        self.kept.begin(history);
+        self.whole = None;
+        let mut engine = std::mem::take(&mut self.current.engine);
+        // Clearing would drop definitions that are still being built.
+        while engine.building().is_some() {
+            engine.build(PAGE_EVENTS);
+        }
+        let failure = engine.clear().err().map(|error| error.to_string());
+        self.state.send_modify(|state| state.failure = failure);
+        self.current = LogEngine::new(engine);
+        self.read_log();
+        self.run_waiting();
     }
 
     /// Folds the next step of the log, or of new definitions.
@@ -128,6 +148,10 @@ impl Folding {
                 self.fail(problem);
             }
         }
+        self.run_waiting();
+    }
+
+    fn run_waiting(&mut self) {
         for task in self.waiting.drain(..) {
             task(&mut self.current.engine);
         }

@@ -6,14 +6,14 @@ use crate::feed::Commit;
 use crate::log::LogReader;
 
 /// An engine, and the reader that parses events for it.
-pub(super) struct LogEngine {
-    pub(super) engine: Engine,
+pub(crate) struct LogEngine {
+    pub(crate) engine: Engine,
     reader: Reader,
 }
 
 impl LogEngine {
     /// Creates a wrapper around an engine.
-    pub(super) fn new(engine: Engine) -> Self {
+    pub(crate) fn new(engine: Engine) -> Self {
         // The log already dropped repeated events, and it has no sequence numbers.
         let mapping = Mapping { sequence: None, ..Mapping::cloud_events() };
         let limits = Limits { input_bytes: u64::MAX, ..engine.limits() };
@@ -27,7 +27,7 @@ impl LogEngine {
     /// # Errors
     ///
     /// Why the views cannot go on.
-    pub(super) fn read(&mut self, log: &mut dyn LogReader, most: usize) -> Result<bool, String> {
+    pub(crate) fn read(&mut self, log: &mut dyn LogReader, most: usize) -> Result<bool, String> {
         let records = log
             .read(self.engine.head(), most)
             .map_err(|error| format!("the views cannot read the log: {error}"))?;

@@ -28,7 +28,8 @@ const NEW_EVENTS_DIVISOR: u64 = 8;
 /// The file, and the log that it belongs to.
 #[derive(Debug)]
 pub(crate) struct SnapshotFile {
-    file: PathBuf,
+    /// None for a node without a folder.
+    file: Option<PathBuf>,
     history: History,
     head: Position,
     /// The position of the last snapshot.
@@ -50,7 +51,7 @@ struct SnapshotLabel {
 
 impl SnapshotFile {
     /// Creates the description of the file. The log has this history and ends at `head`.
-    pub(crate) const fn new(file: PathBuf, history: History, head: Position) -> Self {
+    pub(crate) const fn new(file: Option<PathBuf>, history: History, head: Position) -> Self {
         Self { file, history, head, last: Position::START, keys: None }
     }
 
@@ -61,7 +62,7 @@ impl SnapshotFile {
 
     /// Restores an engine from the file. Returns false if the file does not match.
     pub(super) fn restore(&mut self, engine: &mut Engine) -> bool {
-        let Ok(mut bytes) = fs::read(&self.file) else { return false };
+        let Some(Ok(mut bytes)) = self.file.as_ref().map(fs::read) else { return false };
         if let Some(keys) = &self.keys {
             let Some(opened) = keys.open_whole(0, &bytes) else { return false };
             bytes = opened;
@@ -77,6 +78,21 @@ impl SnapshotFile {
             && engine.resume(&bytes[end + 1..]).is_ok();
         self.last = engine.head();
         is_restored
+    }
+
+    /// Removes the file, and labels later ones with another history.
+    pub(super) fn begin(&mut self, history: History) {
+        self.remove();
+        (self.history, self.last) = (history, Position::START);
+    }
+
+    /// Removes the file. One that does not match the log may have rows of an erased subject.
+    pub(super) fn remove(&self) {
+        let Some(file) = &self.file else { return };
+        for file in [file, &file.with_extension("new")] {
+            // Usually there is none.
+            let _ = fs::remove_file(file);
+        }
     }
 
     /// Writes the file if there are many events since the last snapshot.
@@ -100,6 +116,7 @@ impl SnapshotFile {
     }
 
     fn write(&self, engine: &mut Engine, head: Position) -> io::Result<()> {
+        let Some(file) = &self.file else { return Ok(()) };
         let mut bytes = serde_json::to_vec(&self.label(engine, head)?)?;
         bytes.push(b'\n');
         bytes.append(&mut engine.snapshot_of_views());
@@ -107,9 +124,9 @@ impl SnapshotFile {
             bytes = keys.seal_whole(0, &bytes).map_err(io::Error::other)?;
         }
         // No sync is needed: a damaged file is noticed when it is read.
-        let new = self.file.with_extension("new");
+        let new = file.with_extension("new");
         fs::write(&new, bytes)?;
-        fs::rename(new, &self.file)
+        fs::rename(new, file)
     }
 
     fn label(&self, engine: &Engine, position: Position) -> io::Result<SnapshotLabel> {

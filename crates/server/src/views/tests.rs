@@ -46,7 +46,7 @@ fn open(folder: &Path) -> SqliteLog {
 }
 
 fn kept(folder: &Path, log: &SqliteLog) -> SnapshotFile {
-    SnapshotFile::new(folder.join("views.snapshot"), log.history().clone(), log.head())
+    SnapshotFile::new(Some(folder.join("views.snapshot")), log.history().clone(), log.head())
 }
 
 fn start(folder: &Path, log: &SqliteLog) -> (Views, thread::JoinHandle<()>) {

@@ -6,13 +6,13 @@
 use std::borrow::Cow;
 use std::cell::{OnceCell, RefCell};
 
-use everview_core::command::{Command, EventStore, Outcome, Receipt, StoreError};
+use everview_core::command::{Envelope, EventStore, Outcome, Receipt, StoreError};
 use everview_core::json::Json;
 use everview_core::{AppendError, Epoch, Event, NewEvent, Position};
 use serde::{Deserialize, Serialize};
 
 use super::group::Group;
-use super::{WriteError, WriterThread};
+use super::{WriteError, WriterThread, as_line, check_unreserved};
 use crate::clock;
 use crate::log::{EventLog, LogError, LogReader, Record};
 
@@ -24,8 +24,9 @@ impl WriterThread {
     pub(super) fn decide(
         &mut self,
         group: &mut Group,
-        command: &Command,
+        envelope: &Envelope,
     ) -> Result<Outcome, WriteError> {
+        check_unreserved(&envelope.command.stream)?;
         let Self { bus, log, reader, .. } = self;
         let (start, epoch) = (group.savepoint(), log.history().epoch());
         let log_and_group =
@@ -35,14 +36,14 @@ impl WriterThread {
             streams: ReadStreams::default(),
             failure: RefCell::default(),
         };
-        let outcome = bus.dispatch(&mut store, epoch, clock::now(), command);
+        let outcome = bus.dispatch_envelope(&mut store, epoch, clock::now(), envelope);
         let failure = store.failure.take();
         match failure {
             // The command was decided without some events or receipts, so neither its events nor its
             // receipt may be written.
             Some(error) => {
                 group.roll_back(start);
-                Err(error.into())
+                Err(error)
             }
             None => Ok(outcome?),
         }
@@ -124,15 +125,15 @@ impl ReadStreams {
 struct Store<'a> {
     log_and_group: RefCell<LogAndGroup<'a>>,
     streams: ReadStreams,
-    /// The first error while reading. Nothing that was decided after it may be written.
-    failure: RefCell<Option<LogError>>,
+    /// An error that the bus is not told. Nothing that was decided after it may be written.
+    failure: RefCell<Option<WriteError>>,
 }
 
 impl Store<'_> {
     fn read<T>(&self, read: impl FnOnce(&mut LogAndGroup<'_>) -> Result<T, LogError>) -> Option<T> {
         read(&mut self.log_and_group.borrow_mut())
             .map_err(|error| {
-                self.failure.borrow_mut().get_or_insert(error);
+                self.failure.borrow_mut().get_or_insert(error.into());
             })
             .ok()
     }
@@ -174,10 +175,10 @@ impl EventStore for Store<'_> {
                 group.roll_back(start);
                 return Err(error.into());
             }
-            // Each event is stored as one line. Outside of strings, JSON may have a space for a
-            // line end.
-            let json = event.to_json().replace(['\n', '\r'], " ");
-            positions.push(group.add(event.clone(), json, version));
+            match as_line(event) {
+                Ok((event, json)) => positions.push(group.add(event, json, version)),
+                Err(reason) => *self.failure.get_mut() = Some(reason.into()),
+            }
         }
         Ok(positions)
     }

@@ -97,7 +97,11 @@ fn start(folder: &Path) -> TestWriter {
     let disk = Arc::new(Mutex::new(Disk::Sound));
     let log = Box::new(FaultyLog { log, disk: Arc::clone(&disk) });
     let (publish, published) = channel();
-    let publish = Box::new(move |commit: &Arc<Commit>| publish.send(commit.last()).unwrap());
+    let publish = Box::new(move |change| {
+        if let LogChange::Appended(commit) = change {
+            publish.send(commit.last()).unwrap();
+        }
+    });
     let register = |bus: &mut CommandBus| bus.register(Orders).unwrap();
     let (writer, thread) = Writer::start((log, Metrics::default()), register, publish).unwrap();
     TestWriter { writer, disk, published, thread }

@@ -1,9 +1,11 @@
 //! Formats of the output, and the choice of views.
 
+use everview_core::NewEvent;
 use everview_core::orders::OrderStream;
+use everview_server::Everview;
 use serde_json::json;
 
-use crate::{fixture, replay, shop};
+use crate::{fixture, replay, replay_of, shop};
 
 #[test]
 fn views_are_written_as_json_with_their_rows_in_order() {
@@ -138,4 +140,47 @@ fn a_closed_output_is_not_an_error() {
         // The second line reports that no event has the weight which the view sums.
         assert_eq!(err.lines().count(), 2, "{format}: {err}");
     }
+}
+
+#[test]
+fn rows_are_written_as_lines_or_turned_and_quietly() {
+    let lines = shop(&["--view", "revenue", "--format", "ndjson", "--quiet"]);
+    assert_eq!(
+        (&*lines.out, &*lines.err),
+        ("{\"region\":\"north\",\"orders\":1,\"cents\":4070}\n", "")
+    );
+    assert_eq!(shop(&["--format", "ndjson"]).code, 2);
+    let list = shop(&["--format", "list"]).out;
+    assert!(list.contains("\n\nregion  north\norders  1\ncents   4070\n"), "{list}");
+}
+
+#[test]
+fn definitions_come_from_standard_input_and_their_mistakes_are_never_quiet() {
+    let views =
+        std::fs::read_to_string(fixture("shop.toml")).unwrap().replace("OrderPaid", "OrderPayd");
+
+    let run = replay_of(&[&fixture("shop.ndjson")], "-".as_ref(), &["--quiet"], views.as_bytes());
+
+    assert_eq!(run.rows("revenue")[0]["cents"], 4070);
+    assert!(run.err.contains("OrderPayd") && run.err.contains("OrderPaid"), "{}", run.err);
+}
+
+#[test]
+fn the_log_of_a_program_is_replayed_and_packed_with_its_own_views() {
+    let folder = tempfile::tempdir().unwrap();
+    let text = |name| std::fs::read_to_string(fixture(name)).unwrap();
+    let mut program = Everview::open(folder.path().join("shop.log")).unwrap();
+    program.define_toml(&text("shop.toml")).unwrap();
+    program
+        .append(text("shop.ndjson").lines().map(|line| NewEvent::from_json(line).unwrap()))
+        .unwrap();
+    let run = |words: &str| {
+        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_everview"));
+        let output = command.current_dir(&folder).args(words.split(' ')).output().unwrap();
+        (output.status.code().unwrap(), String::from_utf8(output.stdout).unwrap())
+    };
+
+    assert_eq!(run("replay shop.log --at 3"), (0, shop(&["--at", "3"]).out));
+    assert_eq!([(); 2].map(|()| run("capsule make shop.log --out shop.everview").0), [0, 1]);
+    assert!(run("capsule shop.everview").1.starts_with("shop: 6 events, 0 forks\n✓ reproduced"));
 }

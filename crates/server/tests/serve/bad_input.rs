@@ -84,3 +84,17 @@ fn markup_in_an_event_stays_text() {
     assert_eq!(response.headers()["x-content-type-options"], "nosniff");
     assert_eq!(node.get("/views/orders").1["rows"][0]["region"], json!(markup));
 }
+
+#[test]
+fn an_event_that_outgrows_the_limit_as_json_is_refused_and_the_views_go_on() {
+    let node = Node::start();
+    let (status, problem) =
+        node.post_with("/streams/o-1/events", &"\u{1}".repeat(3 << 20), |request| {
+            let request = request.content_type("text/plain").header("ce-specversion", "1.0");
+            request.header("ce-id", "1").header("ce-source", "/shop").header("ce-type", "Noted")
+        });
+
+    assert_eq!(status, 422, "{problem}");
+    assert!(problem["detail"].as_str().unwrap().starts_with("longer than"));
+    assert_eq!(node.get("/readyz").0, 200);
+}

@@ -17,7 +17,7 @@ use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, Stream
 use super::{Node, event};
 
 /// Runs the command in a folder. Returns its standard output.
-fn everview(folder: &Path, arguments: &[&str]) -> String {
+pub(super) fn everview(folder: &Path, arguments: &[&str]) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_everview"));
     let output = command.current_dir(folder).args(arguments).output().unwrap();
     assert!(output.status.success(), "{arguments:?}: {output:?}");
@@ -58,6 +58,8 @@ impl GuardedNode {
         let agent = &self.0.agent;
         let response = if method == "GET" {
             agent.get(address).header("authorization", bearer).call()
+        } else if method == "DELETE" {
+            agent.delete(address).header("authorization", bearer).call()
         } else {
             let request = if method == "PUT" { agent.put(address) } else { agent.post(address) };
             let request = request.header("authorization", bearer).content_type("application/json");
@@ -72,14 +74,14 @@ impl GuardedNode {
 #[test]
 fn every_address_needs_a_key_with_the_right_role() {
     let node = GuardedNode::start("");
-    let [viewer, writer, operator] =
-        ["viewer", "writer", "operator"].map(|role| node.key(&[role, "--role", role]));
+    let [viewer, writer, operator, admin] =
+        ["viewer", "writer", "operator", "admin"].map(|role| node.key(&[role, "--role", role]));
     let (status, document) = node.send("GET", "/openapi.json", &viewer);
     assert_eq!(status, 200);
     for (path, item) in document["paths"].as_object().unwrap() {
         let address =
             path.replace("{stream}", "o-1").replace("{view}", "none").replace("{type}", "None");
-        for method in ["GET", "POST", "PUT"] {
+        for method in ["GET", "POST", "PUT", "DELETE"] {
             if item.get(method.to_lowercase()).is_none() {
                 continue;
             }
@@ -89,9 +91,10 @@ fn every_address_needs_a_key_with_the_right_role() {
                 continue;
             }
             assert_eq!(status("none"), 401, "{method} {path}");
-            let operates = method == "PUT" || path == "/metrics";
-            let expected = [method != "GET" || operates, operates, false];
-            let refused = [&viewer, &writer, &operator].map(|key| status(key) == 403);
+            let erases = method == "DELETE";
+            let operates = erases || method == "PUT" || path == "/metrics";
+            let expected = [method != "GET" || operates, operates, erases, false];
+            let refused = [&viewer, &writer, &operator, &admin].map(|key| status(key) == 403);
             assert_eq!(refused, expected, "{method} {path}");
         }
     }
@@ -105,6 +108,8 @@ fn a_key_for_some_streams_and_views_opens_nothing_else() {
     assert_eq!(status("POST", "/streams/o-1/events"), 201);
     assert_eq!(status("GET", "/streams/o-1/events"), 200);
     assert_eq!(status("GET", "/views/streams"), 200);
+    assert_eq!(status("POST", "/commands/None?stream=o-1"), 404);
+    assert_eq!(status("POST", "/commands/None?stream=stock"), 403);
     for path in ["/streams/stock/events", "/views/events_by_type", "/events", "/views", "/snapshot"]
     {
         let (status, problem) = node.send("GET", path, &key);
@@ -144,6 +149,7 @@ fn too_many_requests_are_told_when_to_come_back() {
     assert_eq!(refused.headers()["ratelimit"], "\"requests\";r=0;t=1");
 }
 
+#[cfg(feature = "redis")]
 #[test]
 fn nodes_count_requests_together_in_redis_and_alone_without_it() {
     let folder = tempfile::tempdir().unwrap();
@@ -218,8 +224,10 @@ fn nothing_in_the_folder_of_an_encrypted_node_shows_an_event() {
     };
     let running = server();
     let address = format!("http://{}/events", running.address());
-    let sent = event("marker", "Noted", r#"{"text":"marker"}"#);
+    let sent = event("marker", "marker", r#"{"marker":1,"text":"marker"}"#);
     ureq::post(&address).content_type("application/json").send(&*sent).unwrap();
+    let views = super::ORDERS.replace("orders", "marker");
+    ureq::put(address.replace("events", "definitions")).send(views).unwrap();
     running.stop();
 
     let mut folders = vec![data.clone()];
@@ -234,7 +242,9 @@ fn nothing_in_the_folder_of_an_encrypted_node_shows_an_event() {
         }
     }
     let running = server();
-    let events = ureq::get(format!("http://{}/events", running.address())).call().unwrap();
+    ureq::get(format!("http://{}/views/marker", running.address())).call().unwrap();
+    let events =
+        ureq::get(format!("http://{}/streams/o-1/events", running.address())).call().unwrap();
     assert_eq!(events.into_body().read_to_string().unwrap().trim(), sent);
     running.stop();
 }
@@ -245,6 +255,60 @@ fn a_node_is_not_exposed_without_tls_and_keys() {
     let server = || Server::new(folder.path()).listen(([0, 0, 0, 0], 0).into());
     assert!(matches!(server().start(), Err(ServeError::Exposed { .. })));
     server().unguarded().start().unwrap().stop();
+}
+
+#[test]
+fn the_audit_has_changes_and_refusals_and_only_the_node_writes_it() {
+    let mut node = GuardedNode::start("");
+    let key = node.key(&["ann", "--role", "admin"]);
+    let define = node.0.agent.put(node.0.address("/definitions"));
+    define.header("authorization", format!("Bearer {key}")).send(super::ORDERS).unwrap();
+    for _ in 0..50 {
+        assert_eq!(node.send("GET", "/streams/marker/events", "everview_marker").0, 401);
+    }
+    assert_eq!(node.send("DELETE", "/streams/$audit", &key).1["code"], "name-reserved");
+    node.0.restart();
+
+    let forged = event("1", "Forged", "{}").replace("o-1", "$audit");
+    assert_eq!(node.0.post("/events", &forged).1["code"], "name-reserved");
+    assert_eq!(node.0.post("/commands/PlaceOrder?stream=$audit", "{}").1["code"], "name-reserved");
+    let audit = node.0.text("/streams/$audit/events");
+    for expected in [
+        "everview.LogTakenOver",
+        "the key of ann has the role admin",
+        r#"{"by":"ann","definitions""#,
+        r#"{"by":"ann","route":"DELETE /streams/{stream}","status":403"#,
+    ] {
+        assert!(audit.contains(expected), "{expected} in {audit}");
+    }
+    assert!(!audit.contains("marker") && !audit.contains(&key), "{audit}");
+    let refusals = audit.lines().filter(|line| line.contains("GET /streams/{stream}/events"));
+    let count = |line| serde_json::from_str::<Value>(line).unwrap()["data"]["count"].as_u64();
+    let counts: Vec<u64> = refusals.filter_map(count).collect();
+    assert!(counts.len() <= 2 && counts.iter().sum::<u64>() == 50, "{counts:?}");
+}
+
+#[test]
+fn mutual_tls_lets_in_only_clients_with_a_known_certificate() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = |name: &str| folder.path().join(name);
+    for name in ["node.crt", "known.crt", "other.crt"] {
+        everview(folder.path(), &["certificate", "--out", name]);
+    }
+    let server = Server::new(file("data")).listen(([127, 0, 0, 1], 0).into());
+    let running =
+        server.mutual_tls(file("node.crt"), file("node.key"), file("known.crt")).start().unwrap();
+    let is_answered = |own: &[&str]| {
+        let mut erase = Command::new(env!("CARGO_BIN_EXE_everview"));
+        erase.current_dir(folder.path()).args(["erase", "o-1", "--trust", "node.crt", "--node"]);
+        let output = erase.arg(format!("https://{}", running.address())).args(own).output();
+        String::from_utf8(output.unwrap().stderr).unwrap().contains("only an encrypted log")
+    };
+
+    assert!(is_answered(&["--tls", "known.crt", "known.key"]));
+    assert!(!is_answered(&["--tls", "other.crt", "other.key"]));
+    assert!(!is_answered(&[]));
+    running.stop();
 }
 
 /// Returns the certificate of a server, and its answer to a request over TLS.

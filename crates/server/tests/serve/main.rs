@@ -4,6 +4,7 @@
 
 mod bad_input;
 mod commands;
+mod erasure;
 mod events;
 mod following;
 mod guard;

@@ -72,3 +72,12 @@ fn new_definitions_replace_the_views_and_are_stored() {
     let (status, problem) = node.put("/definitions", "[views.counts]\nkey = \"\"\n");
     assert_eq!((status, &problem["code"]), (422, &json!("definitions-invalid")));
 }
+
+#[test]
+fn csv_has_no_formulas() {
+    let node = Node::start();
+    node.post("/events", &event("1", "OrderPlaced", r#"{"region":"=1+1"}"#));
+    node.post("/events", &event("2", "ItemAdded", r#"{"price":-3}"#));
+
+    assert_eq!(node.text("/views/orders?format=csv"), "subject,region,total\r\no-1,'=1+1,-3\r\n");
+}

@@ -3,6 +3,7 @@
 //! Both copy the log event by event. This checks each event, lets the log accept others meanwhile,
 //! and builds the index anew.
 
+use std::collections::HashMap;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -18,7 +19,7 @@ use super::keys::LogKeys;
 use super::reader::{PAGE, SqliteReader};
 use super::terms::{self, End};
 use super::{answer, file};
-use crate::log::LogError;
+use crate::log::{LogError, new_term};
 
 /// Options for [`SqliteLog::restore`](super::SqliteLog::restore).
 #[derive(Debug, Clone, Default)]
@@ -91,7 +92,7 @@ pub(super) fn restore(
     // epoch. The seconds since 1970 are higher than the epoch of any log, which grows by one with
     // each start.
     let clock = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs());
-    let term = terms::mint(history.epoch().max(Epoch::new(clock)), end)?;
+    let term = new_term(history.epoch().max(Epoch::new(clock)), end.position)?;
     let seal = file::seal_of(&file::open_to_read(&new_file)?)?;
     terms::begin(&file::open(&new_file, seal)?, &history, term, end)?;
     file::sync_folder_of(&new_file)?;
@@ -130,12 +131,13 @@ fn copy(
     to.pragma_update(None, "synchronous", "off")?;
     let (recent, mut indexer, mut end) =
         (RecentEntries::default(), Indexer::default(), End::default());
+    let mut slots = HashMap::new();
     while end.position < head {
         let left = head.get() - end.position.get();
         let most = usize::try_from(left).map_or(PAGE, |left| left.min(PAGE));
         let mut events = from.shared.read(&from.connection, end.position, most)?;
         if let Some(keys) = keys {
-            events = encrypt(events, end.checksum, keys)?;
+            events = encrypt(events, end.checksum, keys, &mut slots)?;
         }
         let transaction = to.unchecked_transaction()?;
         for event in &events {
@@ -159,15 +161,25 @@ fn copy(
     Ok((history, end))
 }
 
-/// Encrypts events. `previous` is the checksum of the event before them.
+/// Encrypts events. `previous` is the checksum of the event before them. `slots` has the slot of
+/// each stream so far.
 fn encrypt(
     events: Vec<StoredEvent>,
     mut previous: Fingerprint,
     keys: &LogKeys,
+    slots: &mut HashMap<Fingerprint, u32>,
 ) -> Result<Vec<StoredEvent>, LogError> {
     let encrypt = |event: StoredEvent| {
         let names = [event.stream, event.identity].map(|name| keys.hide(name));
-        let event = StoredEvent::new(event.into_record()?, names, previous, Some(keys))?;
+        let slot = slots.get(&event.stream).copied().map_or_else(|| keys.subjects.allot(), Ok)?;
+        slots.insert(event.stream, slot);
+        let record = event.into_record()?;
+        let position = record.position;
+        let parsed = record
+            .event()
+            .map_err(|error| LogError::Damaged { position, detail: error.to_string() })?;
+        let sealed = keys.seal_event((position.get(), slot), &parsed, &record.json)?;
+        let event = StoredEvent::new(record, names, previous, Some((slot, sealed)));
         previous = event.checksum;
         Ok(event)
     };

@@ -4,14 +4,10 @@ use everview_core::{Epoch, Position};
 use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{Connection, Row, Rows, params};
 
-use super::file::is_damage;
 use super::fingerprint::{Fingerprint, Kind};
 use super::keys::{LogKeys, Sealed};
 use super::terms::End;
-use crate::log::{LogError, Record};
-
-/// The most JSON that is read at once, in bytes. Only a single event may have more.
-pub(super) const PAGE_BYTES: usize = 8 << 20;
+use crate::log::{LogError, PAGE_BYTES, Record};
 
 /// A row of the table.
 #[derive(Debug)]
@@ -24,7 +20,8 @@ pub(super) struct StoredEvent {
     pub(super) checksum: Fingerprint,
     /// Its JSON is empty if it is encrypted and the keys are missing.
     pub(super) record: Record,
-    sealed: Option<Sealed>,
+    /// The slot of its subject, and its encrypted JSON.
+    sealed: Option<(u32, Sealed)>,
 }
 
 /// Returns the fingerprint of a stream.
@@ -37,25 +34,19 @@ pub(super) fn identity_of(source: &str, id: &str) -> Fingerprint {
     Fingerprint::of(Kind::Identity, &[source.as_bytes(), id.as_bytes()])
 }
 
+/// Returns the slot of the subject of an encrypted event.
+pub(super) fn slot_at(connection: &Connection, position: Position) -> rusqlite::Result<u32> {
+    let mut select = connection.prepare_cached("SELECT slot FROM events WHERE position = ?1")?;
+    select.query_row([position.get().cast_signed()], |row| row.get(0))
+}
+
 impl StoredEvent {
-    /// Creates the row of an event, encrypted if there are keys. `previous` is the checksum of the
-    /// event before.
+    /// Creates the row of an event. `previous` is the checksum of the event before.
     pub(super) fn new(
         record: Record,
         names: [Fingerprint; 2],
         previous: Fingerprint,
-        keys: Option<&LogKeys>,
-    ) -> Result<Self, LogError> {
-        let seal = |keys: &LogKeys| keys.seal(record.position.get(), record.json.as_bytes());
-        let sealed = keys.map(seal).transpose()?;
-        Ok(Self::with_checksum(record, names, previous, sealed))
-    }
-
-    fn with_checksum(
-        record: Record,
-        names: [Fingerprint; 2],
-        previous: Fingerprint,
-        sealed: Option<Sealed>,
+        sealed: Option<(u32, Sealed)>,
     ) -> Self {
         let numbers = [record.position.get(), record.epoch.get(), record.version];
         let [position, epoch, version] = numbers.map(u64::to_le_bytes);
@@ -67,7 +58,7 @@ impl StoredEvent {
             &version,
             stream_bytes,
             identity_bytes,
-            sealed.as_ref().map_or(record.json.as_bytes(), |sealed| &sealed.bytes),
+            sealed.as_ref().map_or(record.json.as_bytes(), |(_, sealed)| &sealed.bytes),
         ];
         let checksum = Fingerprint::of(Kind::Event, &parts);
         let [stream, identity] = names;
@@ -96,7 +87,9 @@ impl StoredEvent {
     pub(super) fn insert(&self, connection: &Connection) -> rusqlite::Result<()> {
         let Record { position, epoch, version, json } = &self.record;
         let (key, nonce, content) = match &self.sealed {
-            Some(sealed) => (Some(sealed.key), Some(sealed.nonce), ValueRef::Blob(&sealed.bytes)),
+            Some((_, sealed)) => {
+                (Some(sealed.key), Some(sealed.nonce), ValueRef::Blob(&sealed.bytes))
+            }
             None => (None, None, ValueRef::Text(json.as_bytes())),
         };
         connection.prepare_cached(INSERT)?.execute(params![
@@ -109,6 +102,7 @@ impl StoredEvent {
             ToSqlOutput::Borrowed(content),
             key,
             nonce,
+            self.sealed.as_ref().map(|(slot, _)| slot),
         ])?;
         Ok(())
     }
@@ -119,36 +113,37 @@ impl StoredEvent {
         row: &Row<'_>,
         previous: Fingerprint,
         keys: Option<&LogKeys>,
-    ) -> rusqlite::Result<Option<Self>> {
+    ) -> Result<Option<Self>, LogError> {
         let number = |column| row.get(column).map(i64::cast_unsigned);
         let position = number(0)?;
-        let sealed = match (row.get(7)?, row.get(8)?) {
-            (None, None) => None,
-            (Some(key), Some(nonce)) => Some(Sealed { key, nonce, bytes: row.get(6)? }),
+        let sealed = match (row.get(7)?, row.get(8)?, row.get(9)?) {
+            (None, None, None) => None,
+            (Some(key), Some(nonce), Some(slot)) => {
+                Some((slot, Sealed { key, nonce, bytes: row.get(6)? }))
+            }
             _ => return Ok(None),
         };
         let json = match (&sealed, keys) {
-            (None, _) => row.get(6)?,
-            (Some(_), None) => String::new(),
-            (Some(sealed), Some(keys)) => {
-                let json = keys.open(position, sealed).map(String::from_utf8);
-                let Some(Ok(json)) = json else { return Ok(None) };
-                json
-            }
+            (None, None) => Some(row.get(6)?),
+            // Anybody could have written it: checksums need no key.
+            (None, Some(_)) => None,
+            (Some(_), None) => Some(String::new()),
+            (Some((slot, sealed)), Some(keys)) => keys.open_event((position, *slot), sealed)?,
         };
+        let Some(json) = json else { return Ok(None) };
         let (epoch, version) = (Epoch::new(number(2)?), number(3)?);
         let record = Record { position: Position::new(position), epoch, version, json };
-        let event = Self::with_checksum(record, [row.get(4)?, row.get(5)?], previous, sealed);
+        let event = Self::new(record, [row.get(4)?, row.get(5)?], previous, sealed);
         Ok((event.checksum == row.get(1)?).then_some(event))
     }
 }
 
 const INSERT: &str = "INSERT INTO events \
-    (position, checksum, epoch, version, stream, identity, record, key, nonce) \
-    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)";
+    (position, checksum, epoch, version, stream, identity, record, key, nonce, slot) \
+    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)";
 
 const SELECT: &str = "SELECT \
-    position, checksum, epoch, version, stream, identity, record, key, nonce \
+    position, checksum, epoch, version, stream, identity, record, key, nonce, slot \
     FROM events WHERE position >= ?1 ORDER BY position";
 
 /// Reads and checks the events after a position, in a log that ends at `head`. Returns at most
@@ -173,7 +168,7 @@ pub(super) fn read(
     let mut previous = match after {
         Position::START => Fingerprint::default(),
         // The checksum of the next event includes that of the event before.
-        _ => take(&mut rows, after, after.next(), |row| row.get(1).map(Some))?,
+        _ => take(&mut rows, after, after.next(), |row| Ok(Some(row.get(1)?)))?,
     };
     let (mut last, mut bytes) = (after, 0);
     while last < head && events.len() < most {
@@ -199,10 +194,10 @@ fn take<T>(
     rows: &mut Rows<'_>,
     position: Position,
     suspect: Position,
-    read: impl FnOnce(&Row<'_>) -> rusqlite::Result<Option<T>>,
+    read: impl FnOnce(&Row<'_>) -> Result<Option<T>, LogError>,
 ) -> Result<T, LogError> {
     let damaged = |detail: String| LogError::Damaged { position: suspect, detail };
-    let found = rows.next().and_then(|row| {
+    let found = rows.next().map_err(LogError::from).and_then(|row| {
         let Some(row) = row else { return Ok(None) };
         let is_it = row.get(0).map(i64::cast_unsigned)? == position.get();
         if is_it { read(row).map(Some) } else { Ok(None) }
@@ -211,7 +206,7 @@ fn take<T>(
         Ok(Some(Some(value))) => Ok(value),
         Ok(Some(None)) => Err(damaged("its checksum does not match".into())),
         Ok(None) => Err(damaged(format!("the file has no event {position}"))),
-        Err(error) if is_damage(&error) => Err(damaged(error.to_string())),
-        Err(error) => Err(error.into()),
+        Err(LogError::Corrupt { detail }) => Err(damaged(detail)),
+        Err(error) => Err(error),
     }
 }

@@ -39,6 +39,7 @@ const TABLES: &str = "
         identity BLOB NOT NULL,
         key INTEGER,
         nonce BLOB,
+        slot INTEGER,
         record NOT NULL
     );
     CREATE TABLE entries (
@@ -177,7 +178,7 @@ fn foreign(file: &Path) -> LogError {
 }
 
 /// Returns true if an error means that the file is damaged.
-pub(super) fn is_damage(error: &Error) -> bool {
+fn is_damage(error: &Error) -> bool {
     match error {
         Error::SqliteFailure(failure, _) => matches!(
             failure.code,

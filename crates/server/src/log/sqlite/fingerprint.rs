@@ -23,6 +23,8 @@ pub(super) enum Kind {
     Term = 5,
     /// A stored answer.
     Answer = 6,
+    /// The number of erased subjects.
+    Erasures = 7,
 }
 
 impl Fingerprint {
@@ -48,6 +50,11 @@ impl Fingerprint {
     /// Returns all 16 bytes.
     pub(super) const fn bytes(&self) -> &[u8] {
         &self.0
+    }
+
+    /// Returns the bytes as a number, big endian.
+    pub(super) const fn number(self) -> u128 {
+        u128::from_be_bytes(self.0)
     }
 
     /// Returns the first half, which the index uses.

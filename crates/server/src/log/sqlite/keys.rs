@@ -3,25 +3,43 @@
 //! The keys are in a file outside of the data folder. New records get the last key of the file, so a
 //! key is replaced without writing the log anew. Names are found by fingerprints that only somebody
 //! with the first key can compute.
+//!
+//! An event is encrypted with the key of its subject, which is derived from a key of the file and
+//! the subject's secret. Its outline (type and time) needs only the key of the file, so that views
+//! can still count the event when the subject is erased.
 
 use std::fmt;
-use std::fs::{self, OpenOptions};
+use std::fs;
 use std::io::Write as _;
 use std::path::Path;
 
-use aws_lc_rs::aead::{AES_256_GCM, Aad, NONCE_LEN, Nonce, RandomizedNonceKey};
+use aws_lc_rs::aead::{
+    AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, RandomizedNonceKey, UnboundKey,
+};
+use everview_cluster::{History, Lineage, Term};
+use everview_core::{NewEvent, Timestamp};
 
-use super::fingerprint::Fingerprint;
-use crate::log::LogError;
+use super::fingerprint::{Fingerprint, Kind};
+use super::subjects::{SubjectSecrets, for_owner};
+use crate::log::{ERASED_STREAM, LogError, OWN_SOURCE};
 
-/// The purposes of the keys that are derived from the first one.
+/// The purposes of derived keys.
 const NAMES: &str = "everview 2026 names in a log";
+const SUBJECTS: &str = "everview 2026 keys of subjects";
 
 /// The keys of an encrypted log.
 pub struct LogKeys {
     /// The last one encrypts new records.
-    keys: Vec<RandomizedNonceKey>,
+    keys: Vec<FileKey>,
     names: [u8; 32],
+    pub(super) subjects: SubjectSecrets,
+}
+
+/// A key of the file.
+struct FileKey {
+    cipher: RandomizedNonceKey,
+    /// Turns the secret of a subject into its key.
+    subjects: [u8; 32],
 }
 
 /// An encrypted text.
@@ -54,10 +72,17 @@ impl LogKeys {
             let no_key = || failed(format!("expected a key of 64 digits in line {number}"));
             let bytes = *blake3::Hash::from_hex(line.trim()).map_err(|_| no_key())?.as_bytes();
             names.get_or_insert_with(|| blake3::derive_key(NAMES, &bytes));
-            keys.push(RandomizedNonceKey::new(&AES_256_GCM, &bytes).map_err(|_| no_key())?);
+            let cipher = RandomizedNonceKey::new(&AES_256_GCM, &bytes).map_err(|_| no_key())?;
+            keys.push(FileKey { cipher, subjects: blake3::derive_key(SUBJECTS, &bytes) });
         }
         let names = names.ok_or_else(|| failed("expected a key in the first line".into()))?;
-        Ok(Self { keys, names })
+        let subjects = SubjectSecrets::read(file).map_err(|error| failed(error.to_string()))?;
+        Ok(Self { keys, names, subjects })
+    }
+
+    /// Returns the number of keys in the file, and that of erased subjects.
+    pub(crate) fn counts(&self) -> (usize, usize) {
+        (self.keys.len(), self.subjects.erased())
     }
 
     /// Adds a new key to a file, which is created if it does not exist. Returns the number of keys.
@@ -69,11 +94,7 @@ impl LogKeys {
         let known = if file.exists() { Self::read(file)?.keys.len() } else { 0 };
         let mut key = [0; 32];
         getrandom::fill(&mut key).map_err(|error| LogError::Other(error.into()))?;
-        let mut options = OpenOptions::new();
-        options.create(true).append(true);
-        #[cfg(unix)]
-        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-        let mut file = options.open(file)?;
+        let mut file = for_owner().create(true).append(true).open(file)?;
         writeln!(file, "{}", blake3::Hash::from_bytes(key))?;
         file.sync_all()?;
         Ok(known + 1)
@@ -90,24 +111,95 @@ impl LogKeys {
     }
 
     /// Encrypts a text. It can be read only with the same `place`, so nobody can exchange texts.
-    pub(super) fn seal(&self, place: u64, text: &[u8]) -> Result<Sealed, LogError> {
-        let failed = || LogError::Other("the record could not be encrypted".into());
+    fn seal(&self, place: u64, text: &[u8]) -> Result<Sealed, LogError> {
         let mut bytes = text.to_vec();
-        let key = self.keys.last().ok_or_else(failed)?;
+        let key = &self.keys.last().ok_or_else(not_encrypted)?.cipher;
         let nonce = key.seal_in_place_append_tag(Aad::from(place.to_le_bytes()), &mut bytes);
-        let nonce = *nonce.map_err(|_| failed())?.as_ref();
-        Ok(Sealed { key: u32::try_from(self.keys.len()).map_err(|_| failed())?, nonce, bytes })
+        let nonce = *nonce.map_err(|_| not_encrypted())?.as_ref();
+        Ok(Sealed {
+            key: u32::try_from(self.keys.len()).map_err(|_| not_encrypted())?,
+            nonce,
+            bytes,
+        })
     }
 
     /// Decrypts a text. Returns none if it was changed, or if its key is missing.
-    pub(super) fn open(&self, place: u64, sealed: &Sealed) -> Option<Vec<u8>> {
-        let key = self.keys.get(usize::try_from(sealed.key).ok()?.checked_sub(1)?)?;
+    fn open(&self, place: u64, sealed: &Sealed) -> Option<Vec<u8>> {
+        let key = &self.key(sealed.key)?.cipher;
         let mut bytes = sealed.bytes.clone();
         let nonce = Nonce::from(&sealed.nonce);
         let length =
             key.open_in_place(nonce, Aad::from(place.to_le_bytes()), &mut bytes).ok()?.len();
         bytes.truncate(length);
         Some(bytes)
+    }
+
+    fn key(&self, number: u32) -> Option<&FileKey> {
+        self.keys.get(usize::try_from(number).ok()?.checked_sub(1)?)
+    }
+
+    fn subject_key(&self, number: u32, secret: &[u8]) -> Option<LessSafeKey> {
+        let key = blake3::keyed_hash(&self.key(number)?.subjects, secret);
+        UnboundKey::new(&AES_256_GCM, key.as_bytes()).ok().map(LessSafeKey::new)
+    }
+
+    /// Encrypts an event of the subject with this slot: its outline, then its JSON.
+    pub(super) fn seal_event(
+        &self,
+        (position, slot): (u64, u32),
+        event: &NewEvent,
+        json: &str,
+    ) -> Result<Sealed, LogError> {
+        let secret = self.subjects.get(slot)?.ok_or(LogError::Erased)?;
+        let time = event.time.map_or(i64::MIN, Timestamp::micros).to_le_bytes();
+        let outline = [&slot.to_le_bytes(), &time[..], event.event_type.as_bytes()].concat();
+        let Sealed { key, nonce, bytes: outline } = self.seal(position, &outline)?;
+        let length = u32::try_from(outline.len()).map_err(|_| not_encrypted())?.to_le_bytes();
+        let mut bytes = [&length[..], &outline, json.as_bytes()].concat();
+        // The two parts have different keys, so they may share the nonce.
+        let cipher = self.subject_key(key, &secret).ok_or_else(not_encrypted)?;
+        let (place, text) = (Aad::from(position.to_le_bytes()), length.len() + outline.len());
+        let tag = cipher.seal_in_place_separate_tag(Nonce::from(&nonce), place, &mut bytes[text..]);
+        bytes.extend_from_slice(tag.map_err(|_| not_encrypted())?.as_ref());
+        Ok(Sealed { key, nonce, bytes })
+    }
+
+    /// Returns the JSON of an event, or of its outline if its subject is erased. Returns none if
+    /// the event was changed.
+    pub(super) fn open_event(
+        &self,
+        (position, slot): (u64, u32),
+        sealed: &Sealed,
+    ) -> Result<Option<String>, LogError> {
+        let secret = self.subjects.get(slot)?;
+        let open = || {
+            let (length, rest) = sealed.bytes.split_first_chunk()?;
+            let (outline, json) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
+            let Some(secret) = secret else {
+                let outline = self.open(position, &Sealed { bytes: outline.into(), ..*sealed })?;
+                return erased_event(position, slot, &outline);
+            };
+            let (mut json, place) = (json.to_vec(), Aad::from(position.to_le_bytes()));
+            let cipher = self.subject_key(sealed.key, &secret)?;
+            let length =
+                cipher.open_in_place(Nonce::from(&sealed.nonce), place, &mut json).ok()?.len();
+            json.truncate(length);
+            String::from_utf8(json).ok()
+        };
+        Ok(open())
+    }
+
+    /// Returns the history as clients see it. Each erasure changes events of the past, so it
+    /// changes every lineage, and clients and snapshots drop what they have. Since this is derived
+    /// from the secrets, it also holds after a crash in mid-erasure, and for a restored backup.
+    pub(super) fn after_erasures(&self, history: &History) -> History {
+        let mask = match self.subjects.erased() as u64 {
+            0 => 0,
+            count => self.hide(Fingerprint::of(Kind::Erasures, &[&count.to_le_bytes()])).number(),
+        };
+        let masked =
+            |term: &Term| Term { lineage: Lineage::new(term.lineage.get() ^ mask), ..*term };
+        history.terms().iter().map(masked).collect()
     }
 
     /// Encrypts the content of a file, or of a single cell.
@@ -123,4 +215,24 @@ impl LogKeys {
         let sealed = Sealed { key: u32::from_le_bytes(*key), nonce: *nonce, bytes: bytes.to_vec() };
         self.open(place, &sealed)
     }
+}
+
+/// Returns the JSON that stands for an event of an erased subject. Its id and source go too, since
+/// they often contain the subject.
+fn erased_event(position: u64, slot: u32, outline: &[u8]) -> Option<String> {
+    let (time, event_type) = outline.strip_prefix(&slot.to_le_bytes())?.split_first_chunk()?;
+    let time = i64::from_le_bytes(*time);
+    let event = NewEvent {
+        id: format!("erased/{position}"),
+        source: OWN_SOURCE.into(),
+        event_type: str::from_utf8(event_type).ok()?.into(),
+        subject: format!("{ERASED_STREAM}{slot}"),
+        time: (time != i64::MIN).then(|| Timestamp::from_micros(time)),
+        data: "null".into(),
+    };
+    Some(event.to_json())
+}
+
+fn not_encrypted() -> LogError {
+    LogError::Other("the record could not be encrypted".into())
 }

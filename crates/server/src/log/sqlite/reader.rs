@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use everview_cluster::History;
 use everview_core::Position;
 use rusqlite::Connection;
 
@@ -13,7 +14,7 @@ use super::index::{self, RecentEntries};
 use super::keys::LogKeys;
 use super::terms::{self, End};
 use super::{answer, backup, file};
-use crate::log::{LogError, LogReader, Record};
+use crate::log::{LogError, LogReader, PAGE_BYTES, Record};
 
 /// How many events are read at a time from a whole log.
 pub(super) const PAGE: usize = 1_000;
@@ -46,6 +47,11 @@ impl Shared {
     /// Returns the fingerprint by which this log finds a name.
     pub(super) fn hide(&self, name: Fingerprint) -> Fingerprint {
         self.keys.as_ref().map_or(name, |keys| keys.hide(name))
+    }
+
+    /// Returns the stored history as clients see it.
+    pub(super) fn shown(&self, history: &History) -> History {
+        self.keys.as_ref().map_or_else(|| history.clone(), |keys| keys.after_erasures(history))
     }
 
     /// Returns the last event that readers may read.
@@ -152,7 +158,7 @@ impl LogReader for SqliteReader {
                 let Some(event) = event else { continue };
                 let record = event.into_record()?;
                 bytes += record.json.len();
-                if event::PAGE_BYTES < bytes && !records.is_empty() {
+                if PAGE_BYTES < bytes && !records.is_empty() {
                     return Ok(records);
                 }
                 records.push(record);

@@ -57,21 +57,6 @@ fn from_row(row: &Row<'_>) -> rusqlite::Result<(Term, End)> {
     Ok((term, End { position: Position::new(number(3)?), checksum: row.get(4)? }))
 }
 
-/// Creates a term with a new lineage and the next epoch, which begins after the end of a log.
-///
-/// # Errors
-///
-/// When the system returns no random bytes.
-pub(super) fn mint(latest: Epoch, end: End) -> Result<Term, LogError> {
-    let mut lineage = [0; 16];
-    getrandom::fill(&mut lineage).map_err(|error| LogError::Other(error.into()))?;
-    Ok(Term {
-        lineage: Lineage::new(u128::from_le_bytes(lineage)),
-        epoch: Epoch::new(latest.get().saturating_add(1)),
-        first: end.position.next(),
-    })
-}
-
 /// Writes a new term at the end of the log, and returns the history with it. It replaces a last
 /// term that has no events.
 pub(super) fn begin(
@@ -109,9 +94,10 @@ pub(super) fn cut(
     end: End,
 ) -> rusqlite::Result<()> {
     let transaction = connection.transaction()?;
-    for table in ["events", "answers"] {
-        let delete = format!("DELETE FROM {table} WHERE ?1 < position");
-        transaction.execute(&delete, [end.position.get().cast_signed()])?;
+    for delete in
+        ["DELETE FROM events WHERE ?1 < position", "DELETE FROM answers WHERE ?1 < position"]
+    {
+        transaction.execute(delete, [end.position.get().cast_signed()])?;
     }
     if let Some(term) = history.last() {
         write(&transaction, term, end)?;

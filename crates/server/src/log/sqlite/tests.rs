@@ -310,3 +310,23 @@ fn a_newer_format_is_refused_with_its_number() {
 
     assert!(matches!(refused, LogError::Format { found: 7, newest: 2, .. }), "{refused}");
 }
+
+#[test]
+fn an_event_that_was_forged_without_the_keys_is_damage_despite_its_checksum() {
+    let (folder, log) = filled(1);
+    let file = |name: &str| folder.path().join(name);
+    log.reader().unwrap().back_up(&file("backup")).unwrap();
+    let record = log.reader().unwrap().read(Position::START, 1).unwrap().remove(0);
+    LogKeys::add(&file("keys")).unwrap();
+    let keys = Arc::new(LogKeys::read(&file("keys")).unwrap());
+    SqliteLog::restore_with(&file("backup"), &file("new"), &RestoreOptions::default(), &keys)
+        .unwrap();
+    let forger = rusqlite::Connection::open(file("new/log/log.sqlite")).unwrap();
+    forger.execute("DELETE FROM events", []).unwrap();
+    let none = super::Fingerprint::default();
+    super::StoredEvent::new(record, [none; 2], none, None).insert(&forger).unwrap();
+
+    let mut log = SqliteLog::open_with(&file("new"), Some(keys)).unwrap();
+
+    assert!(matches!(log.can_append(), Err(LogError::ReadOnly { .. })));
+}

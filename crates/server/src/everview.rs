@@ -1,0 +1,267 @@
+//! A node inside a program.
+
+mod error;
+mod view;
+
+use std::fmt;
+use std::net::ToSocketAddrs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use everview_core::command::{AnyDecider, Context, Decision, Envelope, Outcome};
+use everview_core::typed::{NamedRow, handler};
+use everview_core::{BatchProjector, Definitions, Engine, NewEvent, Position, Read};
+use serde::de::DeserializeOwned;
+
+use crate::log::{EventLog, MemoryLog};
+use crate::node::{DefinitionsText, Node, Threads};
+use crate::server::{NodeSetup, Running, ServeError, Server, new_engine, open_log};
+use crate::writer::{Append, as_line};
+pub use error::{Error, Result};
+pub use view::NamedView;
+
+/// A log with its commands and views.
+///
+/// This is a handle to the threads that also work for a [`Server`]. Clone it for other threads;
+/// each clone seeks on its own. Calls block until they are answered. The log closes with the last
+/// clone.
+#[derive(Clone)]
+pub struct Everview {
+    /// The node comes first: its threads end only after it is dropped.
+    shared: Arc<(Arc<Node>, Threads)>,
+    /// The position at which views are read; none for the latest.
+    playhead: Option<Position>,
+}
+
+impl Everview {
+    /// Opens the log in a folder, or creates it. `everview serve --data` opens the same folder.
+    ///
+    /// # Errors
+    ///
+    /// When the log cannot be opened, or another process has it open.
+    pub fn open(folder: impl AsRef<Path>) -> Result<Self> {
+        let folder = folder.as_ref();
+        let log = open_log(folder, None)?;
+        // With the last definitions, the views start from their snapshot. Those that read a view in
+        // Rust do not fit yet, and the program defines them again.
+        let last = DefinitionsText::read(folder, None, Some(String::new()), None);
+        Self::embedded(Some(folder.into()), Box::new(log), last.unwrap_or_default())
+    }
+
+    /// Creates a log that ends with the program.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the system refuses a thread or random bytes.
+    pub fn in_memory() -> Self {
+        Self::with_log(MemoryLog::default()).unwrap_or_else(|error| panic!("{error}"))
+    }
+
+    /// Uses a log of the program's own.
+    ///
+    /// # Errors
+    ///
+    /// When the log cannot begin a term.
+    pub fn with_log(log: impl EventLog + 'static) -> Result<Self> {
+        Self::embedded(None, Box::new(log), Default::default())
+    }
+
+    fn embedded(
+        folder: Option<PathBuf>,
+        log: Box<dyn EventLog>,
+        (text, definitions): (DefinitionsText, Definitions),
+    ) -> Result<Self> {
+        let setup = NodeSetup {
+            register_commands: Box::new(|_| {}),
+            make_engine: new_engine(Box::new(|_| {}), definitions, false),
+            definitions: text,
+            keys: None,
+            is_audited: false,
+        };
+        Ok(Self::start(folder, log, setup)?)
+    }
+
+    pub(crate) fn start(
+        folder: Option<PathBuf>,
+        log: Box<dyn EventLog>,
+        setup: NodeSetup,
+    ) -> Result<Self, ServeError> {
+        Ok(Self { shared: Arc::new(Node::start(folder, log, setup)?), playhead: None })
+    }
+
+    pub(crate) fn node(&self) -> &Arc<Node> {
+        &self.shared.0
+    }
+
+    /// Replaces the declared views by those of a definitions file, and folds the log into them.
+    ///
+    /// # Errors
+    ///
+    /// When the definitions are invalid, or cannot be stored beside the log.
+    pub fn define_toml(&mut self, text: &str) -> Result<()> {
+        if wait(self.node().definitions()) == text {
+            return Ok(());
+        }
+        wait(self.node().define(text.into(), None))?;
+        self.ask(|engine| {
+            while engine.building().is_some() {
+                engine.build(1 << 16);
+            }
+        })
+    }
+
+    /// Adds a view that is written in Rust, such as a [`Projection`](everview_core::typed::Projection).
+    ///
+    /// # Errors
+    ///
+    /// When there is a view with this name. Declared views stay until others are defined.
+    pub fn project(
+        &mut self,
+        name: &str,
+        projector: impl BatchProjector + Send + 'static,
+    ) -> Result<()> {
+        let name = name.to_owned();
+        Ok(self.ask(move |engine| engine.register_batched(&name, projector).map_err(Box::new))??)
+    }
+
+    /// Registers a decider for all its types of commands.
+    ///
+    /// # Errors
+    ///
+    /// When one of the types has a decider.
+    pub fn register(&mut self, decider: impl AnyDecider + Send + 'static) -> Result<()> {
+        Ok(wait(self.node().writer.with_bus(|bus| bus.register(decider)))??)
+    }
+
+    /// Registers a function that decides one type of command from its data.
+    ///
+    /// # Errors
+    ///
+    /// When the type has a decider.
+    pub fn on<T: DeserializeOwned + 'static>(
+        &mut self,
+        command_type: &'static str,
+        decide: impl Fn(&Context<'_>, T) -> Decision + Send + 'static,
+    ) -> Result<()> {
+        self.register(handler(command_type, decide))
+    }
+
+    /// Decides a command. Returns the positions of its events when they are in the log.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Rejected`] when the rules do not allow it, others when it could not be decided.
+    pub fn dispatch(&self, command: impl Into<Envelope>) -> Result<Vec<Position>> {
+        match wait(self.node().writer.dispatch(command))? {
+            Outcome::Accepted { positions, .. } => Ok(positions),
+            Outcome::Rejected(reason) => Err(Error::Rejected(reason)),
+        }
+    }
+
+    /// Appends events that need no decision, all or none. Returns their positions. An event that
+    /// the log has is not appended again.
+    ///
+    /// # Errors
+    ///
+    /// When an event is invalid, or the log refuses it.
+    pub fn append(&self, events: impl IntoIterator<Item = NewEvent>) -> Result<Vec<Position>> {
+        let events = events.into_iter().map(|event| as_line(&event));
+        let append = Append { events: events.collect::<Result<_, _>>()?, expected: None };
+        Ok(wait(self.node().writer.append(append))?.positions)
+    }
+
+    /// Returns a view.
+    ///
+    /// # Errors
+    ///
+    /// When there is no such view.
+    pub fn view(&self, name: &str) -> Result<NamedView> {
+        NamedView::new(self.clone(), name)
+    }
+
+    /// Returns the rows that a read selects, each as a `T`.
+    ///
+    /// # Errors
+    ///
+    /// When the read is invalid, or a row is no `T`.
+    pub fn query<T: DeserializeOwned>(&self, read: Read) -> Result<Vec<T>> {
+        let answer = self.read(move |engine| engine.query(&read, None))??;
+        let rows =
+            answer.rows.into_iter().map(|row| NamedRow::new(Arc::clone(&answer.columns), row).to());
+        Ok(rows.collect::<Result<_, _>>()?)
+    }
+
+    /// Returns the position of the last event.
+    pub fn head(&self) -> Position {
+        self.node().feed.head()
+    }
+
+    /// Shows the views as they were after the event at a position. Commands are still decided from
+    /// all events.
+    pub const fn seek(&mut self, position: Position) {
+        self.playhead = Some(position);
+    }
+
+    /// Shows the latest rows again.
+    pub const fn seek_live(&mut self) {
+        self.playhead = None;
+    }
+
+    /// Runs a function on the engine's thread, for diffs, histories, the quarantine and the like.
+    /// The function must not add or remove events, nor use an `Everview`.
+    ///
+    /// # Errors
+    ///
+    /// When the views cannot follow the log.
+    pub fn ask<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut Engine) -> T + Send + 'static,
+    ) -> Result<T> {
+        let playhead = self.playhead;
+        let answer = wait(self.node().views.run(move |engine| {
+            engine.seek(playhead.unwrap_or(engine.head()));
+            let answer = task(engine);
+            engine.seek(engine.head());
+            answer
+        }));
+        self.unless_failed(answer?)
+    }
+
+    /// Reads rows. The latest ones do not wait until the past is folded after a start.
+    fn read<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut Engine) -> T + Send + 'static,
+    ) -> Result<T> {
+        match self.playhead {
+            Some(_) => self.ask(task),
+            None => self.unless_failed(wait(self.node().views.run_on_latest(task))?),
+        }
+    }
+
+    fn unless_failed<T>(&self, answer: T) -> Result<T> {
+        self.node().views.state().failure.map_or(Ok(answer), |problem| Err(Error::Views(problem)))
+    }
+
+    /// Serves commands, views and the dashboard at an address of this machine, until the result is
+    /// dropped. To let other machines in, start a [`Server`] and take [`Running::everview`].
+    ///
+    /// # Errors
+    ///
+    /// When the address cannot be used.
+    pub fn serve(&self, address: impl ToSocketAddrs) -> Result<Running> {
+        let address = address.to_socket_addrs()?.next();
+        let address = address.ok_or(std::io::Error::from(std::io::ErrorKind::AddrNotAvailable))?;
+        Ok(Server::new("").listen(address).entrance()?.open(self.clone())?)
+    }
+}
+
+impl fmt::Debug for Everview {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Everview").field("head", &self.head()).finish_non_exhaustive()
+    }
+}
+
+fn wait<T>(answer: impl Future<Output = T>) -> T {
+    // Within a task of Tokio, its channels would otherwise wait for a turn that never comes.
+    futures_executor::block_on(tokio::task::unconstrained(answer))
+}

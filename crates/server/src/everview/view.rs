@@ -1,0 +1,81 @@
+//! A view of an [`Everview`], whose rows are read by name and type.
+
+use everview_core::typed::{IntoKey, NamedRow};
+use everview_core::{Engine, Read, Value, Why};
+use serde::de::DeserializeOwned;
+
+use super::{Error, Everview, Result};
+
+/// The most source rows that explain a cell of a derived view.
+const CONTRIBUTIONS: usize = 1_000;
+
+/// A view at the position that its [`Everview`] showed: a past one, or always the latest.
+#[derive(Debug, Clone)]
+pub struct NamedView {
+    everview: Everview,
+    name: String,
+}
+
+impl NamedView {
+    pub(super) fn new(everview: Everview, name: &str) -> Result<Self> {
+        let read = Read::new(name).limit(1);
+        // The engine's error lists the views that there are.
+        everview.read(move |engine| {
+            if engine.view(&read.view).is_some() { Ok(()) } else { engine.explain(&read).map(drop) }
+        })??;
+        Ok(Self { everview, name: name.into() })
+    }
+
+    /// Returns the row with a key, if there is one.
+    ///
+    /// # Errors
+    ///
+    /// When the views cannot follow the log.
+    pub fn find(&self, key: impl IntoKey) -> Result<Option<NamedRow>> {
+        let (name, key) = (self.name.clone(), key.into_key());
+        self.everview.read(move |engine| row(engine, &name, &key))
+    }
+
+    /// Returns the row with a key.
+    ///
+    /// # Errors
+    ///
+    /// When there is no such row.
+    pub fn get(&self, key: impl IntoKey) -> Result<NamedRow> {
+        let (view, key) = (self.name.clone(), key.into_key());
+        self.everview.read(move |engine| {
+            row(engine, &view, &key).ok_or_else(|| {
+                let refused = engine.quarantine().find(|refused| *refused.view == *view);
+                let hint = refused.map(|refused| {
+                    format!(". It refused event {}: {}", refused.position, refused.error)
+                });
+                let key = key.iter().map(Value::to_string).collect::<Vec<_>>().join(", ");
+                Error::NoRow { view, key, hint: hint.unwrap_or_default() }
+            })
+        })?
+    }
+
+    /// Returns all rows in order, each as a struct whose fields are named like columns.
+    ///
+    /// # Errors
+    ///
+    /// When a row is no `T`.
+    pub fn rows<T: DeserializeOwned>(&self) -> Result<Vec<T>> {
+        self.everview.query(Read::new(&self.name))
+    }
+
+    /// Returns the events that made a cell.
+    ///
+    /// # Errors
+    ///
+    /// When there is no such cell.
+    pub fn why(&self, key: impl IntoKey, column: &str) -> Result<Why> {
+        let (name, key, column) = (self.name.clone(), key.into_key(), column.to_owned());
+        Ok(self.everview.ask(move |engine| engine.why(&name, &key, &column, CONTRIBUTIONS))??)
+    }
+}
+
+fn row(engine: &Engine, name: &str, key: &[Value]) -> Option<NamedRow> {
+    let view = engine.view(name)?;
+    Some(NamedRow::new(view.columns().into(), view.get(key)?))
+}

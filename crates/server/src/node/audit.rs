@@ -1,0 +1,138 @@
+//! Records who changed a node and whom it refused, in a stream of the log.
+//!
+//! The events never name a stream, because its name would outlive its erasure there.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use everview_core::NewEvent;
+use everview_protocol::wire::{AUDIT_STREAM, AUDIT_TYPE};
+use serde::Serialize;
+use serde_json::json;
+
+use crate::clock;
+use crate::log::OWN_SOURCE;
+use crate::writer::{Append, Writer};
+
+/// The least time between two events for the same refusal, so that strangers cannot fill the log.
+const REFUSAL_PAUSE: Duration = Duration::from_mins(1);
+
+/// An audited action. `by` is the name of a key or token, if the node asks for one.
+#[derive(Debug, Serialize)]
+#[serde(tag = "type", content = "data")]
+pub(crate) enum Action {
+    LogTakenOver {
+        epoch: u64,
+        log_keys: usize,
+        erased: usize,
+        definitions: String,
+        access: Option<String>,
+    },
+    DefinitionsReplaced {
+        by: Option<String>,
+        definitions: String,
+    },
+    AccessChanged {
+        change: String,
+        access: String,
+    },
+    SubjectErased {
+        by: Option<String>,
+        stream: String,
+        events: u64,
+    },
+    RequestsRefused {
+        #[serde(flatten)]
+        request: RefusedRequest,
+        count: u64,
+    },
+}
+
+/// A kind of refused request. A stranger chooses none of its texts.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub(crate) struct RefusedRequest {
+    pub(crate) by: Option<String>,
+    /// The method and the pattern of the address.
+    pub(crate) route: String,
+    pub(crate) status: u16,
+}
+
+/// The refusals of a kind since they were last recorded, and when that was.
+type Unrecorded = (u64, Option<Instant>);
+
+/// The audit of a node.
+#[derive(Debug)]
+pub(crate) struct Audit {
+    /// None if the node keeps no audit.
+    writer: Option<Writer>,
+    /// Events that are not in the log yet, as while the disk is full.
+    waiting: tokio::sync::Mutex<Vec<NewEvent>>,
+    refusals: Mutex<BTreeMap<RefusedRequest, Unrecorded>>,
+}
+
+impl Audit {
+    pub(super) fn new(writer: Option<Writer>) -> Self {
+        Self { writer, waiting: Vec::new().into(), refusals: Mutex::default() }
+    }
+
+    /// Appends an action to the log. If the log refuses it, [`Audit::flush`] tries again.
+    pub(crate) async fn record(&self, action: &Action) {
+        let mut waiting = self.waiting.lock().await;
+        waiting.push(event(action));
+        self.write(&mut waiting).await;
+    }
+
+    /// Counts a refused request, for [`Audit::flush`].
+    pub(crate) fn count(&self, request: RefusedRequest) {
+        self.refusals
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .entry(request)
+            .or_default()
+            .0 += 1;
+    }
+
+    /// Appends the events that wait, and the refusals that are due: all, if the node is stopping.
+    pub(crate) async fn flush(&self, is_stopping: bool) {
+        let mut waiting = self.waiting.lock().await;
+        // While the log refuses events, counts grow instead of the list.
+        if waiting.is_empty() || is_stopping {
+            let mut refusals = self.refusals.lock().unwrap_or_else(PoisonError::into_inner);
+            refusals.retain(|request, (count, recorded)| {
+                if !is_stopping && recorded.is_some_and(|at| at.elapsed() < REFUSAL_PAUSE) {
+                    return true;
+                }
+                let (request, count) = (request.clone(), std::mem::take(count));
+                if 0 < count {
+                    waiting.push(event(&Action::RequestsRefused { request, count }));
+                    *recorded = Some(Instant::now());
+                }
+                0 < count
+            });
+        }
+        self.write(&mut waiting).await;
+    }
+
+    async fn write(&self, waiting: &mut Vec<NewEvent>) {
+        if let Some(writer) = self.writer.as_ref().filter(|_| !waiting.is_empty()) {
+            let events = waiting.iter().map(|event| (event.clone(), event.to_json())).collect();
+            if writer.append_own(Append { events, expected: None }).await.is_err() {
+                return;
+            }
+        }
+        waiting.clear();
+    }
+}
+
+fn event(action: &Action) -> NewEvent {
+    let (action, now) = (json!(action), clock::now());
+    NewEvent {
+        id: format!("{}-{:x}", now.micros(), getrandom::u64().unwrap_or_default()),
+        source: OWN_SOURCE.into(),
+        event_type: format!("{AUDIT_TYPE}{}", action["type"].as_str().unwrap_or_default()),
+        subject: AUDIT_STREAM.into(),
+        time: Some(now),
+        data: action["data"].to_string(),
+    }
+}

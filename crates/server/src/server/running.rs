@@ -1,0 +1,153 @@
+//! A node that listens, and its regular tasks.
+
+use std::fmt;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::runtime::Runtime;
+use tokio::sync::oneshot;
+use tokio_rustls::TlsAcceptor;
+
+use super::ServeError;
+use crate::Everview;
+use crate::access::{Access, CHECK_PAUSE};
+use crate::http::{self, Allowed, Guard, Listener};
+use crate::node::{Action, Node};
+use crate::tls::Certificate;
+
+/// The most connections at once, and the number of files that the log and the rest need.
+const CONNECTIONS: usize = 15_000;
+const FILES: usize = 64;
+
+/// The address of a node, and the checks for all who come in there.
+pub(crate) struct Entrance {
+    pub(super) address: SocketAddr,
+    pub(super) allowed: Allowed,
+    pub(super) access: Option<Arc<Access>>,
+    pub(super) certificate: Option<Arc<Certificate>>,
+    pub(super) tls: Option<TlsAcceptor>,
+}
+
+impl Entrance {
+    /// Listens, and answers requests from this node.
+    pub(crate) fn open(self, everview: Everview) -> Result<Running, ServeError> {
+        let Self { address, allowed, access, certificate, tls } = self;
+        let node = everview.node();
+        let runtime = Runtime::new().map_err(ServeError::System)?;
+        let listener = runtime.block_on(Listener::bind(address, connections()));
+        let listener = listener.map_err(|error| ServeError::Listen { address, error })?;
+        let address = listener.address().map_err(ServeError::System)?;
+        let (stop, stopped) = oneshot::channel::<()>();
+        node.set_stopping(false);
+        runtime.block_on(node.record_start(access.as_deref().map(Access::digest)));
+        let beating = Arc::clone(node);
+        runtime.spawn(async move {
+            loop {
+                beating.refresh_heartbeat().await;
+                tokio::time::sleep(Duration::from_millis(500)).await;
+            }
+        });
+        let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
+        runtime.spawn(read_again(access, certificate, Arc::clone(node)));
+        let routes = http::routes(Arc::clone(node), allowed, guard);
+        let serving = runtime.spawn(listener.serve(routes, tls, async {
+            // `Running` may be dropped without `stop`, which also ends the server.
+            let _ = stopped.await;
+        }));
+        Ok(Running { address, stop, serving, runtime, everview })
+    }
+}
+
+/// Reads the access file and the certificate again when they change, and records refusals.
+async fn read_again(
+    access: Option<Arc<Access>>,
+    certificate: Option<Arc<Certificate>>,
+    node: Arc<Node>,
+) {
+    loop {
+        if let Some(access) = &access {
+            for change in access.refresh() {
+                node.audit.record(&Action::AccessChanged { change, access: access.digest() }).await;
+            }
+            #[cfg(feature = "redis")]
+            node.metrics.shared_rates.set(access.counts_together().await.into());
+        }
+        if let Some(certificate) = &certificate {
+            certificate.refresh();
+        }
+        node.audit.flush(false).await;
+        tokio::time::sleep(CHECK_PAUSE).await;
+    }
+}
+
+/// Returns how many connections the system's limit for open files allows.
+fn connections() -> usize {
+    // The usual limit is about a thousand open files, but a process may raise it.
+    let files = rlimit::increase_nofile_limit((CONNECTIONS + FILES) as u64);
+    let files = files.map_or(CONNECTIONS, |files| usize::try_from(files).unwrap_or(CONNECTIONS));
+    files.saturating_sub(FILES).clamp(1, CONNECTIONS)
+}
+
+/// A running node. Call [`Running::stop`] to end it.
+#[must_use = "the node stops listening when this is dropped"]
+pub struct Running {
+    address: SocketAddr,
+    stop: oneshot::Sender<()>,
+    serving: tokio::task::JoinHandle<()>,
+    pub(super) runtime: Runtime,
+    /// Dropped last, since it waits until no task of the runtime has the node.
+    everview: Everview,
+}
+
+impl fmt::Debug for Running {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Running").field("address", &self.address).finish_non_exhaustive()
+    }
+}
+
+impl Running {
+    /// Returns the address that the node listens on.
+    pub const fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Returns a handle by which the program sends commands and reads views itself.
+    pub fn everview(&self) -> Everview {
+        self.everview.clone()
+    }
+
+    /// Blocks until the process receives Ctrl+C or SIGTERM.
+    pub fn wait_for_signal(&self) {
+        self.runtime.block_on(signal());
+    }
+
+    /// Accepts no more requests, answers the current ones, and ends the node.
+    pub fn stop(self) {
+        self.everview.node().set_stopping(true);
+        // The server may have ended already.
+        let _ = self.stop.send(());
+        let _ = self.runtime.block_on(self.serving);
+        self.runtime.block_on(self.everview.node().audit.flush(true));
+        self.runtime.shutdown_timeout(Duration::from_secs(5));
+    }
+}
+
+#[cfg(unix)]
+async fn signal() {
+    use tokio::signal::unix::{SignalKind, signal};
+
+    let Ok(mut terminate) = signal(SignalKind::terminate()) else {
+        let _ = tokio::signal::ctrl_c().await;
+        return;
+    };
+    tokio::select! {
+        _ = tokio::signal::ctrl_c() => {}
+        _ = terminate.recv() => {}
+    }
+}
+
+#[cfg(not(unix))]
+async fn signal() {
+    let _ = tokio::signal::ctrl_c().await;
+}
