@@ -192,6 +192,46 @@ test("events beyond the budget are moved to disk, and nothing else changes", asy
   expect(await atThird(page)).toEqual(shown);
 });
 
+test("kept and spilled events are encrypted", async ({ page }) => {
+  // Sees all bytes on their way to a file, since nobody else can open the spill file.
+  await inWorker(page, `
+    const { write } = FileSystemSyncAccessHandle.prototype;
+    FileSystemSyncAccessHandle.prototype.write = function (bytes, options) {
+      console.log(new TextDecoder("latin1").decode(bytes).includes("marker") ? "plain" : options ? "spilled" : "kept");
+      return write.call(this, bytes, options);
+    };`);
+  const written = new Set<string>();
+  page.on("console", (message) => message.type() === "log" && written.add(message.text()));
+  let number = 0;
+  const events = String(manyEvents(100_000)).replaceAll("{}", () => `{"note":"${(number += 1).toString(36)} marker"}`);
+  await visit(page);
+  await pick(page, "marker.ndjson", Buffer.from(events));
+  await expect(source(page)).toHaveText("marker.ndjson");
+  await spill(page);
+  await expect(badge(page)).toBeVisible();
+  expect([...written].sort()).toEqual(["kept", "spilled"]);
+});
+
+test("a session that the first release kept without encryption still opens", async ({ page }) => {
+  // Writes each content in place of its ciphertext.
+  await inWorker(page, `
+    const { encrypt } = SubtleCrypto.prototype;
+    const { write } = FileSystemSyncAccessHandle.prototype;
+    let plain;
+    SubtleCrypto.prototype.encrypt = function (how, key, content) {
+      plain = content.slice();
+      return encrypt.call(this, how, key, content);
+    };
+    FileSystemSyncAccessHandle.prototype.write = function (bytes) {
+      write.call(this, plain);
+      return bytes.length;
+    };`);
+  await kept(page, "orders.ndjson");
+  await page.unrouteAll();
+  await page.reload();
+  await expect(source(page)).toHaveText("orders.ndjson");
+});
+
 test("unreadable data on disk is reported, and the shown rows stay", async ({ page }) => {
   await inWorker(page, 'FileSystemSyncAccessHandle.prototype.read = () => { throw new Error("the disk is gone"); };');
   await visit(page);

@@ -1,6 +1,7 @@
 // The page follows a server that is killed and started again. EVERVIEW is the server's command.
 
 import { expect, type Page } from "@playwright/test";
+import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 
 import { Clients, Server, event, p99 } from "../../crates/wasm/npm/test/server.mjs";
@@ -125,5 +126,45 @@ test("a server's own commands are offered, with their fields", async ({ page, ba
     await expect(rows(page).filter({ hasText: "mine" })).toContainText("ada");
   } finally {
     await shop.end();
+  }
+});
+
+test("an erased subject leaves the page, and the audit says so", async ({ page }) => {
+  const everview = (...words: string[]) => execFileSync(`${process.env.EVERVIEW}`, words, { stdio: "pipe" });
+  const keys = test.info().outputPath("log.keys");
+  everview("log-key", keys);
+  await server.end();
+  server = await new Server("--log-keys", keys).start();
+  await server.post(placed("1", "zelda"), placed("2", "o-2"));
+  await page.goto(`${server.url}/#/views/streams`);
+  await expect(rows(page)).toHaveText([/\$audit/, /o-2/, /zelda/]);
+
+  everview("erase", "zelda", "--node", server.url);
+
+  await expect(rows(page)).toHaveText([/\$audit/, /\$erased-1/, /o-2/]);
+  await go(page, "Events");
+  await expect(page.getByRole("main")).toContainText("$erased-1");
+  expect(await page.content()).not.toMatch(/[>"]zelda[<"]/);
+  await go(page, "Cluster");
+  await expect(page.locator("#server-check")).toHaveText(/Views are right/);
+  await page.getByRole("link", { name: "Show the audit" }).click();
+  await expect(page.getByRole("main")).toContainText("everview.SubjectErased");
+});
+
+test("every page works under the server's content security policy", async ({ page }) => {
+  await server.post(placed("1", "<img src=x onerror=alert(1)>"));
+  const response = await page.goto(server.url);
+  expect(response?.headers()["content-security-policy"]).toContain("default-src 'none'");
+  const cluster = ["", "/nodes", "/beliefs", "/failovers", "/conflicts", "/study", "/sla", "/balancer"];
+  const places = ["", "streams", "views", "definitions", "build", "commands", "chaos", "settings", ...cluster.map((part) => `cluster${part}`)];
+  const simulation = `script:${encodeURIComponent("seed 7\nat 1 s kill A\nuntil 60 s\n")}`;
+  for (const [from, view] of [[`server:${server.url}`, "streams"], [simulation, "orders"]]) {
+    for (const place of [...places, `views/${view}`]) {
+      // A violation is an error in the console, which fails every test.
+      await page.goto("about:blank");
+      await page.goto(`${server.url}/#/${place}?src=${from}`);
+      await expect(source(page)).not.toHaveText("…");
+      await expect(page.locator(".page h1")).toBeVisible();
+    }
   }
 });

@@ -63,6 +63,9 @@ fn caught_up_text(caught_up: CaughtUp) -> String {
     let took = duration(after_ms);
     match rewound {
         None => format!("{events} came late, after {took} without a connection."),
+        Some(0) => {
+            format!("The server's past has changed, as after an erasure. {events} came anew.")
+        }
         Some(to) => format!(
             "The server's log differs after {}. {events} replaced the later ones here.",
             position(to)

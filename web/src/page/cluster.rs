@@ -14,6 +14,7 @@ mod sla;
 mod study;
 
 use everview_protocol::session::{ClusterState, DigestCheck, Leadership};
+use everview_protocol::wire::AUDIT_STREAM;
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
@@ -92,13 +93,20 @@ fn OfServer(
     children: ChildrenFn,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
+    let audit = move || store.address.with(|address| address.on_stream(AUDIT_STREAM).to_string());
     let children = StoredValue::new(children);
     view! {
         <When
             is_true=move || store.is_server()
             otherwise=move || children.with_value(|children| children())
         >
-            <section class="card node" aria-label="Node"><NodeCard connection=store.connection() has_facts=true /></section>
+            <section class="card node" aria-label="Node">
+                <NodeCard connection=store.connection() has_facts=true />
+                <p>
+                    <a href=Signal::derive(audit)>"Show the audit"</a>
+                    <span class="faint">": who changed what, and who was refused. A node with keys keeps one."</span>
+                </p>
+            </section>
         </When>
     }
 }

@@ -2,6 +2,7 @@
 
 use everview_core::json::quote;
 use everview_core::{Engine, Row, Value};
+use everview_protocol::FORMULA_SIGNS;
 use everview_protocol::session::{RowsFormat, RowsQuery};
 
 use super::rows::RowCache;
@@ -9,18 +10,15 @@ use super::rows::RowCache;
 #[cfg(test)]
 mod tests;
 
-/// The signs with which a spreadsheet begins a formula.
-const FORMULA: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
-
 /// Returns all rows that a query matches, or nothing if there is no such view.
 pub(super) fn saved(rows: &mut RowCache, engine: &Engine, query: &RowsQuery) -> Option<String> {
     let columns = engine.view(&query.rows.view)?.columns();
     let rows = rows.all(engine, &query.rows)?;
     Some(match query.format {
         RowsFormat::Csv => table(columns, &rows, ",", "\r\n", csv_cell),
-        RowsFormat::Tabs => {
-            table(columns, &rows, "\t", "\n", |text, _| text.replace(['\t', '\n', '\r'], " "))
-        }
+        RowsFormat::Tabs => table(columns, &rows, "\t", "\n", |text, is_number| {
+            without_formula(text, is_number).replace(['\t', '\n', '\r'], " ")
+        }),
         RowsFormat::Json => json(columns, &rows),
     })
 }
@@ -43,9 +41,13 @@ fn table(
 }
 
 /// Returns a cell that no spreadsheet takes for a formula.
+fn without_formula(text: &str, is_number: bool) -> String {
+    let is_formula = !is_number && text.starts_with(FORMULA_SIGNS);
+    if is_formula { format!("'{text}") } else { text.to_owned() }
+}
+
 fn csv_cell(text: &str, is_number: bool) -> String {
-    let is_formula = !is_number && text.starts_with(FORMULA);
-    let text = if is_formula { format!("'{text}") } else { text.to_owned() };
+    let text = without_formula(text, is_number);
     if text.contains([',', '"', '\n', '\r']) {
         format!("\"{}\"", text.replace('"', "\"\""))
     } else {

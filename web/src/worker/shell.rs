@@ -1,5 +1,6 @@
 //! The worker's connection to the browser: messages, time, files and the network.
 
+mod cipher;
 mod port;
 mod scratch;
 mod server;

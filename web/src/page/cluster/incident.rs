@@ -19,7 +19,7 @@ use crate::store::Store;
 #[component]
 pub(super) fn Incident(
     failover: FailoverState,
-    /// What caused it.
+    /// The cause.
     cause: String,
     /// The cluster at the playhead.
     cluster: Memo<Option<ClusterState>>,

@@ -1,4 +1,4 @@
-//! What goes on: the latest events, who keeps them, and a view that follows them.
+//! The running source: its latest events, who keeps them, and a view that follows them.
 
 use everview_protocol::session::{
     ChartPage, ChartQuery, ClusterState, EventRow, NodeRole, Reply, Request, TypeCount,

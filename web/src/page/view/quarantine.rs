@@ -1,4 +1,4 @@
-//! What a view could not compute.
+//! The events and rows that a view could not compute.
 
 use everview_protocol::session::{QuarantinedEvent, ViewPage as Page, ViewSummary};
 use leptos::prelude::*;

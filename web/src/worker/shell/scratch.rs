@@ -2,13 +2,18 @@
 //!
 //! Each worker has its own, which no other can open or delete meanwhile. It is useless after the
 //! worker has ended, so the next worker deletes it.
+//!
+//! Parts are encrypted with AES-256-GCM under a key that ends with the worker. The engine cannot
+//! wait for the browser's own cryptography, which is asynchronous.
 
+use aes_gcm::{AeadInOut as _, Aes256Gcm, KeyInit as _, Tag};
 use everview_core::{ColdFile, ColdStorage};
 use js_sys::Math;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
 use web_sys::{FileSystemReadWriteOptions, FileSystemSyncAccessHandle};
 
+use super::cipher::random;
 use super::shelf::{ShelfError, folder, names, open_to_write, root, whole};
 use super::stream::message;
 
@@ -17,6 +22,9 @@ const FOLDER: &str = "spilled";
 
 struct Scratch {
     handle: FileSystemSyncAccessHandle,
+    cipher: Aes256Gcm,
+    /// The offset, nonce and tag of each part. The engine reads parts as it wrote them.
+    parts: Vec<(u64, [u8; 12], Tag)>,
 }
 
 /// Opens a new file.
@@ -28,18 +36,32 @@ pub(super) async fn open() -> Result<ColdStorage, ShelfError> {
     }
     let name = whole(Math::random() * 1e15).to_string();
     let handle = open_to_write(&folder, &name).await?;
-    Ok(ColdStorage::new(Scratch { handle }))
+    Ok(ColdStorage::new(Scratch {
+        handle,
+        cipher: Aes256Gcm::new(&random::<32>()?.into()),
+        parts: Vec::new(),
+    }))
 }
 
 impl ColdFile for Scratch {
     fn write(&mut self, at: u64, bytes: &[u8]) -> Result<(), String> {
-        let written = self.handle.write_with_u8_array_and_options(bytes, &place(at));
+        let (nonce, mut sealed) =
+            (random::<12>().map_err(|error| message(&error))?, bytes.to_vec());
+        let tag =
+            self.cipher.encrypt_inout_detached(&nonce.into(), &[], sealed.as_mut_slice().into());
+        self.parts.retain(|(start, ..)| !(at..at + bytes.len() as u64).contains(start));
+        self.parts.push((at, nonce, tag.map_err(|_| "they cannot be encrypted")?));
+        let written = self.handle.write_with_u8_array_and_options(&sealed, &place(at));
         is_all(written, bytes.len(), "there is no room for them")
     }
 
     fn read(&mut self, at: u64, into: &mut [u8]) -> Result<(), String> {
         let read = self.handle.read_with_u8_array_and_options(into, &place(at));
-        is_all(read, into.len(), "the file is shorter")
+        is_all(read, into.len(), "the file is shorter")?;
+        let part = self.parts.iter().rfind(|(start, ..)| *start == at);
+        let (_, nonce, tag) = part.ok_or("nothing was written there")?;
+        let opened = self.cipher.decrypt_inout_detached(nonce.into(), &[], into.into(), tag);
+        opened.map_err(|_| "they were changed".into())
     }
 }
 

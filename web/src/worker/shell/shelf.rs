@@ -14,6 +14,7 @@ use web_sys::{
     FileSystemSyncAccessHandle,
 };
 
+use super::cipher::Cipher;
 use super::stream::message;
 use crate::worker::kept::{MOST_KEPT, Parcel, TooLarge};
 
@@ -32,6 +33,7 @@ const MOST: u32 = 10;
 /// The folder in which sessions are kept.
 struct Shelf {
     folder: FileSystemDirectoryHandle,
+    cipher: Cipher,
 }
 
 /// The reason why a session cannot be kept or found.
@@ -49,6 +51,9 @@ pub(super) enum ShelfError {
     /// The kept data is damaged.
     #[error(transparent)]
     Damaged(#[from] CapsuleError),
+    /// The kept data cannot be decrypted.
+    #[error("the kept session is damaged, or the browser has lost its key: open the file again")]
+    Unreadable,
     /// The browser refuses.
     #[error("the browser says: {0}")]
     Browser(String),
@@ -87,7 +92,10 @@ pub(super) async fn forget(name: &str) -> Result<(), ShelfError> {
 
 impl Shelf {
     async fn open() -> Result<Self, ShelfError> {
-        Ok(Self { folder: folder(&root().await?, FOLDER, true).await? })
+        Ok(Self {
+            folder: folder(&root().await?, FOLDER, true).await?,
+            cipher: Cipher::open().await?,
+        })
     }
 
     async fn list(&self) -> Result<KeptSessions, ShelfError> {
@@ -105,7 +113,7 @@ impl Shelf {
     async fn session(&self, folder_name: &str) -> Result<KeptSession, ShelfError> {
         let folder = folder(&self.folder, folder_name, false).await?;
         let (about, events) = (open(&folder, ABOUT).await?, open(&folder, EVENTS).await?);
-        let (name, count) = Parcel::title(&bytes(&about).await?)?;
+        let (name, count) = Parcel::title(&self.cipher.decrypt(bytes(&about).await?).await?)?;
         Ok(KeptSession {
             name,
             events: count,
@@ -118,14 +126,14 @@ impl Shelf {
         let name = folder_name(&parcel.name);
         let Some(events) = &parcel.events else {
             let folder = folder(&self.folder, &name, false).await?;
-            return write(&folder, ABOUT, &parcel.about).await;
+            return self.write(&folder, ABOUT, &parcel.about).await;
         };
         self.make_room(&parcel.name, (events.len() + parcel.about.len()) as u64).await?;
         // From here on, the previous session of that name is incomplete.
         self.remove(&name).await?;
         let folder = folder(&self.folder, &name, true).await?;
-        write(&folder, EVENTS, events).await?;
-        write(&folder, ABOUT, &parcel.about).await
+        self.write(&folder, EVENTS, events).await?;
+        self.write(&folder, ABOUT, &parcel.about).await
     }
 
     async fn make_room(&self, name: &str, bytes: u64) -> Result<(), ShelfError> {
@@ -150,7 +158,11 @@ impl Shelf {
         for name in names(&self.folder).await? {
             use CapsuleError::{Damaged, Foreign};
             let found = self.session(&name).await;
-            if let Err(ShelfError::Unknown | ShelfError::Damaged(Damaged { .. } | Foreign)) = found
+            if let Err(
+                ShelfError::Unknown
+                | ShelfError::Unreadable
+                | ShelfError::Damaged(Damaged { .. } | Foreign),
+            ) = found
             {
                 self.remove(&name).await?;
             }
@@ -161,7 +173,22 @@ impl Shelf {
     async fn read(&self, name: &str) -> Result<(Vec<u8>, Vec<u8>), ShelfError> {
         let folder = folder(&self.folder, &folder_name(name), false).await?;
         let (about, events) = (open(&folder, ABOUT).await?, open(&folder, EVENTS).await?);
-        Ok((bytes(&about).await?, bytes(&events).await?))
+        let about = self.cipher.decrypt(bytes(&about).await?).await?;
+        Ok((about, self.cipher.decrypt(bytes(&events).await?).await?))
+    }
+
+    async fn write(
+        &self,
+        folder: &FileSystemDirectoryHandle,
+        name: &str,
+        content: &[u8],
+    ) -> Result<(), ShelfError> {
+        let file = self.cipher.encrypt(content).await?;
+        let handle = open_to_write(folder, name).await?;
+        let written = write_all(&handle, &file);
+        // Nobody else can open the file until it is closed.
+        handle.close();
+        written
     }
 
     async fn remove(&self, folder_name: &str) -> Result<(), ShelfError> {
@@ -220,18 +247,6 @@ async fn open(folder: &FileSystemDirectoryHandle, name: &str) -> Result<File, Sh
 
 async fn bytes(file: &File) -> Result<Vec<u8>, ShelfError> {
     Ok(Uint8Array::new(&JsFuture::from(file.array_buffer()).await?).to_vec())
-}
-
-async fn write(
-    folder: &FileSystemDirectoryHandle,
-    name: &str,
-    bytes: &[u8],
-) -> Result<(), ShelfError> {
-    let handle = open_to_write(folder, name).await?;
-    let written = write_all(&handle, bytes);
-    // Nobody else can open the file until it is closed.
-    handle.close();
-    written
 }
 
 /// Opens a file, which is created if it does not exist.
