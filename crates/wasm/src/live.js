@@ -18,7 +18,7 @@ function invalid(expected, name, found) {
   return coded("argument-invalid", `expected ${expected} for \`${name}\`, found ${String(found)}`);
 }
 
-/** Checks the arguments of `connect`. Returns the common beginning of the server's addresses, and the definitions. */
+/** Checks the arguments of `connect`. Returns the server's address and token, and the definitions. */
 export function target(url, options) {
   const address = URL.canParse(url, globalThis.location?.href) && new URL(url, globalThis.location?.href);
   if (!/^https?:$/.test(address.protocol)) {
@@ -27,11 +27,12 @@ export function target(url, options) {
   if (options != null && (typeof options !== "object" || Array.isArray(options) || ArrayBuffer.isView(options))) {
     throw invalid("object", "options", typeof options);
   }
-  const { views, ...others } = options ?? {};
+  const { views, token, ...others } = options ?? {};
   const [unknown] = Object.keys(others);
-  if (unknown !== undefined) throw invalid("only `views`", "options", unknown);
+  if (unknown !== undefined) throw invalid("only `views` and `token`", "options", unknown);
   if (views !== undefined && typeof views !== "string") throw invalid("string", "views", typeof views);
-  return { base: `${address.origin}${address.pathname}`.replace(/\/+$/, ""), views };
+  if (!["undefined", "string", "function"].includes(typeof token)) throw invalid("string or function", "token", typeof token);
+  return { server: { base: `${address.origin}${address.pathname}`.replace(/\/+$/, ""), token }, views };
 }
 
 /** Returns the JSON of an answer, or an empty object if it is not JSON. */
@@ -55,10 +56,10 @@ async function accepted(answer) {
 }
 
 /** Returns the engine with the members of `Live`, once it has every event of the server. */
-export async function follow(engine, follower, { base, views }) {
-  const connection = new Connection(engine, follower, base);
+export async function follow(engine, follower, { server, views }) {
+  const connection = new Connection(engine, follower, server);
   try {
-    const [text, state] = await Promise.all([views ?? read(`${base}/definitions`), read(`${base}/views`)]);
+    const [text, state] = await Promise.all([views ?? read(server, "/definitions"), read(server, "/views")]);
     engine.define(text);
     // An event that was confirmed before this call is in the server's views, so the engine waits
     // for it.
@@ -85,19 +86,21 @@ export async function follow(engine, follower, { base, views }) {
 }
 
 /** Returns the text at an address. */
-async function read(address) {
-  const answer = await accepted(await ask(address));
+async function read(server, path) {
+  const answer = await accepted(await ask(server, path));
   return answer.text();
 }
 
 /** Returns the server's answer, also if it is a refusal. */
-async function ask(address, options) {
+async function ask({ base, token }, path, options) {
+  const current = typeof token === "function" ? await token() : token;
+  const headers = { ...options?.headers, ...(current && { authorization: `Bearer ${current}` }) };
   try {
-    return await fetch(address, { cache: "no-store", ...options });
+    return await fetch(`${base}${path}`, { cache: "no-store", ...options, headers });
   } catch (cause) {
     // In Node.js, only the cause has the reason.
     const reason = cause?.cause?.message || cause?.message;
-    throw coded("server-unreachable", `${new URL(address).origin} does not answer: ${reason}`, cause);
+    throw coded("server-unreachable", `${new URL(base).origin} does not answer: ${reason}`, cause);
   }
 }
 
@@ -105,7 +108,7 @@ async function ask(address, options) {
 class Connection {
   #engine;
   #follower;
-  #base;
+  #server;
   /** Cancels the current request. */
   #request = new AbortController();
   /** Cancels everything. */
@@ -119,10 +122,10 @@ class Connection {
   /** True if the server has answered a request for events. */
   #isAnswered = false;
 
-  constructor(engine, follower, base) {
+  constructor(engine, follower, server) {
     this.#engine = engine;
     this.#follower = follower;
-    this.#base = base;
+    this.#server = server;
   }
 
   get state() {
@@ -195,7 +198,7 @@ class Connection {
     this.#request = request;
     try {
       const headers = { accept: "text/event-stream" };
-      const answer = await accepted(await ask(`${this.#base}${path}`, { headers, signal: request.signal }));
+      const answer = await accepted(await ask(this.#server, path, { headers, signal: request.signal }));
       const reader = answer.body.getReader();
       this.#isAnswered = true;
       for (let read = await reader.read(); !read.done; read = await reader.read()) {
@@ -253,7 +256,7 @@ class Connection {
     const { signal } = this.#end;
     while (!signal.aborted) {
       const request = { method: "POST", headers, body: data, signal };
-      const answer = await ask(`${this.#base}${path}`, request).catch(() => undefined);
+      const answer = await ask(this.#server, path, request).catch(() => undefined);
       const text = await answer?.text().catch(() => undefined);
       const isAnswered = text !== undefined && answer.status < 500 && answer.status !== 429;
       if (isAnswered) return this.#settle(key, answer.status, parsed(text));

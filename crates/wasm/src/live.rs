@@ -22,6 +22,8 @@ export interface ConnectOptions {
      * views.
      */
     views?: string;
+    /** An API key or a signed token. A function is called before each request, so it can renew one. */
+    token?: string | (() => string | Promise<string>) | undefined;
 }
 
 /** The state of a live engine. */

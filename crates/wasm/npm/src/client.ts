@@ -177,12 +177,13 @@ export class Everview {
 
   /**
    * Adds the events of a server as they happen, and reconnects by itself: the address of server-sent events, or of
-   * an Everview server. The log of an Everview server replaces events that were added before.
+   * an Everview server. The log of an Everview server replaces events that were added before. `token` is an API key
+   * or a signed token.
    *
    * Throws `server-unreachable` and `server-refused`.
    */
-  follow(url: string | URL): Promise<void> {
-    return this.#engine.call("follow", new URL(url, globalThis.location?.href).href);
+  follow(url: string | URL, { token }: { token?: string | undefined } = {}): Promise<void> {
+    return this.#engine.call("follow", new URL(url, globalThis.location?.href).href, token);
   }
 
   /**

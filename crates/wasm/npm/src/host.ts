@@ -105,12 +105,12 @@ export class Host {
   }
 
   /** Follows the server-sent events at an address, or the Everview server that is there. */
-  async follow(url: string): Promise<void> {
+  async follow(url: string, token: string | undefined): Promise<void> {
     this.#unfollow();
     let introduce!: (isServer: boolean) => void;
     const introduced = new Promise<boolean>((resolve) => (introduce = resolve));
     const messages = new Messages(
-      url,
+      { url, token },
       (some) => {
         const isServer = isIntroduction(some[0]);
         introduce(isServer);
@@ -125,7 +125,7 @@ export class Host {
     clearTimeout(timer);
     if (!isServer) return;
     this.#unfollow();
-    await this.#mirror(isStream ? url.replace(/\/events\/?(\?.*)?$/, "") : url);
+    await this.#mirror(isStream ? url.replace(/\/events\/?(\?.*)?$/, "") : url, token);
   }
 
   /** Shows a command until it is accepted or refused. Returns why it is rejected, if it is. */
@@ -176,10 +176,10 @@ export class Host {
   }
 
   /** Replaces the engine by one that has the log of a server. */
-  async #mirror(url: string): Promise<void> {
+  async #mirror(url: string, token: string | undefined): Promise<void> {
     const followed = this.#followed;
     // Views that are functions come before those that read them.
-    const live = await connect(url, this.#definitions.text === undefined ? {} : { views: '{"views":{}}' });
+    const live = await connect(url, this.#definitions.text === undefined ? { token } : { token, views: '{"views":{}}' });
     try {
       if (followed !== this.#followed) throw coded("closed", `${url} is not followed any more`);
       this.#prepare(live);

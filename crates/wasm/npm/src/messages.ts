@@ -24,12 +24,18 @@ export interface Connection {
 export class Messages {
   state: Connection = { status: "reconnecting", problem: undefined };
   #url: string;
+  #headers: Record<string, string>;
   #take: (messages: Message[]) => void;
   #changed: () => void;
   #end = new AbortController();
   #lastId = "";
 
-  constructor(url: string, take: (messages: Message[]) => void, changed: () => void) {
+  constructor(
+    { url, token }: { url: string; token: string | undefined },
+    take: (messages: Message[]) => void,
+    changed: () => void,
+  ) {
+    this.#headers = { accept: "text/event-stream", ...(token && { authorization: `Bearer ${token}` }) };
     [this.#url, this.#take, this.#changed] = [url, take, changed];
   }
 
@@ -58,7 +64,7 @@ export class Messages {
   }
 
   async #ask(): Promise<Response> {
-    const headers = { accept: "text/event-stream", ...(this.#lastId && { "last-event-id": this.#lastId }) };
+    const headers = { ...this.#headers, ...(this.#lastId && { "last-event-id": this.#lastId }) };
     const { signal } = this.#end;
     const answer = await fetch(this.#url, { headers, signal, cache: "no-store" }).catch((cause) => {
       // In Node.js, only the cause has the reason.

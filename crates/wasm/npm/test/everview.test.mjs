@@ -1,6 +1,7 @@
 // Tests `Everview` in Node.js, where its engine runs beside the program. EVERVIEW is the command of the server.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -9,7 +10,7 @@ import { pathToFileURL } from "node:url";
 import { Server, event } from "./server.mjs";
 
 const entry = join(process.env.CONSUMER, "node_modules/everview/everview.js");
-const { Engine, Everview, init } = await import(pathToFileURL(entry).href);
+const { Engine, Everview, connect, init } = await import(pathToFileURL(entry).href);
 
 const views = { orders: { key: "subject", on: { OrderPlaced: { set: { cents: "data.cents", placed: "time" } } } } };
 const placed = (subject, cents, more) => ({ type: "OrderPlaced", subject, data: { cents }, ...more });
@@ -261,6 +262,24 @@ test("it follows an Everview server at its address and at that of its events, an
     });
     await assert.rejects(shop.add(placed("a", 1)), { code: "add-refused" });
   }
+});
+
+test("a server with keys is followed with a token, and not without", async (context) => {
+  const access = join(process.env.CONSUMER, `access-${process.pid}.toml`);
+  const token = String(execFileSync(process.env.EVERVIEW, ["key", "ann", "--role", "writer", "--access", access])).trim();
+  const server = await new Server("--example", "0.01", "--access", access).start();
+  context.after(() => server.end());
+  const shop = await opened(context);
+  const live = shop.live({ view: "orders" });
+  await assert.rejects(shop.follow(server.url), { code: "identity-unknown" });
+
+  await shop.follow(`${server.url}/events`, { token });
+  await shop.send("PlaceOrder", "mine", { customer: "ann", region: "north" });
+
+  await until(live, () => "mine" in cents(live));
+  const engine = await connect(server.url, { token: async () => token });
+  context.after(() => engine.free());
+  assert.ok(engine.row("orders", ["mine"]).includes("ann"));
 });
 
 test("a limited query that is polled says nothing if its answer is the same", async () => {
