@@ -19,6 +19,11 @@ test.beforeEach(async ({ page }) => {
   await open(page, "orders.ndjson");
 });
 
+// A page that stayed open would play its simulation during all later tests.
+test.afterEach(({ browser, context }) =>
+  Promise.all(browser.contexts().filter((other) => other !== context).map((other) => other.close())),
+);
+
 test("a capsule file opens as it was made, in another browser", async ({ page, browser }) => {
   await goToView(page, "orders");
   await press(page, "Home");

@@ -28,7 +28,8 @@ export default defineConfig({
     },
     // A service worker would answer from its cache, and bypass the responses that specs provide.
     serviceWorkers: "block",
-    trace: "retain-on-failure",
+    // Recording traces slows every test. To see more of a failure, run it with `--trace on`.
+    screenshot: "only-on-failure",
   },
   webServer: {
     command: "node server.mjs",

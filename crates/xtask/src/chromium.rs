@@ -6,7 +6,9 @@ use anyhow::{Context as _, Result};
 
 use crate::{packages, shell};
 
-const NAMES: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "chrome"];
+/// The headless shell comes first: the whole browser builds a window for each test.
+const NAMES: [&str; 5] =
+    ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome", "chrome"];
 const DRIVER: &str = "chromedriver";
 
 /// An installed Chromium.
@@ -23,7 +25,7 @@ pub(crate) fn require() -> Result<Chromium> {
     if let Some(found) = find() {
         return Ok(found);
     }
-    packages::install(&["chromium", "chromium-driver"])?;
+    packages::install(&["chromium", "chromium-driver", "chromium-headless-shell"])?;
     find().context("Chromium was installed but is not on the PATH")
 }
 
