@@ -1,6 +1,6 @@
 //! Programs of other projects that tests run, from Debian or conda-forge.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
 
@@ -21,7 +21,17 @@ pub(crate) fn from_conda(program: &str, version: &str) -> Result<Option<PathBuf>
     if let Some(found) = shell::find(program) {
         return Ok(Some(found));
     }
-    let folder = project::target("tools").join(program);
+    from_conda_into(&project::target("tools"), program, version)
+}
+
+/// Gets a program from conda-forge into a folder of its own below `root`, and returns its path.
+/// Returns none if there is no micromamba.
+pub(crate) fn from_conda_into(
+    root: &Path,
+    program: &str,
+    version: &str,
+) -> Result<Option<PathBuf>> {
+    let folder = root.join(format!("{program}-{version}"));
     let installed = folder.join("bin").join(program);
     if !installed.exists() {
         let Some(micromamba) = shell::find("micromamba") else { return Ok(None) };

@@ -44,3 +44,13 @@ pub(crate) fn setting(file: &str, keys: &[&str]) -> Result<String> {
         .map(str::to_owned)
         .with_context(|| format!("{file} has no string at {}", keys.join(".")))
 }
+
+/// Returns a folder for built files, without what an earlier run left in it.
+pub(crate) fn empty_target(relative: &str) -> Result<PathBuf> {
+    let folder = target(relative);
+    if folder.exists() {
+        fs::remove_dir_all(&folder)?;
+    }
+    fs::create_dir_all(&folder)?;
+    Ok(folder)
+}

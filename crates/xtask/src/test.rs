@@ -1,8 +1,10 @@
 //! `cargo xtask test`: everything that must pass before a change is published.
 
+mod analysis;
 mod count;
 mod e2e;
 mod package;
+mod packaged;
 mod readme;
 mod released;
 mod rust;

@@ -1,18 +1,32 @@
 // `everview serve`: HTTP, and server-sent events. EVERVIEW is its command.
 
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { createSecureContext } from "node:tls";
 
 import { Client } from "undici";
 
 import { start } from "./program.mjs";
 
-export async function startEverview(folder) {
-  const options = ["serve", "--data", folder, "--listen", "127.0.0.1:0"];
-  const { match, stop } = await start(process.env.EVERVIEW, options, /http:\/\/[\d.:]+/);
+/** Starts a node: an open one, or one with TLS and an encrypted log. */
+export async function startEverview(folder, { isEncrypted = false } = {}) {
+  const [data, keys, certificate, key] = ["data", "keys", "node.crt", "node.key"].map((name) => join(folder, name));
+  const options = ["serve", "--data", data, "--listen", "127.0.0.1:0"];
+  const settings = {};
+  if (isEncrypted) {
+    for (const words of [["log-key", keys], ["certificate", "--out", certificate]]) {
+      execFileSync(process.env.EVERVIEW, words, { stdio: "pipe" });
+    }
+    options.push("--log-keys", keys, "--tls", certificate, key);
+    settings.connect = { secureContext: createSecureContext({ ca: readFileSync(certificate) }) };
+  }
+  const { match, stop, pid } = await start(process.env.EVERVIEW, options, /https?:\/\/[\d.:]+/);
   const [url] = match;
 
   function connect() {
-    const client = new Client(url);
+    const client = new Client(url, settings);
     const headers = { "content-type": "application/json" };
     const post = async (events) => {
       const request = { method: "POST", path: "/events", headers, body: JSON.stringify(events) };
@@ -28,7 +42,7 @@ export async function startEverview(folder) {
   }
 
   async function follow(onEvent) {
-    const client = new Client(url);
+    const client = new Client(url, settings);
     const views = await client.request({ method: "GET", path: "/views" });
     const { position } = await views.body.json();
     const headers = { accept: "text/event-stream" };
@@ -45,7 +59,7 @@ export async function startEverview(folder) {
     return () => client.destroy();
   }
 
-  return { connect, follow, stop };
+  return { connect, follow, stop, pid };
 }
 
 function cloudEvent({ id, stream, type, data }) {

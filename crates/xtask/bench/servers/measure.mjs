@@ -3,9 +3,11 @@
 //
 //   cargo build --release -p everview-server
 //   npm ci --prefix crates/xtask/bench/servers
-//   EVERVIEW=target/release/everview node crates/xtask/bench/servers/measure.mjs [SECONDS] [ROUNDS]
+//   EVERVIEW=target/release/everview node crates/xtask/bench/servers/measure.mjs [SECONDS] [ROUNDS] [NAME]
+//
+// With a NAME, only the programs that begin with it run beside Everview.
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
@@ -25,11 +27,16 @@ const GROUP = 500;
  */
 const programs = {
   Everview: startEverview,
+  "Everview, encrypted": (folder) => startEverview(folder, { isEncrypted: true }),
   PostgreSQL: (folder) => startPostgres(folder, { notifies: true }),
   // NOTIFY lets only one transaction commit at a time.
   "PostgreSQL without NOTIFY": (folder) => startPostgres(folder, { notifies: false }),
   "Redis Streams": startRedis,
 };
+
+for (const name of Object.keys(programs).slice(1)) {
+  if (!name.startsWith(process.argv[4] ?? "")) delete programs[name];
+}
 
 let events = 0;
 
@@ -90,17 +97,29 @@ async function latencies({ connect, follow }) {
   return times;
 }
 
+/** Returns the KB of memory that each of 2,000 followers takes, on Linux. */
+async function followerMemory({ follow, pid }) {
+  const memory = () => Number(readFileSync(`/proc/${pid}/status`, "utf8").match(/VmRSS:\s*(\d+)/)[1]);
+  const [before, stops] = [memory(), []];
+  while (stops.length < 2_000) stops.push(await follow(() => {}));
+  const each = (memory() - before) / stops.length;
+  await Promise.all(stops.map((stop) => stop()));
+  return each;
+}
+
 /** Measures a program with an empty log. */
 async function measure(start) {
   const folder = mkdtempSync(join(tmpdir(), "everview-bench-"));
   const program = await start(folder);
   try {
+    const memory = program.pid && process.platform === "linux" ? await followerMemory(program) : undefined;
     const single = await load(program, 64, (writer) => writer.write(next()));
     const groups = await load(program, 4, (writer) => writer.writeAll(Array.from({ length: GROUP }, next)));
     const figures = {
       "single writes/s": single.rate,
       "p99 (ms)": percentile(single.times, 99),
       "events/s in batches": GROUP * groups.rate,
+      "KB a follower": memory,
     };
     if (!program.follow) return figures;
     const { afterWrite, afterAnswer } = await latencies(program);

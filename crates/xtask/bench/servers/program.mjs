@@ -38,5 +38,5 @@ export async function start(command, options, ready, { signal = "SIGTERM", ...se
     }
     ended.then(() => reject(new Error(`${command} did not start:\n${said.join("\n")}`)));
   });
-  return { match, stop };
+  return { match, stop, pid: program.pid };
 }

@@ -12,11 +12,7 @@ pub(super) fn run(count: &mut Count) -> Result<()> {
     let package = npm::build()?;
     api::check_package(&package)?;
     let tarball = npm::pack(&package)?;
-    let consumer = project::target("npm/consumer");
-    if consumer.exists() {
-        fs::remove_dir_all(&consumer)?;
-    }
-    fs::create_dir_all(&consumer)?;
+    let consumer = project::empty_target("npm/consumer")?;
     fs::write(consumer.join("package.json"), r#"{ "private": true, "type": "module" }"#)?;
     let mut install = shell::command("npm");
     install.current_dir(&consumer);

@@ -1,8 +1,9 @@
 //! Running the commands in README.md.
 //!
-//! Every block fenced as `sh` is run by bash at the root of the project and must succeed. A line
-//! that serves the dashboard runs until the dashboard answers. `cargo xtask test` is left out,
-//! since it runs this step. Blocks with another name, such as `console`, are not run.
+//! Every block fenced as `sh` must succeed in an empty folder, with an `everview` that is installed
+//! from the packaged crates. A line that serves the dashboard runs at the root of the project until
+//! the dashboard answers. `cargo xtask test` is left out, since it runs this step. Blocks with
+//! another name, such as `console`, are not run.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::process::{Child, Command};
@@ -12,6 +13,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail, ensure};
 
 use super::count::Count;
+use super::packaged;
 use crate::tool::{self, Tool};
 use crate::{dashboard, project, shell};
 
@@ -22,12 +24,19 @@ pub(super) fn run(_: &mut Count) -> Result<()> {
     let readme = project::read("README.md")?;
     let blocks = blocks(&readme);
     ensure!(!blocks.is_empty(), "README.md has no block of commands (```sh)");
+    let (programs, folder) = (packaged::install()?, project::empty_target("readme")?);
     for block in blocks {
         let (serving, rest): (Vec<&str>, Vec<&str>) = block
             .lines()
             .filter(|line| !line.starts_with("cargo xtask test"))
             .partition(|line| serves(line));
-        shell::run(shell::command("bash").args(["-euxc", &rest.join("\n")]))?;
+        let script = format!("PATH=\"$PROGRAMS:$PATH\"\n{}", rest.join("\n"));
+        shell::run(
+            shell::command("bash")
+                .current_dir(&folder)
+                .env("PROGRAMS", &programs)
+                .args(["-euxc", &script]),
+        )?;
         for line in serving {
             serve_until_it_answers(line)?;
         }

@@ -5,9 +5,6 @@ use anyhow::Result;
 use super::count::{Count, Runner};
 use crate::{api, packages, shell, simulate, tool};
 
-/// The version of cargo-deny, defined only here.
-const CARGO_DENY: &str = "0.19.0";
-
 const NO_STD_TARGET: &str = "x86_64-unknown-none";
 
 pub(super) fn fmt(_: &mut Count) -> Result<()> {
@@ -15,25 +12,11 @@ pub(super) fn fmt(_: &mut Count) -> Result<()> {
 }
 
 /// The workspace with all features, except those of xtask that include whole databases as
-/// contenders.
-const PARTS: [&str; 2] =
-    ["--workspace --exclude xtask --all-features", "--package xtask --features native,simulate"];
-
-/// Checks the dependencies by `deny.toml`. Known vulnerabilities are not among these checks, since
-/// their list is on the network.
-pub(super) fn deny(_: &mut Count) -> Result<()> {
-    let Some(program) = packages::from_conda("cargo-deny", CARGO_DENY)? else {
-        println!("skipped: install cargo-deny or micromamba to check the dependencies");
-        return Ok(());
-    };
-    let mut deny = shell::command(&program.display().to_string());
-    shell::run(deny.args(["--log-level", "error", "check", "licenses", "bans", "sources"]))
-}
+/// contenders. Its crates turn on all features of each other.
+const WORKSPACE: &str = "--workspace --features xtask/native,xtask/simulate";
 
 pub(super) fn clippy(_: &mut Count) -> Result<()> {
-    PARTS.iter().try_for_each(|part| {
-        shell::run(&mut shell::cargo(&format!("clippy {part} --all-targets -- -D warnings")))
-    })
+    shell::run(&mut shell::cargo(&format!("clippy {WORKSPACE} --all-targets -- -D warnings")))
 }
 
 pub(super) fn clippy_wasm(_: &mut Count) -> Result<()> {
@@ -54,9 +37,7 @@ pub(super) fn no_std(_: &mut Count) -> Result<()> {
 
 pub(super) fn test(count: &mut Count) -> Result<()> {
     packages::require("redis-server", "redis-server")?;
-    PARTS.iter().try_for_each(|part| {
-        count.run(Runner::Cargo, &mut shell::cargo(&format!("test {part} --no-fail-fast")))
-    })
+    count.run(Runner::Cargo, &mut shell::cargo(&format!("test {WORKSPACE} --no-fail-fast")))
 }
 
 pub(super) fn simulate(_: &mut Count) -> Result<()> {
@@ -70,7 +51,8 @@ pub(super) fn api(_: &mut Count) -> Result<()> {
 pub(super) fn doc(_: &mut Count) -> Result<()> {
     let mut doc = shell::cargo(
         "doc --no-deps --all-features --package everview-core --package everview-cluster \
-         --package everview-protocol --package everview-wasm --package everview-simulator",
+         --package everview-protocol --package everview-wasm --package everview-simulator \
+         --package everview-derive",
     );
     shell::run(doc.env("RUSTDOCFLAGS", "-D warnings"))
 }

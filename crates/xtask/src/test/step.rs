@@ -3,7 +3,7 @@
 use anyhow::Result;
 
 use super::count::Count;
-use super::{e2e, package, readme, released, rust, tidy, wasm};
+use super::{analysis, e2e, package, readme, released, rust, tidy, wasm};
 
 /// A step.
 #[derive(Debug)]
@@ -18,7 +18,13 @@ pub(super) const STEPS: &[Step] = &[
     Step { name: "fmt", about: "the Rust code is formatted", run: rust::fmt },
     Step { name: "tidy", about: "dependencies, file lengths, headings, names", run: tidy::run },
     Step { name: "api", about: "everything that a release offered still exists", run: rust::api },
-    Step { name: "deny", about: "licences and sources of the dependencies", run: rust::deny },
+    Step { name: "deny", about: "licences and sources of the dependencies", run: analysis::deny },
+    Step { name: "advisories", about: "known vulnerabilities", run: analysis::advisories },
+    Step {
+        name: "rules",
+        about: "SQL from text, HTML from data, secrets in logs",
+        run: analysis::rules,
+    },
     Step { name: "clippy", about: "lints, on this machine's target", run: rust::clippy },
     Step { name: "clippy-wasm", about: "lints, on WebAssembly", run: rust::clippy_wasm },
     Step { name: "no-std", about: "core and cluster without std", run: rust::no_std },
@@ -46,6 +52,6 @@ pub(super) const STEPS: &[Step] = &[
     },
     Step { name: "npm", about: "the npm package, installed and used", run: package::run },
     Step { name: "e2e", about: "the release build of the dashboard, in Chromium", run: e2e::run },
-    Step { name: "readme", about: "the commands in README.md", run: readme::run },
+    Step { name: "readme", about: "README.md, with the packaged crates", run: readme::run },
     Step { name: "trunk", about: "the dashboard alone, by trunk serve", run: readme::trunk },
 ];

@@ -13,6 +13,7 @@ use crate::{project, shell};
 const ARROWS: &[(&str, &[&str])] = &[
     ("everview-core", &[]),
     ("everview-heap", &[]),
+    ("everview-derive", &[]),
     ("everview-cluster", &["everview-core"]),
     ("everview-protocol", &["everview-core", "everview-cluster"]),
     ("everview-wasm", INSIDE),

@@ -44,6 +44,16 @@ fn from_crate(name: &str, version: &str, root: &Path) -> Result<()> {
         }
         eprintln!("There is no download for this machine.");
     }
+    #[cfg(unix)]
+    if name == "trunk"
+        && let Ok(Some(built)) = crate::packages::from_conda_into(root, name, version)
+    {
+        let link = root.join("bin").join(name);
+        std::fs::create_dir_all(root.join("bin"))?;
+        // Usually there is no earlier version.
+        let _ = std::fs::remove_file(&link);
+        return Ok(std::os::unix::fs::symlink(built, link)?);
+    }
     eprintln!("Compiling it takes two to five minutes; this is done once.");
     let mut install = shell::cargo("install --force --version");
     install.arg(version).arg("--root").arg(root).arg(name);

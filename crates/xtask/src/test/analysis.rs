@@ -1,0 +1,97 @@
+//! Static analysis without a network. Each check first has to find a planted defect.
+
+use std::fs;
+use std::process::Command;
+
+use anyhow::{Result, ensure};
+
+use super::count::Count;
+use crate::{packages, project, shell};
+
+/// The programs and their versions, defined only here.
+const CARGO_DENY: (&str, &str) = ("cargo-deny", "0.19.0");
+const CARGO_AUDIT: (&str, &str) = ("cargo-audit", "0.22.1");
+const AST_GREP: (&str, &str) = ("ast-grep", "0.41.0");
+
+/// A snapshot of the `RustSec` advisory database.
+const ADVISORIES: &str = "../shared/data/rustsec-advisory-db.tar.xz";
+
+/// A package with a licence that is not allowed, and a name that is banned.
+const PLANTED_MANIFEST: &str = r#"
+package = { name = "openssl-sys", version = "0.1.0", edition = "2024", license = "GPL-3.0-only" }
+lib.path = "Cargo.toml"
+workspace = {}
+"#;
+
+/// A dependency with the advisory RUSTSEC-2024-0332.
+const PLANTED_LOCK: &str = r#"
+version = 3
+[[package]]
+name = "h2"
+version = "0.4.3"
+source = "registry+https://github.com/rust-lang/crates.io-index"
+"#;
+
+/// Checks the dependencies by `deny.toml`.
+pub(super) fn deny(_: &mut Count) -> Result<()> {
+    let Some(program) = find(CARGO_DENY)? else { return Ok(()) };
+    let check = |manifest: &str| {
+        let mut deny = shell::command(&program);
+        deny.args(["--log-level", "error", "--manifest-path", manifest, "check", "--config"]);
+        deny.arg(project::path("deny.toml")).args(["licenses", "bans", "sources"]);
+        deny
+    };
+    let planted = plant("Cargo.toml", PLANTED_MANIFEST)?;
+    finds(&mut check(&planted), "error[rejected]")?;
+    finds(&mut check(&planted), "error[banned]")?;
+    shell::run(&mut check("Cargo.toml"))
+}
+
+/// Checks the dependencies for known vulnerabilities.
+pub(super) fn advisories(_: &mut Count) -> Result<()> {
+    if !project::path(ADVISORIES).exists() {
+        println!("skipped: there is no {ADVISORIES}. `cargo audit` checks with a network.");
+        return Ok(());
+    }
+    let Some(program) = find(CARGO_AUDIT)? else { return Ok(()) };
+    let database = project::empty_target("advisories")?;
+    shell::run(shell::command("tar").args(["-xf", ADVISORIES, "-C"]).arg(&database))?;
+    let check = |lock: &str| {
+        let mut audit = shell::command(&program);
+        audit.args(["audit", "--no-fetch", "--file", lock, "--db"]).arg(&database);
+        audit
+    };
+    finds(&mut check(&plant("planted.lock", PLANTED_LOCK)?), "RUSTSEC-2024-0332")?;
+    shell::run(&mut check("Cargo.lock"))
+}
+
+/// Checks the source by the rules in `tests/analysis`.
+pub(super) fn rules(_: &mut Count) -> Result<()> {
+    let Some(program) = find(AST_GREP)? else { return Ok(()) };
+    let config = ["--config", "tests/analysis/sgconfig.yml"];
+    shell::run(shell::command(&program).args(["test", "--skip-snapshot-tests"]).args(config))?;
+    shell::run(shell::command(&program).args(["scan", "crates", "web"]).args(config))
+}
+
+fn find((program, version): (&str, &str)) -> Result<Option<String>> {
+    let found = packages::from_conda(program, version)?;
+    if found.is_none() {
+        println!("skipped: install {program} {version} or micromamba");
+    }
+    Ok(found.map(|path| path.display().to_string()))
+}
+
+/// Writes a file with a defect, and returns its path.
+fn plant(name: &str, text: &str) -> Result<String> {
+    let folder = project::target("planted");
+    fs::create_dir_all(&folder)?;
+    fs::write(folder.join(name), text)?;
+    Ok(folder.join(name).display().to_string())
+}
+
+fn finds(check: &mut Command, defect: &str) -> Result<()> {
+    let output = check.output()?;
+    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    ensure!(!output.status.success() && said.contains(defect), "expected {defect}, found: {said}");
+    Ok(())
+}

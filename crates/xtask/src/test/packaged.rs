@@ -1,0 +1,59 @@
+//! Packages every crate, and installs the command from the packages alone.
+
+use std::fmt::Write as _;
+use std::fs;
+use std::path::PathBuf;
+
+use anyhow::{Result, ensure};
+
+use crate::{project, shell};
+
+/// The folders of the crates that are published.
+const CRATES: [&str; 7] = ["core", "cluster", "protocol", "heap", "derive", "server", "everview"];
+
+/// Returns the folder with the installed command.
+pub(super) fn install() -> Result<PathBuf> {
+    let version = project::setting("Cargo.toml", &["workspace", "package", "version"])?;
+    let folder = project::empty_target("packaged")?;
+    let mut patches = String::from("[patch.crates-io]\n");
+    for part in CRATES {
+        let name = if part == "everview" { part.into() } else { format!("everview-{part}") };
+        shell::run(
+            shell::cargo(&format!(
+                "package --quiet --allow-dirty --no-verify --exclude-lockfile \
+             --manifest-path crates/{part}/Cargo.toml --target-dir"
+            ))
+            .arg(&folder),
+        )?;
+        // `-m` dates the files today, or cargo would keep what it built from earlier packages.
+        let unpacked = format!("{name}-{version}");
+        shell::run(
+            shell::command("tar")
+                .current_dir(&folder)
+                .args(["-xmf", &format!("package/{unpacked}.crate")]),
+        )?;
+        for file in ["README.md", "LICENSE-MIT", "LICENSE-APACHE"] {
+            ensure!(
+                folder.join(&unpacked).join(file).exists(),
+                "{name} is packaged without {file}"
+            );
+        }
+        if !matches!(part, "everview" | "heap") {
+            writeln!(patches, "{name}.path = \"../{unpacked}\"")?;
+        }
+    }
+    // The tested versions and the same profile, so that the dependencies are not built again.
+    let everview = folder.join(format!("everview-{version}"));
+    let manifest = fs::read_to_string(everview.join("Cargo.toml"))?;
+    let profile = "[profile.dev]\ndebug = \"line-tables-only\"\n";
+    fs::write(everview.join("Cargo.toml"), [&manifest, &patches, profile].concat())?;
+    fs::copy(project::path("Cargo.lock"), everview.join("Cargo.lock"))?;
+    for arguments in [
+        "check --no-default-features --target x86_64-unknown-none",
+        "install --debug --locked --path . --root ..",
+    ] {
+        let mut cargo = shell::cargo(arguments);
+        shell::run(cargo.current_dir(&everview).env("CARGO_TARGET_DIR", project::target("")))?;
+    }
+    Ok(folder.join("bin"))
+}
