@@ -52,6 +52,6 @@ pub(super) const STEPS: &[Step] = &[
     },
     Step { name: "npm", about: "the npm package, installed and used", run: package::run },
     Step { name: "e2e", about: "the release build of the dashboard, in Chromium", run: e2e::run },
-    Step { name: "readme", about: "README.md, with the packaged crates", run: readme::run },
+    Step { name: "readme", about: "the commands in README.md", run: readme::run },
     Step { name: "trunk", about: "the dashboard alone, by trunk serve", run: readme::trunk },
 ];
