@@ -13,11 +13,6 @@ const CRATES: [&str; 7] = ["core", "cluster", "protocol", "heap", "derive", "ser
 
 /// Returns the folder with the installed command.
 pub(super) fn install() -> Result<PathBuf> {
-    if std::env::var_os("EVERVIEW_PACKAGED").is_none() {
-        println!("skipped: packaging, which EVERVIEW_PACKAGED=1 turns on");
-        shell::run(&mut shell::cargo("build --package everview-server"))?;
-        return Ok(project::target("debug"));
-    }
     let version = project::setting("Cargo.toml", &["workspace", "package", "version"])?;
     let folder = project::empty_target("packaged")?;
     let mut patches = String::from("[patch.crates-io]\n");
