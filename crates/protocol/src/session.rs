@@ -27,6 +27,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use everview_core::Mapping;
 use serde::{Deserialize, Serialize};
 
 pub use capsule::{OpenedCapsule, SharedCapsule, SharedPlace, Verdict};
@@ -44,7 +45,7 @@ pub use fields::{FieldFacts, TypeFields};
 pub use fork::{ForkState, WhatIf};
 pub use incident::{IncidentMoment, IncidentState};
 pub use opening::{
-    FieldMapping, InputFormat, MappingQuestion, Noticed, OpeningState, RefusedRecord, SampleRecord,
+    InputFormat, MappingQuestion, Noticed, OpeningState, RefusedRecord, SampleRecord,
 };
 pub use regions::{
     ConflictState, ConflictsState, LinkState, RegionRow, RegionState, RegionsRequest, RegionsState,
@@ -132,7 +133,9 @@ pub enum Request {
         name: String,
     },
     /// Reads the file that waits for its mapping.
-    ConfirmMapping(FieldMapping),
+    ConfirmMapping(Mapping),
+    /// Does the same, with the format of unclear times, such as `day-first`.
+    ConfirmTimes(Mapping, String),
     /// Shows the events so far of the file that is being opened. The rest is added to them.
     ShowOpening,
     /// Cancels the file that is being opened. The open log stays, even if it is the events so far
@@ -561,3 +564,7 @@ pub struct IntakeState {
     /// The number of gaps and backward steps in the records' own sequence numbers.
     pub gaps: u64,
 }
+
+/// The earlier name of [`Mapping`] in messages.
+#[deprecated(note = "use `everview_core::Mapping`")]
+pub type FieldMapping = Mapping;

@@ -1,6 +1,7 @@
 //! A dialog for the mapping from fields of a file to parts of an event.
 
-use everview_protocol::session::{FieldMapping, InputFormat, MappingQuestion};
+use everview_core::Mapping;
+use everview_protocol::session::{InputFormat, MappingQuestion, Request};
 use leptos::prelude::*;
 
 use crate::component::dialog::Dialog;
@@ -10,8 +11,8 @@ use crate::reactive::{part, react};
 struct Part {
     label: &'static str,
     hint: &'static str,
-    of: fn(&FieldMapping) -> &Option<String>,
-    set: fn(&mut FieldMapping, Option<String>),
+    of: fn(&Mapping) -> &Option<String>,
+    set: fn(&mut Mapping, Option<String>),
     without: &'static str,
 }
 
@@ -73,17 +74,25 @@ pub(crate) fn MappingDialog(
     /// The file that waits for a mapping, if any.
     #[prop(into)]
     question: Signal<Option<MappingQuestion>>,
-    /// Called with the confirmed mapping.
+    /// Called with the request that confirms the mapping.
     #[prop(into)]
-    on_confirm: Callback<FieldMapping>,
+    on_confirm: Callback<Request>,
     /// Called when the user cancels.
     #[prop(into)]
     on_cancel: Callback<()>,
 ) -> impl IntoView {
-    let mapping = RwSignal::new(FieldMapping::default());
+    let mapping = RwSignal::new(Mapping::default());
+    let times = RwSignal::new(None);
+    let confirm = move |_| {
+        on_confirm.run(match times.get_untracked() {
+            Some(times) => Request::ConfirmTimes(mapping.get_untracked(), times),
+            None => Request::ConfirmMapping(mapping.get_untracked()),
+        });
+    };
     react(move || {
         if let Some(question) = question.get() {
             mapping.set(question.guess);
+            times.set(question.unclear_time.map(|_| "day-first".into()));
         }
     });
     let asked = move || {
@@ -99,7 +108,7 @@ pub(crate) fn MappingDialog(
             };
             view! {
                 <p><strong>{question.name.clone()}</strong>{why}</p>
-                {question.unclear_time.is_some().then(|| order_choice(mapping))}
+                {question.unclear_time.is_some().then(|| order_choice(times))}
                 <div class="mapping-parts">{parts}</div>
                 <h3>"The first records"</h3>
                 {samples(&question)}
@@ -121,7 +130,7 @@ pub(crate) fn MappingDialog(
                     <button
                         type="button"
                         class="button button-strong"
-                        on:click=move |_| on_confirm.run(mapping.get_untracked())
+                        on:click=confirm
                     >
                         "Read the file like this"
                     </button>
@@ -134,7 +143,7 @@ pub(crate) fn MappingDialog(
 fn field_choice(
     part: &'static Part,
     fields: &[String],
-    mapping: RwSignal<FieldMapping>,
+    mapping: RwSignal<Mapping>,
 ) -> impl IntoView + use<> {
     let choose = move |field: String| {
         mapping
@@ -164,15 +173,14 @@ fn field_choice(
 }
 
 /// A choice of what dates begin with.
-fn order_choice(mapping: RwSignal<FieldMapping>) -> impl IntoView {
+fn order_choice(times: RwSignal<Option<String>>) -> impl IntoView {
     let orders =
         [("day-first", "the day"), ("month-first", "the month"), ("year-first", "the year")];
     let options = orders.map(|(format, name)| {
-        let is_chosen =
-            move || mapping.with(|mapping| mapping.time_format.as_deref() == Some(format));
+        let is_chosen = move || times.with(|times| times.as_deref() == Some(format));
         view! { <option value=format prop:selected=is_chosen>{name}</option> }
     });
-    let choose = move |format| mapping.update(|mapping| mapping.time_format = Some(format));
+    let choose = move |format| times.set(Some(format));
     view! {
         <label class="mapping-part">
             <span>"Dates begin with"</span>

@@ -1,6 +1,6 @@
 //! Opening files, addresses, servers and simulations.
 
-use everview_protocol::session::{FieldMapping, Reply, Request, Source, StepState};
+use everview_protocol::session::{Reply, Request, Source, StepState};
 use leptos::prelude::*;
 
 use super::{FIRST_SEED, Store};
@@ -70,9 +70,9 @@ impl Store {
     }
 
     /// Reads the waiting file with a mapping.
-    pub(crate) fn confirm_mapping(self, mapping: FieldMapping) {
+    pub(crate) fn confirm_mapping(self, request: Request) {
         self.mapping.set(None);
-        self.send(Request::ConfirmMapping(mapping));
+        self.send(request);
     }
 
     /// Shows the events so far of the file that is being opened.

@@ -12,11 +12,11 @@ use everview_core::{
     Reader, RefuseReason, sample,
 };
 use everview_protocol::definitions;
-use everview_protocol::session::{FieldMapping, MappingQuestion, OpeningState, Source};
+use everview_protocol::session::{MappingQuestion, OpeningState, Source};
 
 use super::proposal::proposal_for;
 use super::unpack::{UnpackError, Unpacker};
-use question::{fields_from_mapping, is_cloud_events, mapping_from_fields, question, unclear_time};
+use question::{is_cloud_events, question, unclear_time};
 
 /// The bytes from which the format and the mapping are guessed.
 const SAMPLE_BYTES: usize = 1 << 16;
@@ -280,7 +280,7 @@ impl Opening {
         // If no record can be read, there is nothing to ask. The reasons are listed for each
         // record.
         if records.is_empty() || records.iter().any(|record| is_cloud_events(record)) {
-            return self.read_as(asked, &fields_from_mapping(Mapping::cloud_events()));
+            return self.read_as(asked, &Mapping::cloud_events(), None);
         }
         Ok(Step::Asks(Box::new(asked)))
     }
@@ -290,23 +290,28 @@ impl Opening {
     /// # Errors
     ///
     /// Returns an error if a field of the mapping cannot be read.
-    pub(super) fn confirm(&mut self, mapping: &FieldMapping) -> Result<Step, OpeningError> {
+    pub(super) fn confirm(
+        &mut self,
+        mapping: &Mapping,
+        times: Option<&str>,
+    ) -> Result<Step, OpeningError> {
         let format = Format::detect(&self.start);
         let records = sample(format, &self.start, SAMPLE_RECORDS);
-        self.read_as(question(&self.name, format, &records), mapping)
+        self.read_as(question(&self.name, format, &records), mapping, times)
     }
 
     /// Reads on, or asks for the format of the times if they can be read in more than one way.
     fn read_as(
         &mut self,
         asked: MappingQuestion,
-        fields: &FieldMapping,
+        mapping: &Mapping,
+        times: Option<&str>,
     ) -> Result<Step, OpeningError> {
-        let (format, mapping) = (Format::detect(&self.start), mapping_from_fields(fields));
-        let times = fields.time_format.as_ref().and_then(|format| format.parse().ok());
+        let format = Format::detect(&self.start);
+        let times = times.and_then(|format| format.parse().ok());
         let source = format!("/{}", self.name);
         let reader = || {
-            let reader = Reader::new(format, &mapping, source.clone(), LIMITS)?;
+            let reader = Reader::new(format, mapping, source.clone(), LIMITS)?;
             Ok::<_, MappingError>(match times {
                 Some(times) => reader.with_time_format(times),
                 None => reader,
@@ -315,7 +320,7 @@ impl Opening {
         let mut glance = Engine::new(LIMITS);
         glance.read(&mut reader()?, &self.start);
         if let Some(time) = unclear_time(&glance).filter(|_| times.is_none()) {
-            let guess = FieldMapping { time_format: Some("day-first".into()), ..fields.clone() };
+            let guess = mapping.clone();
             let asked = MappingQuestion { guess, unclear_time: Some(time), ..asked };
             return Ok(Step::Asks(Box::new(asked)));
         }

@@ -13,7 +13,7 @@ use std::rc::Rc;
 
 use everview_core::{Capsule, CapsuleError};
 use everview_protocol::session::{
-    Asked, FieldMapping, Keeping, MappingQuestion, OpeningState, Reply, Told, Update,
+    Asked, Keeping, MappingQuestion, OpeningState, Reply, Told, Update,
 };
 use everview_protocol::wire::LinkInput;
 use gloo::timers::callback::Interval;
@@ -357,9 +357,9 @@ pub(super) fn open_url(shell: &Rc<Shell>, url: String) {
 }
 
 /// Reads the waiting file with a mapping that the user confirmed.
-pub(super) fn confirm(shell: &Rc<Shell>, mapping: &FieldMapping) {
+pub(super) fn confirm(shell: &Rc<Shell>, mapping: &everview_core::Mapping, times: Option<&str>) {
     let Some(task) = shell.waiting.take() else { return };
-    let confirmed = task.opening.borrow_mut().confirm(mapping);
+    let confirmed = task.opening.borrow_mut().confirm(mapping, times);
     match confirmed {
         Ok(Step::Asks(question)) => ask(shell, task, *question),
         Ok(_) => spawn_local(read(Rc::clone(shell), task)),

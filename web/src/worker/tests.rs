@@ -1,6 +1,6 @@
 use everview_protocol::session::{
-    BuildingState, CommandResult, FieldMapping, Filter, InputFormat, NodeRole, ObserverCondition,
-    Reply, Request, Sort, Source, Standing, Told, Update, ViewPage, ViewQuery,
+    BuildingState, CommandResult, Filter, InputFormat, NodeRole, ObserverCondition, Reply, Request,
+    Sort, Source, Standing, Told, Update, ViewPage, ViewQuery,
 };
 
 mod budget;
@@ -354,14 +354,14 @@ fn a_plain_table_asks_what_is_what_and_is_read_like_that() {
     assert_eq!(question.format, InputFormat::Csv);
     assert_eq!(question.fields, ["case", "activity", "at"]);
     assert_eq!(question.samples[1].values, ["1", "Ended", "2026-01-01T11:00:00Z"]);
-    let expected = FieldMapping {
+    let expected = everview_core::Mapping {
         subject: Some("case".into()),
         event_type: Some("activity".into()),
         time: Some("at".into()),
-        ..FieldMapping::default()
+        ..everview_core::Mapping::default()
     };
     assert_eq!(question.guess, expected);
-    assert!(opening.confirm(&question.guess).is_ok());
+    assert!(opening.confirm(&question.guess, None).is_ok());
     assert!(matches!(opening.step(None), Ok(Step::Done)));
     let opened = opening.finish().unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(opened.source, Source::File { name: "plain.csv".into(), url: None });
@@ -386,9 +386,7 @@ fn times_that_can_be_read_in_two_ways_are_asked_about() {
         }
     };
     assert_eq!(question.unclear_time.as_deref(), Some("01/02/2026"));
-    let month_first = Some("month-first".to_owned());
-    let said = FieldMapping { time_format: month_first, ..question.guess };
-    assert!(matches!(opening.confirm(&said), Ok(Step::Again)));
+    assert!(matches!(opening.confirm(&question.guess, Some("month-first")), Ok(Step::Again)));
     let opened = opening.finish().unwrap_or_else(|error| panic!("{error}"));
     let times: Vec<_> =
         opened.engine.log().after(Position::START).map(|event| event.time).collect();

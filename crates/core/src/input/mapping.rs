@@ -18,6 +18,7 @@ use crate::log::{EnvelopePaths, Record, Role};
 /// A field is a name or a path such as `meta.type`. A name that contains dots is put in double
 /// quotes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "serde-mapping", derive(serde::Serialize, serde::Deserialize))]
 pub struct Mapping {
     /// The event's id. By default it is the number of the record in its input.
     pub id: Option<String>,

@@ -3,6 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use everview_core::Mapping;
 use serde::{Deserialize, Serialize};
 
 /// The progress of opening a file.
@@ -37,30 +38,6 @@ pub enum InputFormat {
     Csv,
 }
 
-/// The fields of a record that hold the parts of an event; none for parts without a field.
-///
-/// Unlike [`everview_core::Mapping`], it can be sent as a message, and it contains the format of the
-/// times, which the user chooses in the same form.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FieldMapping {
-    /// The id. Without it, the events are numbered.
-    pub id: Option<String>,
-    /// The source.
-    pub source: Option<String>,
-    /// The type.
-    pub event_type: Option<String>,
-    /// The stream.
-    pub subject: Option<String>,
-    /// The time.
-    pub time: Option<String>,
-    /// The source's sequence number.
-    pub sequence: Option<String>,
-    /// The data. Without it, this is the whole record.
-    pub data: Option<String>,
-    /// The format of the times, such as `day-first`, if they can be read in more than one way.
-    pub time_format: Option<String>,
-}
-
 /// A question to the user, before a file is read that is not CloudEvents, or whose times can be
 /// read in more than one way.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,7 +49,7 @@ pub struct MappingQuestion {
     /// The fields that its first records have.
     pub fields: Vec<String>,
     /// A suggested answer.
-    pub guess: FieldMapping,
+    pub guess: Mapping,
     /// The first records.
     pub samples: Vec<SampleRecord>,
     /// The first time that can be read in more than one way, where that is the question.

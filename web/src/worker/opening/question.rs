@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use everview_core::json::Json;
 use everview_core::{Engine, Format, Mapping, RefuseReason, TimeProblem};
-use everview_protocol::session::{FieldMapping, InputFormat, MappingQuestion, SampleRecord};
+use everview_protocol::session::{InputFormat, MappingQuestion, SampleRecord};
 
 /// The most fields from which the user can choose.
 const FIELDS: usize = 100;
@@ -37,19 +37,8 @@ pub(super) fn question(name: &str, format: Format, records: &[String]) -> Mappin
         samples: records.iter().take(SHOWN).map(sample).collect(),
         unclear_time: None,
         fields: fields.into_iter().map(|(_, field)| field).collect(),
-        guess: fields_from_mapping(guess),
+        guess,
     }
-}
-
-/// Returns the mapping that the user confirmed.
-pub(super) fn mapping_from_fields(fields: &FieldMapping) -> Mapping {
-    let FieldMapping { id, source, event_type, subject, time, sequence, data, .. } = fields.clone();
-    Mapping { id, source, event_type, subject, time, sequence, data }
-}
-
-pub(super) fn fields_from_mapping(mapping: Mapping) -> FieldMapping {
-    let Mapping { id, source, event_type, subject, time, sequence, data } = mapping;
-    FieldMapping { id, source, event_type, subject, time, sequence, data, time_format: None }
 }
 
 /// Returns the first time that can be read in more than one way.

@@ -41,7 +41,12 @@ impl Session {
             Request::OpenCapsule { bytes } => {
                 self.begin(|shell| open_capsule(shell, "the capsule", bytes))
             }
-            Request::ConfirmMapping(fields) => self.begin(move |shell| confirm(shell, &fields)),
+            Request::ConfirmMapping(fields) => {
+                self.begin(move |shell| confirm(shell, &fields, None))
+            }
+            Request::ConfirmTimes(fields, times) => {
+                self.begin(move |shell| confirm(shell, &fields, Some(&times)))
+            }
             Request::ShowOpening => self.begin(|shell| show_opening(shell)),
             Request::CancelOpening => self.begin(|shell| give_up(shell)),
             Request::Kept => return self.leave(move |shell| tell_kept(shell, id)),
