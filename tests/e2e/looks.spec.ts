@@ -67,9 +67,6 @@ test("everything is reached with the keyboard alone", async ({ page }) => {
   await expect(page.getByRole("link", { name: "Events page" })).toBeFocused();
   await page.keyboard.press("Enter");
   await expect(page.getByRole("heading", { name: "Events", exact: true })).toBeVisible();
-  // A key right after the navigation can come before the focus has settled.
-  await expect(async () => {
-    await page.keyboard.press("/");
-    await expect(page.getByLabel("Text in the event")).toBeFocused({ timeout: 1_000 });
-  }).toPass({ timeout: 20_000 });
+  await page.keyboard.press("/");
+  await expect(page.getByLabel("Text in the event")).toBeFocused();
 });

@@ -25,7 +25,7 @@ use crate::component::mapping::MappingDialog;
 use crate::component::notice::Notice;
 use crate::component::opener::Opener;
 use crate::component::progress::Progress;
-use crate::dom::{focus, focus_later, on_window};
+use crate::dom::{focus, on_window};
 use crate::model::address::Page;
 use crate::page::build::BuildPage;
 use crate::page::chaos::{ChaosPage, Lab};
@@ -97,7 +97,7 @@ pub(crate) fn App() -> impl IntoView {
         />
         <MappingDialog
             question=store.mapping
-            on_confirm=move |mapping| store.confirm_mapping(mapping)
+            on_confirm=move |request| store.confirm_mapping(request)
             on_cancel=move |()| store.cancel_opening()
         />
         <FindDialog is_open=is_finder_open />
@@ -118,7 +118,8 @@ fn CurrentPage() -> impl IntoView {
     Effect::new(move |before: Option<Discriminant<Page>>| {
         let now = page.with(std::mem::discriminant);
         if before.is_some_and(|before| before != now) {
-            focus_later("main");
+            // At once: a frame later, it would take the focus from where a key has just put it.
+            focus("main");
         }
         now
     });

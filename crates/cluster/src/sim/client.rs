@@ -56,7 +56,7 @@ struct PendingCommand {
     asker: Asker,
 }
 
-/// Who wants to know the outcome of a command.
+/// The receiver of the outcome of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Asker {
     Person,

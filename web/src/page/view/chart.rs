@@ -57,7 +57,7 @@ pub(in crate::page) fn ChartPane(
     let store = expect_context::<Store>();
     let area = NodeRef::<html::Div>::new();
     let hovered = RwSignal::new(None::<String>);
-    // What the log has still to tell is left open, unless the times are not those of the events.
+    // The axis reaches to the log's last event, if the chart shows the times of the events.
     let end = Memo::new(move |_| {
         let last =
             store.travel().moments.with(|moments| moments.iter().map(|one| one.time_ms).max())?;
