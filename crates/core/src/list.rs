@@ -58,7 +58,12 @@ impl<T: Copy + Default> List<T> {
     #[inline]
     pub(crate) fn cover(&mut self, len: usize) {
         if self.len < len {
-            self.grow(len);
+            // With several pages, each has its full size.
+            if PAGE < self.len && len <= self.pages.len() * PAGE {
+                self.len = len;
+            } else {
+                self.grow(len);
+            }
         }
     }
 

@@ -232,7 +232,19 @@ fn code(number: usize) -> u32 {
 #[inline]
 #[expect(clippy::cast_possible_truncation, reason = "half of the bits are enough")]
 pub(crate) fn hash(text: &[u8]) -> u32 {
-    XxHash64::oneshot(0, text) as u32
+    // Most texts are names, which two overlapping words cover. The hash is not stored anywhere.
+    let (first, last) =
+        match (text.first_chunk(), text.last_chunk(), text.first_chunk(), text.last_chunk()) {
+            (Some(first), Some(last), ..) if text.len() <= 16 => {
+                (u64::from_le_bytes(*first), u64::from_le_bytes(*last))
+            }
+            (None, _, Some(first), Some(last)) => {
+                (u32::from_le_bytes(*first).into(), u32::from_le_bytes(*last).into())
+            }
+            _ => return XxHash64::oneshot(0, text) as u32,
+        };
+    let mix = |word: u64| (word ^ word >> 32).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    (mix(mix(mix(first).wrapping_add(last).wrapping_add(text.len() as u64))) >> 32) as u32
 }
 
 #[cfg(test)]

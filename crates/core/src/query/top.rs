@@ -194,7 +194,11 @@ impl Top {
 
     fn order(&self, a: Slot, b: Slot, ground: Ground<'_>) -> Ordering {
         let partition = |slot: Slot| self.state.placed(slot).partition;
-        let by_partition = partition(a).cmp(&partition(b));
+        let by_partition = if self.partition.is_empty() {
+            Ordering::Equal
+        } else {
+            partition(a).cmp(&partition(b))
+        };
         if by_partition.is_ne() || a == b {
             return by_partition;
         }
