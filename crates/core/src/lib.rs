@@ -51,16 +51,16 @@ pub use definition::{
 pub use digest::Digest;
 pub use engine::{
     Capsule, CapsuleError, Cause, Checkpointed, CompareError, Contribution, Diff, Divergence, Edit,
-    Engine, Fork, ForkError, ForkPlan, Forks, InsertError, Inserted, Intake, Memory, Progress,
-    Quarantined, Rehearsal, RestoreError, RowHistory, SourceRow, Unmatched, View, Why, WhyError,
-    Written,
+    Engine, Fork, ForkError, ForkPlan, Forks, InsertError, Inserted, Intake, LogEnd, LogHalf,
+    Memory, Progress, Quarantined, Rehearsal, RestoreError, RowHistory, SourceRow, Unmatched, View,
+    ViewsHalf, Why, WhyError, Written,
 };
 pub use event::{Event, NewEvent};
 pub use input::{
     Format, Mapping, MappingError, Notice, Reader, RefuseReason, Refused, Remark, sample, text_of,
 };
 pub use limits::Limits;
-pub use log::{AppendError, DUPLICATE_WINDOW, Gap, Log, OutOfOrder, StoredError};
+pub use log::{AppendError, DUPLICATE_WINDOW, Gap, Log, OutOfOrder, StoredError, Stretch};
 pub use position::{Epoch, Position};
 pub use projection::{BatchProjector, ProjectError, Projector, RowChange, Rows};
 pub use reading::{

@@ -14,6 +14,7 @@ mod seen;
 mod segment;
 mod shape;
 mod stored;
+mod transfer;
 
 use alloc::borrow::Cow;
 use alloc::rc::Rc;
@@ -42,6 +43,8 @@ pub(crate) use shape::KindCode;
 use shape::Shapes;
 pub(crate) use shape::{EnvelopePaths, Finding, Role, Shape, input_with};
 pub use stored::StoredError;
+pub use transfer::Stretch;
+pub(crate) use transfer::{LogRemains, Transferred};
 
 /// The default number of latest events among which a log recognises repeated ones.
 /// [`crate::Limits::duplicate_window`] changes it.

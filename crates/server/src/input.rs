@@ -1,11 +1,11 @@
 //! Reads event files and standard input in pieces, and unpacks gzip.
 
 use std::fs::File;
-use std::io::{self, BufReader, Cursor, Read};
+use std::io::{self, Cursor, Read};
 use std::path::Path;
 
 use everview_core::text_of;
-use flate2::bufread::MultiGzDecoder;
+use flate2::read::MultiGzDecoder;
 
 /// The size of a piece in bytes. It limits the memory for a file of any size.
 const PIECE: usize = 1 << 16;
@@ -46,10 +46,10 @@ impl Input {
             return Err(InputError { name, error });
         }
         let is_gzip = start == GZIP;
-        let whole = BufReader::with_capacity(PIECE, Cursor::new(start).chain(packed));
+        let whole = Cursor::new(start).chain(packed);
         let bytes: Box<dyn Read> =
             if is_gzip { Box::new(MultiGzDecoder::new(whole)) } else { Box::new(whole) };
-        Ok(Self { name, bytes, piece: Vec::with_capacity(PIECE) })
+        Ok(Self { name, bytes, piece: vec![0; PIECE] })
     }
 
     /// Returns the name of the file, for messages.
@@ -59,11 +59,16 @@ impl Input {
 
     /// Returns the next bytes, or none at the end.
     pub(crate) fn next_piece(&mut self) -> Result<&[u8], InputError> {
-        self.piece.clear();
-        match self.bytes.by_ref().take(PIECE as u64).read_to_end(&mut self.piece) {
-            Ok(_) => Ok(&self.piece),
-            Err(error) => Err(InputError { name: self.name.clone(), error }),
+        let mut filled = 0;
+        while filled < PIECE {
+            match self.bytes.read(&mut self.piece[filled..]) {
+                Ok(0) => break,
+                Ok(count) => filled += count,
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error) => return Err(InputError { name: self.name.clone(), error }),
+            }
         }
+        Ok(&self.piece[..filled])
     }
 }
 

@@ -3,10 +3,13 @@
 use std::collections::BTreeSet;
 use std::io::{self, BufWriter};
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::sync_channel;
+use std::{panic, thread};
 
 use everview_core::{
-    AppendError, DefineError, DefineProblem, Definitions, Engine, Format, Limits, Mapping,
+    AppendError, DefineError, DefineProblem, Definitions, Engine, Format, Limits, LogHalf, Mapping,
     MappingError, Position, ReadError as QueryError, Reader, RefuseReason, SqlProblem, TimeFormat,
+    ViewsHalf,
 };
 use everview_protocol::definitions::{self, DefinitionsError};
 
@@ -23,8 +26,8 @@ const MAP_HELP: &str = "\
 For files that are not CloudEvents: the field of a record that is the event's id, source, type, \
 subject, time, sequence or data, such as type=event_name; may be repeated";
 
-/// The number of events that are folded together. Derived views are updated once for all of them.
-const FOLDED_TOGETHER: u64 = 1 << 15;
+/// The most stretches of events that are read and not yet folded.
+const STRETCHES: usize = 64;
 
 /// The options of `everview replay`.
 #[derive(Debug, clap::Args)]
@@ -158,7 +161,8 @@ pub(crate) fn run(options: &ReplayOptions) -> Result<ReplayOutcome, ReplayError>
     let names = chosen_views(options, &definitions)?;
     // Checkpoints pay only for several seeks.
     let limits = Limits { checkpoint_events: u32::MAX, ..Limits::default() };
-    let (mut engine, mut report) = options.sources.replay(&definitions, limits)?;
+    let (mut engine, mut report) =
+        options.sources.replay(&definitions, limits, options.at.is_some())?;
     if let Some(at) = options.at {
         let (head, found) = (engine.head(), Position::new(at));
         if found > head {
@@ -168,6 +172,8 @@ pub(crate) fn run(options: &ReplayOptions) -> Result<ReplayOutcome, ReplayError>
     }
     let finding = report.finish(&engine);
     write_views(options, &mut engine, &names)?;
+    // The process ends, and freeing millions of rows would only take time.
+    std::mem::forget(engine);
     Ok(finding)
 }
 
@@ -194,30 +200,84 @@ impl Sources {
         Ok((text, parsed))
     }
 
-    /// Returns an engine with all events, and the report that is yet to be finished.
+    /// Returns an engine with all events, and the report that is yet to be finished. Unless it
+    /// `goes_back`, its views are right only at the head.
     pub(crate) fn replay(
         &self,
         definitions: &Definitions,
         limits: Limits,
+        goes_back: bool,
     ) -> Result<(Engine, Report), ReplayError> {
         let mut engine = Engine::new(Limits { record_bytes: self.max_record, ..limits });
-        let mut pending = PendingDefinitions { definitions, error: None };
-        pending.define(&mut engine);
         let mut report = Report::new(self.quiet);
-        if let Some(folder) = self.log() {
-            engine = read_log(folder, engine)?;
-            pending.go_on(&mut engine, self)?;
-        } else {
-            for file in &self.files {
-                read_events(file, self, (&mut engine, &mut pending), &mut report)?;
+        // Definitions may use attributes that only some events have. Then they wait for the events.
+        let is_early = match engine.clone().define(definitions) {
+            Ok(()) => !self.by_time,
+            Err(error) if may_be_attribute(&error) => false,
+            Err(error) => return Err(self.refused(error)),
+        };
+        if is_early {
+            engine.define(definitions).map_err(|error| self.refused(error))?;
+            if !goes_back {
+                engine.keep_no_history();
             }
         }
-        pending.end(self)?;
+        let mut engine = match self.log() {
+            Some(folder) => read_log(folder, engine)?,
+            None => self.read_files(engine, (!is_early).then_some(definitions), &mut report)?,
+        };
         if self.by_time {
             engine.order_by_time().map_err(ReplayError::Order)?;
         }
+        if !is_early {
+            engine.define(definitions).map_err(|error| self.refused(error))?;
+        }
         engine.seek(engine.head());
         Ok((engine, report))
+    }
+
+    fn refused(&self, error: DefineError) -> ReplayError {
+        let file = self.views().unwrap_or_default().display().to_string();
+        ReplayError::Define { file, error: Box::new(error) }
+    }
+
+    /// Reads the files on a second thread, and folds their events on this one. `doubted` definitions
+    /// are tried on the first events, so that a misspelling is told at once.
+    fn read_files(
+        &self,
+        engine: Engine,
+        mut doubted: Option<&Definitions>,
+        report: &mut Report,
+    ) -> Result<Engine, ReplayError> {
+        let (limits, (sender, stretches)) = (engine.limits(), sync_channel(STRETCHES));
+        let read = move || {
+            let mut log = LogHalf::new(limits);
+            let mut hand_on = |name: &str, log: &mut LogHalf| {
+                if let Some(definitions) =
+                    doubted.take_if(|_| Position::START < log.engine().head())
+                {
+                    log.engine()
+                        .clone()
+                        .define(definitions)
+                        .map_err(|error| self.refused(error))?;
+                }
+                report.note(name, log.engine());
+                // This fails only if the other thread has panicked.
+                log.stretches().for_each(|stretch| drop(sender.send(stretch)));
+                Ok(())
+            };
+            self.files
+                .iter()
+                .try_for_each(|file| read_events(file, self, &mut log, &mut hand_on))
+                .map(|()| log.end())
+        };
+        thread::scope(|scope| {
+            let (reading, mut views) = (scope.spawn(read), ViewsHalf::new(engine));
+            for stretch in stretches {
+                views.fold(stretch);
+            }
+            Ok(views.join(reading.join().unwrap_or_else(|panic| panic::resume_unwind(panic))?))
+        })
     }
 }
 
@@ -257,52 +317,17 @@ fn chosen_views(
     Ok(names)
 }
 
-/// Definitions that the engine may not accept yet. They may use attributes that only some events
-/// have, so the first events decide whether they are valid.
-struct PendingDefinitions<'a> {
-    definitions: &'a Definitions,
-    error: Option<DefineError>,
+fn may_be_attribute(error: &DefineError) -> bool {
+    matches!(&error.problem, DefineProblem::Sql(error) if matches!(error.problem, SqlProblem::UnknownColumn { .. }))
 }
 
-impl PendingDefinitions<'_> {
-    fn define(&mut self, engine: &mut Engine) {
-        self.error = engine.define(self.definitions).err();
-    }
-
-    /// Tries again after more events were read, if the engine refused the definitions so far.
-    fn go_on(&mut self, engine: &mut Engine, options: &Sources) -> Result<(), ReplayError> {
-        if self.error.is_none() {
-            return Ok(());
-        }
-        self.define(engine);
-        self.end(options)
-    }
-
-    /// Returns the last error of the definitions, if there is one.
-    fn end(&mut self, options: &Sources) -> Result<(), ReplayError> {
-        let file = options.views()?.display().to_string();
-        let error = self.error.take().map(Box::new);
-        error.map_or(Ok(()), |error| Err(ReplayError::Define { file, error }))
-    }
-
-    /// Returns true if the definitions are invalid whatever events come.
-    fn is_hopeless(&self) -> bool {
-        self.error.as_ref().is_some_and(|error| match &error.problem {
-            DefineProblem::Sql(error) => !matches!(error.problem, SqlProblem::UnknownColumn { .. }),
-            _ => true,
-        })
-    }
-}
-
+/// Reads a file, and calls `hand_on` with its name after each piece.
 fn read_events(
     path: &Path,
     options: &Sources,
-    (engine, pending): (&mut Engine, &mut PendingDefinitions<'_>),
-    report: &mut Report,
+    log: &mut LogHalf,
+    hand_on: &mut dyn FnMut(&str, &mut LogHalf) -> Result<(), ReplayError>,
 ) -> Result<(), ReplayError> {
-    if pending.is_hopeless() {
-        return pending.end(options);
-    }
     let mut input = Input::open(path)?;
     let name = input.name().to_owned();
     let mut piece = input.next_piece()?;
@@ -311,23 +336,17 @@ fn read_events(
     }
     let format = Format::detect(piece);
     let mapping = mapping(&name, &options.assignments, format, piece)?;
-    let mut reader = Reader::new(format, &mapping, name.clone(), engine.limits())?;
+    let mut reader = Reader::new(format, &mapping, name.clone(), log.engine().limits())?;
     if let Some(format) = options.time_format {
         reader = reader.with_time_format(format);
     }
     while !piece.is_empty() {
-        engine.receive(&mut reader, piece);
-        // With `--by-time` the events are folded when they are sorted.
-        if !options.by_time && FOLDED_TOGETHER <= engine.head().get() - engine.position().get() {
-            engine.seek(engine.head());
-        }
-        pending.go_on(engine, options)?;
-        report.note(&name, engine);
+        log.receive(&mut reader, piece);
+        hand_on(&name, log)?;
         piece = input.next_piece()?;
     }
-    engine.finish(&mut reader);
-    report.note(&name, engine);
-    Ok(())
+    log.finish(&mut reader);
+    hand_on(&name, log)
 }
 
 fn mapping(

@@ -1,8 +1,6 @@
 //! The memory of an engine: how much it is, and how to reduce it.
 
-#[cfg(feature = "measure")]
-use super::Checkpoints;
-use super::{Engine, Views};
+use super::{Checkpoints, Engine, Views};
 use crate::cold::{ColdError, ColdStorage};
 use crate::table::Table;
 
@@ -105,9 +103,9 @@ impl Engine {
         views.any(|view| view.table.history.spill(storage))
     }
 
-    /// Turns off histories and checkpoints, to measure what they cost. The views are then right at
-    /// the head only.
-    #[cfg(feature = "measure")]
+    /// Turns off the histories and checkpoints of the present views, for a program that never goes
+    /// back. After a seek or rewind to an earlier position, their rows would be wrong.
+    #[doc(hidden)]
     pub fn keep_no_history(&mut self) {
         self.views.checkpoints = Checkpoints::new(u32::MAX);
         for view in &mut self.views.all {

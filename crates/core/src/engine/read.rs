@@ -2,8 +2,8 @@
 
 use alloc::borrow::Cow;
 use alloc::format;
-use alloc::rc::Rc;
 use alloc::string::ToString as _;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use twox_hash::XxHash64;
@@ -99,7 +99,7 @@ pub(super) struct RecordSink<'a> {
     kind: KindCode,
     epoch: Epoch,
     /// The prefix of ids that are numbers of records.
-    prefix: Rc<str>,
+    prefix: Arc<str>,
     /// The most refusals, gaps and notices to keep.
     kept: usize,
 }

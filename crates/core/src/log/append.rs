@@ -2,8 +2,8 @@
 
 use alloc::borrow::Cow;
 use alloc::format;
-use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
+use alloc::sync::Arc;
 
 use super::ahead::Ahead;
 use super::parts::last_of;
@@ -79,7 +79,7 @@ impl Log {
     }
 
     /// Returns the prefix of the ids that are numbers of records.
-    pub(crate) fn prefix(&self, kind: KindCode) -> Rc<str> {
+    pub(crate) fn prefix(&self, kind: KindCode) -> Arc<str> {
         self.shapes.prefix(kind)
     }
 

@@ -36,6 +36,17 @@ impl NameTable {
         self.last
     }
 
+    /// Adds names without counts. Their entries are fetched together, see [`Texts::touch`].
+    pub(crate) fn add_all(&mut self, names: &[&str]) {
+        for some in names.chunks(64) {
+            let touch = |name: &&str| self.touch(text::hash(name.as_bytes()));
+            core::hint::black_box(some.iter().map(touch).fold(0, u32::wrapping_add));
+            for name in some {
+                self.add(name, 0);
+            }
+        }
+    }
+
     /// Lets copies share the names that are there now.
     pub(crate) fn share(&mut self) {
         self.texts.share();

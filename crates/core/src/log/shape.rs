@@ -9,8 +9,8 @@ mod trie;
 
 use alloc::borrow::Cow;
 use alloc::format;
-use alloc::rc::Rc;
 use alloc::string::{String, ToString as _};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::Record;
@@ -198,13 +198,13 @@ struct RecordKind {
     input: String,
     /// The prefix for records whose ids are their numbers. It keeps apart the inputs that name the
     /// same source. The first such input has no prefix.
-    prefix: Rc<str>,
+    prefix: Arc<str>,
     trie: Trie,
 }
 
 impl RecordKind {
     fn new(paths: &EnvelopePaths, input: &str) -> Self {
-        let (prefix, trie) = (Rc::default(), Trie::default());
+        let (prefix, trie) = (Arc::default(), Trie::default());
         Self { paths: paths.clone(), input: input.into(), prefix, trie }
     }
 
@@ -241,6 +241,21 @@ pub(crate) struct KindCode(usize);
 pub(super) const MOST_SHAPES: usize = 1 << 14;
 
 impl Shapes {
+    /// Returns the number of shapes.
+    pub(super) const fn count(&self) -> usize {
+        self.all.len()
+    }
+
+    /// Returns the shapes from a number on.
+    pub(super) fn since(&self, first: usize) -> Vec<Shape> {
+        self.all[first..].to_vec()
+    }
+
+    /// Adds shapes by which stored events can be read. No record is recognised by them.
+    pub(super) fn extend(&mut self, shapes: Vec<Shape>) {
+        self.all.extend(shapes);
+    }
+
     /// Returns the kind of the records that the log itself writes.
     pub(crate) fn own_kind(&mut self) -> KindCode {
         if let Some(kind) = self.own {
@@ -289,8 +304,8 @@ impl Shapes {
     }
 
     /// Returns the prefix of the ids that are numbers of records.
-    pub(super) fn prefix(&self, kind: KindCode) -> Rc<str> {
-        Rc::clone(&self.kinds[kind.0].prefix)
+    pub(super) fn prefix(&self, kind: KindCode) -> Arc<str> {
+        Arc::clone(&self.kinds[kind.0].prefix)
     }
 
     /// Returns the shape with this number.

@@ -53,8 +53,7 @@ pub(crate) struct History {
     latest: List<u32>,
     /// The block that was unpacked last. Moving step by step, a view stays in a block for a while.
     unpacked: Unpacked,
-    /// True if nothing is added, to measure what the history costs.
-    #[cfg(feature = "measure")]
+    /// True if nothing is added, since nobody will go back.
     pub(crate) is_off: bool,
 }
 
@@ -110,7 +109,6 @@ impl History {
 
     /// Adds the changes of an event. All earlier changes must be applied.
     pub(crate) fn push(&mut self, event: u32, changes: &[CellChange]) {
-        #[cfg(feature = "measure")]
         if self.is_off {
             return;
         }
