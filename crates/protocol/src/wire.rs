@@ -5,6 +5,7 @@
 //! The id of each event is its [`Cursor`](everview_cluster::Cursor), so a browser's `EventSource`
 //! resumes by itself.
 
+mod cluster;
 mod decode;
 mod link;
 mod mirror;
@@ -17,6 +18,7 @@ use everview_cluster::{History, Lineage, Role};
 use everview_core::json::quote;
 use everview_core::{Digest, Epoch, Position};
 
+pub use cluster::{ClusterReport, IncidentReport, MemberReport, MemberRole};
 pub use decode::{Decoder, FrameError};
 pub use link::{Link, LinkInput, LinkOutput};
 pub use mirror::{Mirror, MirrorError, Mirrored, Request, Wanted};
@@ -119,7 +121,11 @@ impl Frame {
 pub fn write_event(lineage: Lineage, position: Position, json: &str, out: &mut String) {
     // Writing to a String cannot fail.
     let _ = write!(out, "id: {lineage}.{}\ndata: ", position.get());
-    out.extend(json.chars().map(|char| if matches!(char, '\n' | '\r') { ' ' } else { char }));
+    if json.as_bytes().contains(&b'\n') || json.as_bytes().contains(&b'\r') {
+        out.extend(json.chars().map(|char| if matches!(char, '\n' | '\r') { ' ' } else { char }));
+    } else {
+        out.push_str(json);
+    }
     out.push_str("\n\n");
 }
 

@@ -16,7 +16,7 @@ use serde::de::DeserializeOwned;
 use crate::log::{EventLog, MemoryLog};
 use crate::node::{DefinitionsText, Node, Threads};
 use crate::server::{NodeSetup, Running, ServeError, Server, new_engine, open_log};
-use crate::writer::{Append, as_line};
+use crate::writer::{Append, NodeLog, as_line};
 pub use error::{Error, Result};
 pub use view::NamedView;
 
@@ -78,12 +78,12 @@ impl Everview {
             keys: None,
             is_audited: false,
         };
-        Ok(Self::start(folder, log, setup)?)
+        Ok(Self::start(folder, NodeLog::Own(log), setup)?)
     }
 
     pub(crate) fn start(
         folder: Option<PathBuf>,
-        log: Box<dyn EventLog>,
+        log: NodeLog,
         setup: NodeSetup,
     ) -> Result<Self, ServeError> {
         Ok(Self { shared: Arc::new(Node::start(folder, log, setup)?), playhead: None })

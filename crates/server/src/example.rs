@@ -7,6 +7,7 @@ use everview_core::command::Message as _;
 use everview_core::orders::{OrderEvent, OrderStream};
 
 use crate::node::Node;
+use crate::writer::WriteError;
 
 /// The seed of the simulated orders. It is the same on every node, and so are the orders.
 const SEED: u64 = 7;
@@ -14,21 +15,31 @@ const SEED: u64 = 7;
 /// Sends `rate` commands a second until the node stops. After a restart it continues with the next
 /// order.
 pub(crate) async fn run(node: Arc<Node>, rate: f64) {
-    let done = node.views.run(|engine| {
+    let mut turn = tokio::time::interval(pause(rate));
+    let mut done = placed(&node).await;
+    for (index, generated) in (0..).zip(OrderStream::new(SEED)) {
+        while done <= index {
+            tokio::select! {
+                _ = turn.tick() => {}
+                () = node.stopping() => return,
+            }
+            done = match node.writer.dispatch(generated.to_command()).await {
+                // The leader runs the shop, and this node goes on from there if it takes over.
+                Err(WriteError::Elsewhere(_)) => placed(&node).await,
+                // An order that is refused, as by a full disk, is lost.
+                _ => index + 1,
+            };
+        }
+    }
+}
+
+/// Returns the number of the shop's events in the log.
+async fn placed(node: &Node) -> u64 {
+    let count = node.views.run(|engine| {
         let types = engine.log().types();
         types.filter(|(name, _)| OrderEvent::TYPES.contains(name)).map(|(_, count)| count).sum()
     });
-    let done: u64 = done.await.unwrap_or_default();
-    let mut turn = tokio::time::interval(pause(rate));
-    let commands = OrderStream::new(SEED).skip(usize::try_from(done).unwrap_or(usize::MAX));
-    for generated in commands {
-        tokio::select! {
-            _ = turn.tick() => {}
-            () = node.stopping() => return,
-        }
-        // An order that is refused, as by a full disk, is lost.
-        let _ = node.writer.dispatch(generated.to_command()).await;
-    }
+    count.await.unwrap_or_default()
 }
 
 /// Returns the time between two commands, from 100 µs to 100 s. Programs may pass any rate, even 0.

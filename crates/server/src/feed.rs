@@ -181,8 +181,14 @@ impl Feed {
     }
 
     /// Drops all commits, since they may have erased events, and begins another history.
-    pub(crate) fn begin(&self, history: History) {
+    pub(crate) fn rewrite(&self, history: History, head: Position) {
         *self.recent.write().unwrap_or_else(PoisonError::into_inner) = RecentCommits::default();
+        self.head.send_replace(head);
+        self.begin(history);
+    }
+
+    /// Replaces the history, which ends the connections of followers.
+    pub(crate) fn begin(&self, history: History) {
         self.history.send_replace(history);
     }
 

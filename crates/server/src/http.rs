@@ -47,6 +47,7 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(views::changes))
         .routes(routes!(definitions::definitions, definitions::define))
         .routes(routes!(state::cluster))
+        .routes(routes!(state::lead))
         .routes(routes!(state::health))
         .routes(routes!(state::readiness))
         .routes(routes!(state::metrics))
@@ -68,7 +69,7 @@ pub(crate) fn routes(node: Arc<Node>, allowed: Allowed, guard: Guard) -> Router 
         .layer(from_fn_with_state((guard, Arc::clone(&node)), guard::check))
         .layer(from_fn(gzip::pack))
         .layer(from_fn(traces::request))
-        .layer(from_fn_with_state(Arc::new(allowed), origin::check))
+        .layer(from_fn_with_state((Arc::new(allowed), node.cluster.clone()), origin::check))
         .with_state(node)
 }
 

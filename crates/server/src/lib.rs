@@ -8,6 +8,7 @@ mod access;
 mod backup;
 mod capsule;
 mod clock;
+mod cluster;
 #[doc(hidden)]
 pub mod command_line;
 mod erase;
@@ -35,6 +36,7 @@ mod watched;
 mod writer;
 
 pub use access::AccessError;
+pub use cluster::{Mode, SharedLog};
 pub use everview::{Error, Everview, NamedView, Result};
 pub use server::{Running, ServeError, Server};
 pub use tls::CertificateError;

@@ -13,7 +13,7 @@ use everview_cluster::{History, Lineage, Term};
 use everview_core::{Epoch, NewEvent, Position, RefuseReason};
 
 pub(crate) use memory::MemoryLog;
-pub(crate) use sqlite::for_owner;
+pub(crate) use sqlite::{ERASED_SECRET, GroupRows, SLOT_BYTES, for_owner};
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
 
 /// The most JSON that is read at once, in bytes. Only a single event may have more.
@@ -79,7 +79,7 @@ pub struct Remembered {
     pub answer: String,
 }
 
-/// Why a log did not do something. The log is unchanged.
+/// Why a log did not do something. The log is unchanged, except after [`LogError::Unavailable`].
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum LogError {
@@ -173,6 +173,23 @@ pub enum LogError {
     /// The log has no key to destroy.
     #[error("only an encrypted log can erase: back it up, and restore it with --log-keys")]
     NotEncrypted,
+    /// The shared log cannot be reached. A write may or may not be in it.
+    #[error("the shared log is unavailable: {0}")]
+    Unavailable(String),
+    /// The shared log cannot be used with these settings.
+    #[error("the shared log cannot be used: {0}")]
+    Unsuitable(String),
+    /// The shared log does not take so much at once.
+    #[error(
+        "expected at most {most} bytes for the shared log, found {found}: send fewer events at \
+         once, or raise max_payload of NATS"
+    )]
+    TooLarge {
+        /// The limit.
+        most: usize,
+        /// The size as it would be stored.
+        found: usize,
+    },
     /// The storage failed.
     #[error("{0}")]
     Other(Box<dyn std::error::Error + Send + Sync>),
@@ -286,7 +303,7 @@ pub trait LogReader: Send + fmt::Debug {
 }
 
 /// Creates a term with a new lineage and the next epoch, which begins after `head`.
-fn new_term(latest: Epoch, head: Position) -> Result<Term, LogError> {
+pub(crate) fn new_term(latest: Epoch, head: Position) -> Result<Term, LogError> {
     let mut lineage = [0; 16];
     getrandom::fill(&mut lineage).map_err(|error| LogError::Other(error.into()))?;
     Ok(Term {

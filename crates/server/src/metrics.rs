@@ -17,7 +17,9 @@ use crate::node::Node;
 pub(crate) struct Metrics {
     /// The time that the log took to write each group.
     commits: Histogram,
-    events: Counter,
+    pub(crate) events: Counter,
+    /// The groups that were decided again, because another node wrote first.
+    pub(crate) conflicts: Counter,
     pub(crate) followers: Gauge,
     /// 1 if rates are counted in Redis.
     pub(crate) shared_rates: Gauge,
@@ -27,7 +29,13 @@ impl Default for Metrics {
     fn default() -> Self {
         let commits = Histogram::new(exponential_buckets(0.000_25, 2.0, 14));
         let [followers, shared_rates] = [Gauge::default(), Gauge::default()];
-        Self { commits, events: Counter::default(), followers, shared_rates }
+        Self {
+            commits,
+            events: Counter::default(),
+            conflicts: Counter::default(),
+            followers,
+            shared_rates,
+        }
     }
 }
 
@@ -63,7 +71,7 @@ pub(crate) async fn text(node: &Arc<Node>) -> String {
     });
     let (position, quarantined) = latest.await.unwrap_or_default();
     let head = node.feed.head().get();
-    let Metrics { commits, events, followers, shared_rates } = node.metrics.clone();
+    let Metrics { commits, events, conflicts, followers, shared_rates } = node.metrics.clone();
     let mut registry = Registry::with_prefix("everview");
     registry.register_with_unit(
         "commit",
@@ -72,6 +80,11 @@ pub(crate) async fn text(node: &Arc<Node>) -> String {
         commits,
     );
     registry.register("events", "Events written since the start", events);
+    registry.register(
+        "conflicts",
+        "Groups decided again after another node wrote first",
+        conflicts,
+    );
     registry.register("followers", "Clients that follow the log", followers);
     let help = "1 if the requests to several nodes are counted together";
     registry.register("shared_rates", help, shared_rates);
@@ -81,6 +94,11 @@ pub(crate) async fn text(node: &Arc<Node>) -> String {
         ("views_position", "Position of the views", position),
         ("views_lag", "Events that the views have not folded yet", head.saturating_sub(position)),
         ("epoch", "Leadership term of the log", node.feed.history().epoch().get()),
+        (
+            "leader",
+            "1 if this node takes writes",
+            u64::from(node.pulse().role == everview_cluster::Role::Leader),
+        ),
         ("quarantined_events", "Events in quarantine", quarantined),
         ("ready", "1 if the log accepts events and the views are current", is_ready),
     ] {

@@ -2,6 +2,7 @@
 
 mod audit;
 mod definitions;
+mod membership;
 mod readers;
 
 use std::path::PathBuf;
@@ -10,16 +11,17 @@ use std::thread::{self, JoinHandle};
 
 use bytes::Bytes;
 use everview_cluster::{Lineage, Role};
-use everview_core::Digest;
-use everview_protocol::wire::{Frame, Pulse};
+use everview_core::{Digest, Position};
+use everview_protocol::wire::{Frame, MemberRole, Pulse};
 use tokio::sync::watch;
 
+use crate::cluster::Cluster;
 use crate::feed::Feed;
 use crate::log::{Erasure, EventLog, LogKeys};
 use crate::metrics::Metrics;
 use crate::server::{NodeSetup, ServeError};
 use crate::views::{SnapshotFile, Views, ViewsState};
-use crate::writer::{LogChange, WriteError, Writer};
+use crate::writer::{LogChange, NodeLog, WriteError, Writer};
 pub(crate) use audit::{Action, Audit, RefusedRequest};
 pub(crate) use definitions::{CHOSEN, DefinitionsText, ReplaceError};
 pub(crate) use readers::Readers;
@@ -29,7 +31,8 @@ const VIEWS: &str = "views.snapshot";
 
 /// The parts of a running node, which all requests share.
 pub(crate) struct Node {
-    pub(crate) name: String,
+    /// None for a node on its own.
+    pub(crate) cluster: Option<Arc<Cluster>>,
     pub(crate) audit: Audit,
     pub(crate) feed: Arc<Feed>,
     pub(crate) writer: Writer,
@@ -42,8 +45,8 @@ pub(crate) struct Node {
     keys: Option<Arc<LogKeys>>,
     /// Locked while definitions are replaced.
     definitions: tokio::sync::Mutex<DefinitionsText>,
-    /// The digest of the views, the lineage of the log, and the heartbeat with both.
-    heartbeat: Mutex<(Digest, Lineage, Bytes)>,
+    /// The position and digest of the views, the lineage of the log, and the heartbeat with both.
+    heartbeat: Mutex<((Position, Digest), Lineage, Bytes)>,
     stopping: watch::Sender<bool>,
 }
 
@@ -60,13 +63,19 @@ impl Drop for Threads {
 }
 
 impl Node {
-    /// Begins a new term of the log and starts the threads of the node.
+    /// Starts the threads of the node.
     pub(crate) fn start(
         folder: Option<PathBuf>,
-        mut log: Box<dyn EventLog>,
+        mut node_log: NodeLog,
         setup: NodeSetup,
     ) -> Result<(Arc<Self>, Threads), ServeError> {
-        log.lead()?;
+        let (log, cluster): (&dyn EventLog, _) = match &mut node_log {
+            NodeLog::Own(log) => {
+                log.lead()?;
+                (&**log, None)
+            }
+            NodeLog::Shared(replica) => (&replica.copy, Some(Arc::clone(&replica.cluster))),
+        };
         let (history, head) = (log.history().clone(), log.head());
         let feed = Arc::new(Feed::new(history.clone(), head));
         let readers = Readers::new([log.reader()?, log.reader()?]);
@@ -83,17 +92,22 @@ impl Node {
                     views.fold(&commit);
                     feed.publish(&commit);
                 }
-                LogChange::Erased(history) => {
-                    views.fold_again(history.clone());
+                LogChange::Term(history) => {
+                    views.begin_term(history.clone());
                     feed.begin(history);
+                }
+                LogChange::Rewritten(history, head) => {
+                    views.fold_again(history.clone());
+                    feed.rewrite(history, head);
                 }
             })
         };
-        let (writer, writing) = Writer::start((log, metrics.clone()), register_commands, publish)?;
+        let (writer, writing) =
+            Writer::start((node_log, metrics.clone()), register_commands, publish)?;
         let (stopping, _) = watch::channel(false);
         let heartbeat = Mutex::default();
         let node = Self {
-            name: "everview".into(),
+            cluster,
             audit: Audit::new(is_audited.then(|| writer.clone())),
             feed,
             writer,
@@ -111,15 +125,19 @@ impl Node {
 
     /// Returns the state of the node, for heartbeats and `/cluster`.
     pub(crate) fn pulse(&self) -> Pulse {
-        let digest = self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner).0;
+        let (position, digest) = self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner).0;
         let history = self.feed.history();
+        let members = self.cluster.as_ref().map(|cluster| cluster.members());
         Pulse {
-            node: self.name.clone(),
-            role: Role::Leader,
+            node: members.as_ref().map_or("everview", |members| &members.own.node).into(),
+            role: match members.map(|members| members.role()) {
+                Some(MemberRole::Standby | MemberRole::Reader) => Role::Standby,
+                _ => Role::Leader,
+            },
             epoch: history.epoch(),
             lineage: history.lineage(),
             head: self.feed.head(),
-            position: self.views.state().position,
+            position,
             digest,
         }
     }
@@ -147,11 +165,11 @@ impl Node {
     }
 
     fn keep_heartbeat(&self, pulse: Pulse) -> Bytes {
-        let (digest, lineage) = (pulse.digest, pulse.lineage);
+        let (views, lineage) = ((pulse.position, pulse.digest), pulse.lineage);
         let mut text = String::new();
         Frame::Heartbeat(pulse).write(&mut text);
         let mut heartbeat = self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner);
-        *heartbeat = (digest, lineage, text.into());
+        *heartbeat = (views, lineage, text.into());
         heartbeat.2.clone()
     }
 
@@ -184,10 +202,16 @@ impl Node {
     /// Returns why the node is not ready, or None if it is.
     pub(crate) fn trouble(&self) -> Option<String> {
         let ViewsState { position, is_current, failure, .. } = self.views.state();
-        self.writer.trouble().or_else(|| self.readers.damage()).or(failure).or_else(|| {
-            let head = self.feed.head();
-            (!is_current).then(|| format!("the views are at event {position} of {head}"))
-        })
+        let untouched = || (!self.is_in_touch()).then(|| "the shared log does not answer".into());
+        self.writer
+            .trouble()
+            .or_else(untouched)
+            .or_else(|| self.readers.damage())
+            .or(failure)
+            .or_else(|| {
+                let head = self.feed.head();
+                (!is_current).then(|| format!("the views are at event {position} of {head}"))
+            })
     }
 
     /// Ends the connections of all followers, or accepts them again.

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use everview_core::command::CommandBus;
 use everview_core::orders::{self, Orders};
 
+use crate::cluster::SharedLog;
 use crate::command_line::eprint_line;
 use crate::server::{ServeError, Server};
 use crate::traces::Export;
@@ -56,6 +57,9 @@ pub(crate) struct ServeOptions {
     /// Listen beyond this machine without --tls or --access, as behind a proxy that has both
     #[arg(long)]
     unguarded: bool,
+
+    #[command(flatten)]
+    shared: Option<SharedLog>,
 }
 
 fn rate(text: &str) -> Result<f64, String> {
@@ -86,6 +90,8 @@ pub(crate) fn run(options: ServeOptions) -> Result<(), ServeError> {
     if let Some(keys) = options.log_keys {
         server = server.log_keys(keys);
     }
+    let kept = if options.shared.is_some() { "copy of the shared log" } else { "log" };
+    server = options.shared.into_iter().fold(server, Server::shared_log);
     if options.unguarded {
         server = server.unguarded();
     }
@@ -98,7 +104,7 @@ pub(crate) fn run(options: ServeOptions) -> Result<(), ServeError> {
     let traces = Export::start().map_err(ServeError::System)?;
     let running = server.start()?;
     let (address, log) = (running.address(), folder.display());
-    eprint_line(&format!("everview: {scheme}://{address} (log in {log})"));
+    eprint_line(&format!("everview: {scheme}://{address} ({kept} in {log})"));
     running.wait_for_signal();
     running.stop();
     traces.into_iter().for_each(Export::stop);

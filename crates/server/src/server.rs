@@ -13,11 +13,13 @@ use everview_core::{DefineError, Definitions, Engine, Limits};
 use everview_protocol::definitions::DefinitionsError;
 
 use crate::access::{Access, AccessError};
+use crate::cluster::{Replica, SharedLog};
 use crate::command_line::eprint_line;
 use crate::http::Allowed;
 use crate::log::{LogError, LogKeys, SqliteLog};
 use crate::node::DefinitionsText;
-use crate::tls::{Certificate, CertificateError};
+use crate::tls::{self, Certificate, CertificateError};
+use crate::writer::NodeLog;
 use crate::{Everview, example};
 use running::Entrance;
 pub use running::Running;
@@ -94,6 +96,12 @@ pub enum ServeError {
         /// The address.
         address: SocketAddr,
     },
+    /// Other nodes could not send clients to this one.
+    #[error("clients cannot connect to {address}: name the address of this node with --advertise")]
+    Unadvertised {
+        /// The address that the node listens on.
+        address: SocketAddr,
+    },
     /// The operating system refused a thread, a socket or the like.
     #[error("the node could not be started: {0}")]
     System(io::Error),
@@ -125,6 +133,7 @@ pub struct Server {
     access: Option<PathBuf>,
     is_unguarded: bool,
     log_keys: Option<PathBuf>,
+    shared_log: Option<SharedLog>,
 }
 
 impl fmt::Debug for Server {
@@ -155,6 +164,7 @@ impl Server {
             access: None,
             is_unguarded: false,
             log_keys: None,
+            shared_log: None,
         }
     }
 
@@ -221,6 +231,12 @@ impl Server {
         self
     }
 
+    /// Makes the node one of several over a shared log. Its folder then has only a copy.
+    pub fn shared_log(mut self, log: SharedLog) -> Self {
+        self.shared_log = Some(log);
+        self
+    }
+
     /// Listens beyond this machine also without TLS or an access file, as behind a proxy that has
     /// both.
     pub const fn unguarded(mut self) -> Self {
@@ -255,11 +271,25 @@ impl Server {
     pub fn start(self) -> Result<Running, ServeError> {
         let entrance = self.entrance()?;
         let keys = self.log_keys.map(|file| open_keys(&file, &self.folder)).transpose()?;
-        let log = open_log(&self.folder, keys.clone())?;
+        let mut first = self.first_definitions;
+        let log = if let Some(shared) = self.shared_log {
+            let tls = shared.trusted().map(|file| tls::client(file, entrance.certificate.clone()));
+            let replica = Replica::open(
+                shared,
+                &self.folder,
+                keys.clone(),
+                (tls.transpose()?, self.is_unguarded),
+            )?;
+            first = replica.cluster.definitions.borrow().clone().or(first);
+            NodeLog::Shared(Box::new(replica))
+        } else {
+            NodeLog::Own(Box::new(open_log(&self.folder, keys.clone())?))
+        };
         let given = self.definitions.as_deref();
         let (text, definitions) =
-            DefinitionsText::read(&self.folder, given, self.first_definitions, keys.as_deref())?;
+            DefinitionsText::read(&self.folder, given, first, keys.as_deref())?;
         let are_proposed = text.are_proposed();
+        let has_file = given.is_some();
         let setup = NodeSetup {
             register_commands: self.register_commands,
             make_engine: new_engine(self.register_views, definitions, are_proposed),
@@ -267,11 +297,9 @@ impl Server {
             is_audited: entrance.access.is_some() || keys.is_some(),
             keys,
         };
-        let running = entrance.open(Everview::start(Some(self.folder), Box::new(log), setup)?)?;
+        let running = entrance.open(Everview::start(Some(self.folder), log, setup)?)?;
         let (runtime, node) = (&running.runtime, Arc::clone(running.everview().node()));
-        if given.is_some()
-            && let Err(error) = runtime.block_on(node.store_definitions())
-        {
+        if has_file && let Err(error) = runtime.block_on(node.store_definitions()) {
             // A full disk must not keep the node from starting.
             eprint_line(&format!(
                 "everview: the definitions are not stored for the next start: {error}"
@@ -280,7 +308,9 @@ impl Server {
         if let Some(rate) = self.example {
             runtime.spawn(example::run(Arc::clone(&node), rate));
         }
-        if are_proposed {
+        if let Some(cluster) = node.cluster.clone() {
+            runtime.spawn(async move { node.follow_definitions(&cluster, has_file).await });
+        } else if are_proposed {
             runtime.spawn(async move { node.propose_views().await });
         }
         Ok(running)

@@ -5,13 +5,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::client::ResolvesClientCert;
 use tokio_rustls::rustls::crypto::aws_lc_rs::default_provider;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem};
 use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert, WebPkiClientVerifier};
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::version::TLS13;
-use tokio_rustls::rustls::{self, RootCertStore, ServerConfig};
+use tokio_rustls::rustls::{self, ClientConfig, RootCertStore, ServerConfig};
 
 use crate::log::for_owner;
 use crate::watched::Watched;
@@ -59,9 +60,8 @@ impl Certificate {
         let builder = ServerConfig::builder_with_provider(Arc::clone(&provider));
         let mut verifier = WebPkiClientVerifier::no_client_auth();
         if let Some(file) = clients {
-            let mut roots = RootCertStore::empty();
-            certificates(file)?.into_iter().try_for_each(|root| roots.add(root))?;
-            let built = WebPkiClientVerifier::builder_with_provider(roots.into(), provider).build();
+            let built =
+                WebPkiClientVerifier::builder_with_provider(roots(file)?.into(), provider).build();
             verifier = built.map_err(|error| rustls::Error::General(error.to_string()))?;
         }
         let builder =
@@ -76,6 +76,36 @@ impl ResolvesServerCert for Certificate {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         Some(self.0.get())
     }
+}
+
+impl ResolvesClientCert for Certificate {
+    fn resolve(&self, _: &[&[u8]], _: &[rustls::SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        Some(self.0.get())
+    }
+
+    fn has_certs(&self) -> bool {
+        true
+    }
+}
+
+/// Returns the settings for connections to servers that the certificates in a file vouch for.
+pub(crate) fn client(
+    trusted: &Path,
+    own: Option<Arc<Certificate>>,
+) -> Result<ClientConfig, CertificateError> {
+    let builder = ClientConfig::builder_with_provider(default_provider().into());
+    let builder =
+        builder.with_protocol_versions(&[&TLS13])?.with_root_certificates(roots(trusted)?);
+    Ok(match own {
+        Some(own) => builder.with_client_cert_resolver(own),
+        None => builder.with_no_client_auth(),
+    })
+}
+
+fn roots(file: &Path) -> Result<RootCertStore, CertificateError> {
+    let mut roots = RootCertStore::empty();
+    certificates(file)?.into_iter().try_for_each(|root| roots.add(root))?;
+    Ok(roots)
 }
 
 fn read(files: &[PathBuf]) -> Result<CertifiedKey, CertificateError> {

@@ -40,6 +40,8 @@ enum Message {
     MoreInLog,
     /// Events of the past have changed, and the log has this history now.
     FoldAgain(History),
+    /// A term has begun, and the log has this history now.
+    Term(History),
 }
 
 /// The progress of the views.
@@ -156,6 +158,12 @@ impl Views {
     pub(crate) fn fold_again(&self, history: History) {
         // If the thread has ended, the node is stopping.
         let _ = self.messages.send(Message::FoldAgain(history));
+    }
+
+    /// Labels later snapshots with this history.
+    pub(crate) fn begin_term(&self, history: History) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(Message::Term(history));
     }
 
     /// Returns the current progress.

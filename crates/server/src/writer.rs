@@ -4,13 +4,15 @@
 //! the group is on disk. While a group is written, the next one collects. A refused request does
 //! not affect the others, but a group that cannot be written is refused as a whole.
 
+mod append;
 mod command;
 mod group;
+mod own;
+mod shared;
 
-use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
+use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, mpsc};
 use std::thread;
-use std::time::{Duration, Instant};
 
 use everview_cluster::History;
 use everview_core::command::{CommandBus, DispatchError, Envelope, Need, Outcome};
@@ -19,19 +21,19 @@ use everview_protocol::wire::AUDIT_STREAM;
 use opentelemetry::Context;
 use tokio::sync::{oneshot, watch};
 
+use crate::cluster::{Cluster, Replica};
 use crate::feed::Commit;
 use crate::log::{ERASED_STREAM, Erasure, EventLog, LogError, LogReader, OWN_SOURCE};
 use crate::metrics::Metrics;
-use group::{Group, GroupParts};
+use group::Group;
+use own::OwnLog;
+pub(crate) use shared::ClusterJob;
 
 /// The most events in a group. Only a single request may have more.
 const MAX_GROUP_EVENTS: usize = 4_096;
 
-/// How often a log that refused events is tried again while no request comes.
-const RETRY_PAUSE: Duration = Duration::from_secs(1);
-
 /// A request to append events, all of them or none.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Append {
     /// Each event with its JSON as one line.
     pub(crate) events: Vec<(NewEvent, String)>,
@@ -50,7 +52,7 @@ pub(crate) struct Appended {
     pub(crate) is_repeated: bool,
 }
 
-/// Why a command or events were refused. The log is unchanged.
+/// Why a command or events were refused.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum WriteError {
@@ -86,6 +88,9 @@ pub enum WriteError {
     /// The command could not be decided.
     #[error(transparent)]
     Command(#[from] DispatchError),
+    /// This node of a cluster takes no writes. The node at this address does.
+    #[error("this node takes no writes: send them to {0}")]
+    Elsewhere(String),
     /// The log failed.
     #[error("{0}")]
     Log(Arc<LogError>),
@@ -107,6 +112,7 @@ enum Job {
     Command(Envelope, Answer<Outcome>),
     Bus(Box<dyn FnOnce(&mut CommandBus) + Send>),
     Erase(String, Answer<Option<Erasure>>),
+    Cluster(ClusterJob, Answer<()>),
 }
 
 /// The type of a command that the node decides, and the fields that it needs.
@@ -115,8 +121,10 @@ pub(crate) type CommandNeeds = (String, Vec<Need>);
 /// A change of the log.
 pub(crate) enum LogChange {
     Appended(Arc<Commit>),
-    /// A stream was erased, and the log has this history now.
-    Erased(History),
+    /// A term has begun, and the log has this history now.
+    Term(History),
+    /// Events of the past have changed, and the log has this history and head now.
+    Rewritten(History, Position),
 }
 
 /// Called with each change, before the requests are answered.
@@ -145,34 +153,70 @@ pub(crate) fn check_unreserved(name: &str) -> Result<(), WriteError> {
     if is_reserved { Err(WriteError::Reserved(name.into())) } else { Ok(()) }
 }
 
+/// The log that a node writes to.
+pub(crate) enum NodeLog {
+    Own(Box<dyn EventLog>),
+    Shared(Box<Replica>),
+}
+
+/// The state of the thread.
+struct WriterThread<L> {
+    log: L,
+    reader: Box<dyn LogReader>,
+    bus: CommandBus,
+    metrics: Metrics,
+    trouble: watch::Sender<Option<String>>,
+}
+
 /// Sends requests to the thread that writes.
 #[derive(Debug, Clone)]
 pub(crate) struct Writer {
     /// Each request with its trace context.
     jobs: mpsc::Sender<(Context, Job)>,
     trouble: watch::Receiver<Option<String>>,
+    cluster: Option<Arc<Cluster>>,
 }
 
 impl Writer {
     /// Starts the thread. It ends when the last `Writer` is dropped.
     pub(crate) fn start(
-        (mut log, metrics): (Box<dyn EventLog>, Metrics),
+        (log, metrics): (NodeLog, Metrics),
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
         publish: Publish,
     ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
+        match log {
+            NodeLog::Own(log) => Self::spawn(
+                (OwnLog { log, publish }, metrics),
+                register,
+                WriterThread::<OwnLog>::run,
+            ),
+            NodeLog::Shared(mut replica) => {
+                replica.publish = publish;
+                let cluster = Some(Arc::clone(&replica.cluster));
+                let (writer, thread) =
+                    Self::spawn((*replica, metrics), register, WriterThread::<Replica>::run)?;
+                Ok((Self { cluster, ..writer }, thread))
+            }
+        }
+    }
+
+    fn spawn<L: AsMut<dyn EventLog> + Send + 'static>(
+        (mut log, metrics): (L, Metrics),
+        register: impl FnOnce(&mut CommandBus) + Send + 'static,
+        run: fn(WriterThread<L>, &Receiver<(Context, Job)>),
+    ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
         let (jobs, received) = channel();
-        let is_damaged = log.can_append().err().map(|error| error.to_string());
+        let is_damaged = log.as_mut().can_append().err().map(|error| error.to_string());
         let (trouble_sender, trouble) = watch::channel(is_damaged);
-        let reader = log.reader()?;
+        let reader = log.as_mut().reader()?;
         let run = move || {
             let mut bus = CommandBus::new();
             register(&mut bus);
-            WriterThread { log, reader, bus, publish, metrics, trouble: trouble_sender }
-                .run(&received);
+            run(WriterThread { log, reader, bus, metrics, trouble: trouble_sender }, &received);
         };
         let thread = thread::Builder::new().name("writer".into()).spawn(run);
         let thread = thread.map_err(|error| LogError::Other(error.into()))?;
-        Ok((Self { jobs, trouble }, thread))
+        Ok((Self { jobs, trouble, cluster: None }, thread))
     }
 
     /// Appends events, and returns when they are on disk.
@@ -203,6 +247,11 @@ impl Writer {
         self.send(|answer| Job::Command(command.into(), answer)).await
     }
 
+    /// Runs a job for the cluster, if there is one.
+    pub(crate) async fn in_cluster(&self, job: ClusterJob) -> Result<(), WriteError> {
+        self.send(|answer| Job::Cluster(job, answer)).await
+    }
+
     /// Returns the commands that the node decides.
     pub(crate) async fn commands(&self) -> Result<Vec<CommandNeeds>, WriteError> {
         self.with_bus(|bus| {
@@ -223,164 +272,15 @@ impl Writer {
     async fn send<T>(&self, job: impl FnOnce(Answer<T>) -> Job) -> Result<T, WriteError> {
         let (answer, answered) = oneshot::channel();
         self.jobs.send((Context::current(), job(answer))).map_err(|_| WriteError::Stopped)?;
+        if let Some(cluster) = &self.cluster {
+            cluster.wake();
+        }
         answered.await.unwrap_or(Err(WriteError::Stopped))
     }
 
     /// Returns why the log accepts no events, or None if it does.
     pub(crate) fn trouble(&self) -> Option<String> {
         self.trouble.borrow().clone()
-    }
-}
-
-/// The state of the thread.
-struct WriterThread {
-    log: Box<dyn EventLog>,
-    reader: Box<dyn LogReader>,
-    bus: CommandBus,
-    publish: Publish,
-    metrics: Metrics,
-    trouble: watch::Sender<Option<String>>,
-}
-
-impl WriterThread {
-    fn run(mut self, jobs: &Receiver<(Context, Job)>) {
-        while let Some(first) = self.next(jobs) {
-            let mut group = Group::new(self.log.head());
-            self.take(first, &mut group);
-            while group.len() < MAX_GROUP_EVENTS
-                && let Ok(job) = jobs.try_recv()
-            {
-                self.take(job, &mut group);
-            }
-            self.commit(group);
-        }
-    }
-
-    /// Waits for the next request. Returns None when the last `Writer` is dropped. If the log
-    /// refused events, this tries it again meanwhile, because clients may wait for `/readyz` before
-    /// they send more.
-    fn next(&mut self, jobs: &Receiver<(Context, Job)>) -> Option<(Context, Job)> {
-        loop {
-            if self.trouble.borrow().is_none() {
-                return jobs.recv().ok();
-            }
-            match jobs.recv_timeout(RETRY_PAUSE) {
-                Ok(job) => return Some(job),
-                Err(RecvTimeoutError::Disconnected) => return None,
-                Err(RecvTimeoutError::Timeout) => {
-                    let trouble = self.log.can_append().err().map(|error| error.to_string());
-                    self.trouble.send_replace(trouble);
-                }
-            }
-        }
-    }
-
-    fn take(&mut self, (trace, job): (Context, Job), group: &mut Group) {
-        if matches!(job, Job::Append(..) | Job::Command(..)) {
-            group.spans.begin("append", &trace);
-        }
-        match job {
-            Job::Append(append, answer) => {
-                let result = self.append(group, append);
-                group.answer_later(result, answer);
-            }
-            Job::Command(command, answer) => {
-                let result = self.decide(group, &command);
-                group.answer_later(result, answer);
-            }
-            Job::Erase(stream, answer) => {
-                // The group may have events of the stream, which need its key to be written.
-                self.commit(std::mem::replace(group, Group::new(Position::START)));
-                *group = Group::new(self.log.head());
-                let erased = self.log.erase(&stream);
-                if let Ok(Some(_)) = erased {
-                    (self.publish)(LogChange::Erased(self.log.history().clone()));
-                }
-                // The client may have hung up.
-                let _ = answer.send(erased.map_err(WriteError::from));
-            }
-            Job::Bus(task) => task(&mut self.bus),
-        }
-    }
-
-    /// Adds events to a group, except those that the log already has.
-    fn append(&mut self, group: &mut Group, append: Append) -> Result<Appended, WriteError> {
-        let start = group.savepoint();
-        let result = self.add(group, append);
-        if result.is_err() {
-            group.roll_back(start);
-        }
-        result
-    }
-
-    fn add(&mut self, group: &mut Group, append: Append) -> Result<Appended, WriteError> {
-        let conflict = match append.expected {
-            Some((stream, expected)) => {
-                let found = group.version(&stream, self.log.as_mut())?;
-                (found != expected).then_some(WriteError::Version { stream, expected, found })
-            }
-            None => None,
-        };
-        let (start, mut version) = (group.len(), 0);
-        let mut positions = Vec::with_capacity(append.events.len());
-        for (event, json) in append.events {
-            version = group.version(&event.subject, self.log.as_mut())?;
-            let known = self.find(group, &event)?;
-            version += u64::from(known.is_none());
-            positions.push(known.unwrap_or_else(|| group.add(event, json, version)));
-        }
-        let is_repeated = group.len() == start;
-        match conflict {
-            Some(conflict) if !is_repeated => Err(conflict),
-            _ => Ok(Appended { positions, version, is_repeated }),
-        }
-    }
-
-    /// Returns the position of an event that is in the log or in the group. If another event has
-    /// its source and id, this is an error.
-    fn find(&mut self, group: &Group, event: &NewEvent) -> Result<Option<Position>, WriteError> {
-        let known = match group.find(&event.source, &event.id) {
-            Some((position, known)) => Some((position, known.clone())),
-            None => match self.log.find(&event.source, &event.id)? {
-                Some(position) => {
-                    let records = self.reader.read(position.previous(), 1)?;
-                    let known = records.first().and_then(|record| record.event().ok());
-                    known.map(|known| (position, known))
-                }
-                None => None,
-            },
-        };
-        match known {
-            Some((position, known)) if known != *event => Err(WriteError::OtherEvent {
-                source_name: event.source.clone(),
-                id: event.id.clone(),
-                position,
-            }),
-            known => Ok(known.map(|(position, _)| position)),
-        }
-    }
-
-    fn commit(&mut self, group: Group) {
-        let (events, answers) = group.content();
-        let (has_events, after) = (!events.is_empty(), self.log.head());
-        if !has_events && answers.is_empty() {
-            group.spans.end();
-            return group.into_parts().replies.answer(&Ok(()));
-        }
-        let start = Instant::now();
-        let written = self.log.append(events, answers);
-        let (took, GroupParts { events, replies, spans }) = (start.elapsed(), group.into_parts());
-        spans.end();
-        if let Err(error) = written {
-            self.trouble.send_replace(Some(error.to_string()));
-            return replies.answer(&Err(error.into()));
-        }
-        self.metrics.committed(events.len(), took);
-        self.trouble.send_if_modified(|trouble| trouble.take().is_some());
-        if let (true, Some(term)) = (has_events, self.log.history().last()) {
-            (self.publish)(LogChange::Appended(Arc::new(Commit::new(after, term, events, spans))));
-        }
-        replies.answer(&Ok(()));
     }
 }
 

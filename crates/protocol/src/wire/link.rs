@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 
 use everview_cluster::{
     Answer, Detection, Entry, Follower, FollowerConfig, FollowerInput, FollowerOutput, Health,
-    Heartbeat, History, NodeId, Phi, Session, Timing,
+    Heartbeat, History, NodeId, Phi, Role, Session, Timing,
 };
 use everview_core::json::Json;
 use everview_core::{Epoch, NewEvent, Position, Timestamp};
@@ -108,7 +108,8 @@ impl Link {
         let timing = Timing {
             heartbeat_ms: 1_000,
             suspicion_ms: 3_000,
-            detection: Detection::Phi(Phi::usual(1_000)),
+            // Leaving a silent node early helps only if there is another one.
+            detection: Detection::Phi(Phi::usual(if addresses.len() == 1 { 1_000 } else { 500 })),
             ..Timing::default()
         };
         let mut config = FollowerConfig::new(nodes, seed);
@@ -146,6 +147,11 @@ impl Link {
     pub fn address(&self) -> Option<&str> {
         let node = self.follower.node()?;
         self.addresses.get(usize::from(node.get())).map(String::as_str)
+    }
+
+    /// Returns the addresses of all nodes.
+    pub fn addresses(&self) -> &[String] {
+        &self.addresses
     }
 
     /// Returns the last state that the node sent.
@@ -230,7 +236,8 @@ impl Link {
             Frame::Heartbeat(pulse) => {
                 let heartbeat = Heartbeat {
                     node: self.follower.node().unwrap_or_default(),
-                    role: pulse.role,
+                    // A standby has the same log as its leader, so it can be followed too.
+                    role: Role::Leader,
                     epoch: pulse.epoch,
                     lineage: pulse.lineage,
                     head: pulse.head,

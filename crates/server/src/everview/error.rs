@@ -110,6 +110,7 @@ impl From<ReplaceError> for Error {
             ReplaceError::Parse(error) => error.into(),
             ReplaceError::Define(error) => error.into(),
             ReplaceError::Store(error) => error.into(),
+            ReplaceError::Share(error) => error.into(),
             ReplaceError::Stopped(error) => error.into(),
         }
     }

@@ -63,6 +63,8 @@ pub(super) struct CommandQuery {
         (status = 412, description = "The stream has another version: see `expected` and `found`"),
         (status = 413, description = "The body is too large"),
         (status = 422, description = "The command was rejected for the given `reason`, or it is invalid"),
+        (status = 307, description = "Another node takes the writes: see `Location`"),
+        (status = 503, description = "The log is unavailable: send the same again"),
         (status = 507, description = "The disk is full"),
     )
 )]

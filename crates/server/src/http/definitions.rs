@@ -59,6 +59,7 @@ impl From<ReplaceError> for Problem {
             ReplaceError::Store(_) => {
                 Self::new(StatusCode::INTERNAL_SERVER_ERROR, "definitions-not-stored", detail)
             }
+            ReplaceError::Share(error) => error.into(),
             ReplaceError::Stopped(stopped) => stopped.into(),
         }
     }

@@ -21,8 +21,9 @@ use super::Problem;
 use super::following::FollowerStream;
 use super::intake;
 use crate::feed::{EventFilter, cursor_at};
+use crate::log::LogError;
 use crate::node::Node;
-use crate::writer::{Append, Appended};
+use crate::writer::{Append, Appended, ClusterJob};
 
 /// How many events are read from the log at a time.
 const PAGE_EVENTS: usize = 4_096;
@@ -101,6 +102,10 @@ async fn answer(
         stream: query.stream,
         types: query.types.iter().flat_map(|types| types.split(',')).map(str::to_owned).collect(),
     };
+    // The client may come from a node that is ahead of this one.
+    if resume.shared(&node.feed.history(), node.feed.head()) < resume.position() {
+        node.writer.in_cluster(ClusterJob::CatchUp).await?;
+    }
     let (history, head) = (node.feed.history(), node.feed.head());
     let shared = resume.shared(&history, head);
     let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
@@ -115,6 +120,9 @@ async fn answer(
             );
         }
         return Ok(listing(node, &history, (shared, head), wanted));
+    }
+    if shared == head && !node.is_in_touch() {
+        return Err(LogError::Unavailable("follow another node".into()).into());
     }
     let epoch = history.epoch();
     let answer = if shared < resume.position() {
@@ -198,6 +206,8 @@ fn listing(
         (status = 413, description = "The body is too large"),
         (status = 415, description = "The type of the body is not supported"),
         (status = 422, description = "An event is invalid: `event` is its number in the request"),
+        (status = 307, description = "Another node takes the writes: see `Location`"),
+        (status = 503, description = "The log is unavailable: send the same again"),
         (status = 507, description = "The disk is full"),
     )
 )]
@@ -234,6 +244,8 @@ pub(super) async fn append(
         (status = 413, description = "The body is too large"),
         (status = 415, description = "The type of the body is not supported"),
         (status = 422, description = "An event is invalid: `event` is its number in the request"),
+        (status = 307, description = "Another node takes the writes: see `Location`"),
+        (status = 503, description = "The log is unavailable: send the same again"),
         (status = 507, description = "The disk is full"),
     )
 )]

@@ -98,6 +98,9 @@ impl FollowerStream {
         }
         loop {
             if self.heartbeat <= Instant::now() {
+                if self.node.feed.head() <= self.position && !self.node.is_in_touch() {
+                    return None;
+                }
                 self.heartbeat = Instant::now() + spread(self.pause);
                 return Some(self.node.heartbeat());
             }
@@ -137,7 +140,9 @@ impl FollowerStream {
 
     /// Reads the next events from the log, because the feed no longer has them.
     async fn read(&mut self) -> Result<Bytes, LogError> {
-        let records = self.node.readers.read(self.position, PAGE_EVENTS).await?;
+        let mut records = self.node.readers.read(self.position, PAGE_EVENTS).await?;
+        // A term may have begun meanwhile, which this follower was not told.
+        records.retain(|record| record.epoch <= self.history.epoch());
         if let Some(last) = records.last() {
             self.position = last.position;
         }

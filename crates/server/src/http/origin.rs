@@ -12,6 +12,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
 use super::Problem;
+use crate::cluster::Cluster;
 
 /// The host names and origins that a node accepts besides its own.
 #[derive(Debug, Clone, Default)]
@@ -50,7 +51,7 @@ impl Allowed {
 
 /// Refuses requests for foreign host names and from foreign pages. Tells browsers what is allowed.
 pub(super) async fn check(
-    State(allowed): State<Arc<Allowed>>,
+    State((allowed, cluster)): State<(Arc<Allowed>, Option<Arc<Cluster>>)>,
     request: Request,
     next: Next,
 ) -> Response {
@@ -67,7 +68,9 @@ pub(super) async fn check(
             .into_response();
     }
     let Some(origin) = origin else { return guarded(next.run(request).await) };
-    if !allowed.has_origin(&origin, &host) {
+    // The dashboard of a lost node goes on with the others.
+    let is_member = || cluster.is_some_and(|cluster| cluster.members().has_address(&origin));
+    if !allowed.has_origin(&origin, &host) && !is_member() {
         let detail = format!(
             "pages of {origin} may not send requests to this node: allow them with --allow-origin"
         );

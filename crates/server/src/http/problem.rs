@@ -1,5 +1,6 @@
 //! Errors as JSON (RFC 9457), and the status and code of each.
 
+use axum::Extension;
 use axum::body::to_bytes;
 use axum::extract::Request;
 use axum::http::{StatusCode, header};
@@ -72,17 +73,30 @@ impl Problem {
     }
 }
 
+/// The address of the node that a request is sent on to.
+#[derive(Clone)]
+struct Leader(String);
+
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
         let kind = [(header::CONTENT_TYPE, "application/problem+json")];
-        (self.status, kind, format!("{}\n", self.body())).into_response()
+        let leader = self
+            .more
+            .get("leader")
+            .and_then(Value::as_str)
+            .map(|node| Extension(Leader(node.into())));
+        (self.status, kind, leader, format!("{}\n", self.body())).into_response()
     }
 }
 
 /// Converts plain-text errors of the HTTP library to JSON, such as those for a wrong method or for
-/// text that is not UTF-8.
+/// text that is not UTF-8. Completes redirects, since only here the address of the request is known.
 pub(super) async fn explain(request: Request, next: Next) -> Response {
-    let response = next.run(request).await;
+    let path = request.uri().path_and_query().cloned();
+    let mut response = next.run(request).await;
+    if let (Some(Leader(node)), Some(path)) = (response.extensions_mut().remove(), path) {
+        return ([(header::LOCATION, format!("{node}{path}"))], response).into_response();
+    }
     let status = response.status();
     let kind = response.headers().get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
     let is_plain = kind.is_none_or(|kind| kind.starts_with("text/plain"));
@@ -108,6 +122,10 @@ impl From<&LogError> for Problem {
         let (status, code) = match error {
             LogError::Erased => (StatusCode::GONE, "stream-erased"),
             LogError::NotEncrypted => (StatusCode::CONFLICT, "log-not-encrypted"),
+            LogError::Unavailable(_) | LogError::Unsuitable(_) => {
+                (StatusCode::SERVICE_UNAVAILABLE, "log-unavailable")
+            }
+            LogError::TooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "entry-too-large"),
             LogError::Full => (StatusCode::INSUFFICIENT_STORAGE, "disk-full"),
             LogError::ReadOnly { .. } => (StatusCode::SERVICE_UNAVAILABLE, "log-read-only"),
             LogError::Damaged { .. } => (StatusCode::INTERNAL_SERVER_ERROR, "log-damaged"),
@@ -135,6 +153,10 @@ impl From<WriteError> for Problem {
             }
             WriteError::OtherEvent { position, .. } => {
                 Self::new(StatusCode::CONFLICT, "id-taken", detail).with("position", position.get())
+            }
+            WriteError::Elsewhere(address) => {
+                Self::new(StatusCode::TEMPORARY_REDIRECT, "not-leader", detail)
+                    .with("leader", address)
             }
             WriteError::Reserved(_) => Self::new(StatusCode::FORBIDDEN, "name-reserved", detail),
             WriteError::Event(_) => {

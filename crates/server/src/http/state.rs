@@ -2,14 +2,18 @@
 
 use std::sync::Arc;
 
+use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use everview_protocol::wire::{ClusterReport, MemberRole};
 
 use super::Problem;
+use super::guard::Caller;
 use crate::feed::cursor_at;
 use crate::metrics;
-use crate::node::Node;
+use crate::node::{Action, Node};
+use crate::writer::ClusterJob;
 
 /// Returns 200 while the process answers.
 #[utoipa::path(get, path = "/healthz", responses((status = 200, description = "The process answers", body = String)))]
@@ -36,11 +40,29 @@ pub(super) async fn readiness(State(node): State<Arc<Node>>) -> Result<&'static 
     path = "/cluster",
     responses((status = 200, description = "The state of each node", body = serde_json::Value))
 )]
-pub(super) async fn cluster(State(node): State<Arc<Node>>) -> Response {
-    let mut body = String::from("{\"nodes\":[");
-    node.pulse().write(&mut body);
-    body.push_str("]}\n");
-    ([(header::CONTENT_TYPE, "application/json")], body).into_response()
+pub(super) async fn cluster(State(node): State<Arc<Node>>) -> Json<ClusterReport> {
+    Json(node.report())
+}
+
+/// Makes this node the leader. The writes that the old one has not answered are sent here.
+#[utoipa::path(
+    post,
+    path = "/cluster/leader",
+    responses((status = 204, description = "This node leads"), (status = 409, description = "Its mode is not active-passive"))
+)]
+pub(super) async fn lead(
+    State(node): State<Arc<Node>>,
+    Caller(by): Caller,
+) -> Result<StatusCode, Problem> {
+    let role = node.cluster.as_ref().map(|cluster| cluster.members().role());
+    if matches!(role, Some(MemberRole::Active | MemberRole::Reader)) {
+        let detail = "only a node with --mode active-passive can be made the leader";
+        return Err(Problem::new(StatusCode::CONFLICT, "not-a-standby", detail));
+    }
+    node.audit.record(&Action::HandOverAsked { by, to: node.pulse().node }).await;
+    node.writer.in_cluster(ClusterJob::CatchUp).await?;
+    node.writer.in_cluster(ClusterJob::Lead).await?;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 /// Returns metrics for Prometheus.

@@ -12,37 +12,35 @@
 
 mod answer;
 mod backup;
+mod copy;
 mod event;
 mod file;
 mod fingerprint;
 mod index;
 mod keys;
 mod reader;
+mod rows;
 mod subjects;
 mod terms;
 mod torn;
 
-use std::collections::{HashMap, HashSet};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use everview_cluster::{History, Term};
-use everview_core::{NewEvent, Position};
+use everview_core::Position;
 use rusqlite::{Connection, TransactionBehavior};
 
-use self::answer::StoredAnswer;
-use self::event::StoredEvent;
 use self::fingerprint::Fingerprint;
 use self::index::{Column, Indexer};
 use self::reader::{Shared, SqliteReader, read_latest};
 use self::terms::End;
-use super::{
-    Draft, ERASED_STREAM, Erasure, EventLog, LogError, LogReader, Record, Remembered, new_term,
-};
+use super::{Draft, ERASED_STREAM, Erasure, EventLog, LogError, LogReader, Remembered, new_term};
 pub use backup::{RestoreOptions, Restored};
 pub use keys::LogKeys;
-pub(crate) use subjects::for_owner;
+pub(crate) use rows::GroupRows;
+pub(crate) use subjects::{ERASED_SECRET, SLOT_BYTES, for_owner};
 
 /// A log in a folder. Only one process can open it for writing.
 #[derive(Debug)]
@@ -65,10 +63,6 @@ pub struct SqliteLog {
     _lock: File,
 }
 
-/// The index entries that are written with each event. An event adds two, so a batch of entries is
-/// written before the next one is due.
-const ENTRIES_PER_EVENT: usize = 4;
-
 /// The free space, in bytes, that a full log needs before it accepts events again.
 const ROOM: u32 = 1 << 18;
 
@@ -78,15 +72,6 @@ struct StreamEnd {
     version: u64,
     /// The slot of its secret, if it has encrypted events.
     slot: Option<u32>,
-}
-
-/// The result of writing a group.
-#[derive(Debug)]
-struct Written {
-    events: Vec<StoredEvent>,
-    end: End,
-    /// The last index entry that was written, for [`Indexer::wrote`].
-    last_entry: Option<(i64, i64)>,
 }
 
 impl SqliteLog {
@@ -265,63 +250,18 @@ impl SqliteLog {
         self.with_connection(|log, connection| log.stream_end(connection, name))
     }
 
-    fn write(
-        &self,
-        connection: &mut Connection,
-        drafts: &[Draft],
-        answers: &[Remembered],
-    ) -> Result<Written, LogError> {
-        let term = self.term.ok_or_else(|| LogError::Other("no term has begun".into()))?;
-        let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        let (mut end, keys) = (self.end, self.shared.keys.as_deref());
-        let mut events = Vec::with_capacity(drafts.len());
-        let (mut streams, mut identities) = (HashMap::new(), HashSet::new());
-        for draft in drafts {
-            let NewEvent { source, id, subject, .. } = &draft.event;
-            let stream = self.shared.hide(event::stream_of(subject));
-            let identity = self.shared.hide(event::identity_of(source, id));
-            let known = self.shared.recent.last(&transaction, Column::Identity, identity)?;
-            if !identities.insert(identity) || known.is_some() {
-                let (source, id) = (source.clone(), id.clone());
-                return Err(LogError::Duplicate { source_name: source, id });
-            }
-            let StreamEnd { version: found, slot } = match streams.get(&stream) {
-                Some(&in_group) => in_group,
-                None => self.stream_end(&transaction, stream)?,
-            };
-            if draft.version != found + 1 {
-                let (stream, given) = (subject.clone(), draft.version);
-                return Err(LogError::Version { stream, expected: found + 1, found: given });
-            }
-            let seal = |keys: &LogKeys| {
-                let slot = slot.map_or_else(|| keys.subjects.allot(), Ok)?;
-                let place = (end.position.next().get(), slot);
-                keys.seal_event(place, &draft.event, &draft.json).map(|sealed| (slot, sealed))
-            };
-            let sealed = keys.map(seal).transpose()?;
-            let slot = sealed.as_ref().map(|(slot, _)| *slot);
-            streams.insert(stream, StreamEnd { version: draft.version, slot });
-            let record = Record {
-                position: end.position.next(),
-                epoch: term.epoch,
-                version: draft.version,
-                json: draft.json.clone(),
-            };
-            let event = StoredEvent::new(record, [stream, identity], end.checksum, sealed);
-            event.insert(&transaction)?;
-            end = event.end();
-            events.push(event);
-        }
-        if !events.is_empty() {
-            terms::write(&transaction, term, end)?;
-        }
-        for answer in answers {
-            StoredAnswer::new(answer, end.position, keys)?.insert(&transaction)?;
-        }
-        let most = ENTRIES_PER_EVENT * events.len();
-        let last_entry = self.indexer.write(&transaction, &self.shared.recent, most)?;
-        transaction.commit()?;
-        Ok(Written { events, end, last_entry })
+    /// Begins a term at the end of the log.
+    pub(crate) fn begin(&mut self, term: Term) -> Result<(), LogError> {
+        self.stored = self.with_connection(|log, connection| {
+            let transaction =
+                connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+            let history = terms::begin(&transaction, &log.stored, term, log.end)?;
+            transaction.commit()?;
+            Ok(history)
+        })?;
+        self.term = Some(term);
+        self.history = self.shared.shown(&self.stored);
+        Ok(())
     }
 }
 
@@ -336,28 +276,14 @@ impl EventLog for SqliteLog {
 
     fn lead(&mut self) -> Result<Term, LogError> {
         let term = new_term(self.stored.epoch(), self.end.position)?;
-        self.stored = self.with_connection(|log, connection| {
-            let transaction =
-                connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-            let history = terms::begin(&transaction, &log.stored, term, log.end)?;
-            transaction.commit()?;
-            Ok(history)
-        })?;
-        self.term = Some(term);
-        self.history = self.shared.shown(&self.stored);
+        self.begin(term)?;
         Ok(self.history.last().unwrap_or(term))
     }
 
     fn append(&mut self, events: &[Draft], answers: &[Remembered]) -> Result<(), LogError> {
-        self.check_whole()?;
-        let written =
-            self.with_connection(|log, connection| log.write(connection, events, answers))?;
-        self.end = written.end;
-        // The entries come first: readers expect them for every event up to the head.
-        self.shared.recent.add(&written.events);
-        self.shared.set_head(written.end.position);
-        self.indexer.wrote(written.last_entry, &self.shared.recent, written.end);
-        Ok(())
+        self.write(|log, connection| {
+            log.rows(connection, events, answers, &mut |keys| keys.subjects.allot())
+        })
     }
 
     fn can_append(&mut self) -> Result<(), LogError> {

@@ -29,6 +29,15 @@ pub(crate) enum Action {
         definitions: String,
         access: Option<String>,
     },
+    LeaderChanged {
+        from: String,
+        to: String,
+        cause: String,
+    },
+    HandOverAsked {
+        by: Option<String>,
+        to: String,
+    },
     DefinitionsReplaced {
         by: Option<String>,
         definitions: String,

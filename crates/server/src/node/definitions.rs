@@ -11,9 +11,12 @@ use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError};
 use everview_protocol::proposal::propose;
 
 use super::{Action, Node};
+use crate::cluster::Cluster;
+use crate::command_line::eprint_line;
 use crate::log::LogKeys;
 use crate::server::ServeError;
 use crate::views::Stopped;
+use crate::writer::{ClusterJob, WriteError};
 
 /// The files in the data folder with chosen and with proposed definitions.
 pub(crate) const CHOSEN: &str = "views.toml";
@@ -38,6 +41,8 @@ pub(crate) enum ReplaceError {
     Store(#[from] io::Error),
     #[error(transparent)]
     Stopped(#[from] Stopped),
+    #[error(transparent)]
+    Share(#[from] WriteError),
 }
 
 impl DefinitionsText {
@@ -98,16 +103,50 @@ impl Node {
         text: String,
         by: Option<String>,
     ) -> Result<Option<Progress>, ReplaceError> {
-        let parsed = definitions::parse(&text)?;
         let mut current = self.definitions.lock().await;
-        let building =
-            self.views.run(move |engine| engine.begin_define(&parsed).map(|()| engine.building()));
-        let building = building.await?.map_err(|error| ReplaceError::Define(Box::new(error)))?;
+        let building = self.build(&text).await?;
+        if let Err(error) = self.writer.in_cluster(ClusterJob::Define(text.clone())).await {
+            self.build(&current.text).await?;
+            return Err(error.into());
+        }
         let definitions = blake3::hash(text.as_bytes()).to_string();
         self.audit.record(&Action::DefinitionsReplaced { by, definitions }).await;
         self.store(CHOSEN, &text)?;
         *current = DefinitionsText { text, are_proposed: false };
         Ok(building)
+    }
+
+    async fn build(&self, text: &str) -> Result<Option<Progress>, ReplaceError> {
+        let parsed = definitions::parse(text)?;
+        let building =
+            self.views.run(move |engine| engine.begin_define(&parsed).map(|()| engine.building()));
+        building.await?.map_err(|error| ReplaceError::Define(Box::new(error)))
+    }
+
+    /// Takes over the definitions in the shared log. First it puts its own there, if they come
+    /// from a file or the log has none.
+    pub(crate) async fn follow_definitions(&self, cluster: &Cluster, has_file: bool) {
+        let mut shared = cluster.definitions.subscribe();
+        let own = self.definitions.lock().await;
+        let is_new = |known: &String| has_file && *known != own.text;
+        while !own.are_proposed && shared.borrow().as_ref().is_none_or(is_new) {
+            if self.writer.in_cluster(ClusterJob::Define(own.text.clone())).await.is_ok() {
+                break;
+            }
+        }
+        drop(own);
+        shared.mark_changed();
+        while shared.changed().await.is_ok() {
+            let mut current = self.definitions.lock().await;
+            let latest = shared.borrow_and_update().clone();
+            let Some(text) = latest.filter(|text| *text != current.text) else { continue };
+            match self.build(&text).await {
+                Ok(_) => *current = DefinitionsText { text, are_proposed: false },
+                Err(error) => eprint_line(&format!(
+                    "everview: this node keeps its views, since those of the cluster fail: {error}"
+                )),
+            }
+        }
     }
 
     /// Stores definitions that were chosen at the start for the next start.
@@ -148,7 +187,8 @@ impl Node {
 
     /// Stores definitions. The old file is replaced as a whole.
     fn store(&self, name: &str, text: &str) -> io::Result<()> {
-        let Some(folder) = &self.folder else { return Ok(()) };
+        // A cluster has them in its log.
+        let (Some(folder), None) = (&self.folder, &self.cluster) else { return Ok(()) };
         // Proposed definitions have the names of event types and fields.
         let sealed = self.keys.as_ref().map(|keys| keys.seal_whole(0, text.as_bytes()));
         let sealed = sealed.transpose().map_err(io::Error::other)?;

@@ -15,6 +15,7 @@ use crate::access::{Access, CHECK_PAUSE};
 use crate::http::{self, Allowed, Guard, Listener};
 use crate::node::{Action, Node};
 use crate::tls::Certificate;
+use crate::writer::ClusterJob;
 
 /// The most connections at once, and the number of files that the log and the rest need.
 const CONNECTIONS: usize = 15_000;
@@ -40,6 +41,18 @@ impl Entrance {
         let address = listener.address().map_err(ServeError::System)?;
         let (stop, stopped) = oneshot::channel::<()>();
         node.set_stopping(false);
+        if let Some(cluster) = &node.cluster {
+            let scheme = if tls.is_some() { "https" } else { "http" };
+            let own = &mut cluster.members().own;
+            if own.address.is_none() && address.ip().is_unspecified() {
+                return Err(ServeError::Unadvertised { address });
+            }
+            let url = own.address.get_or_insert_with(|| format!("{scheme}://{address}"));
+            if own.node.is_empty() {
+                own.node = url.rsplit("://").next().unwrap_or(url).into();
+            }
+            runtime.spawn(Arc::clone(node).watch_cluster(Arc::clone(cluster)));
+        }
         runtime.block_on(node.record_start(access.as_deref().map(Access::digest)));
         let beating = Arc::clone(node);
         runtime.spawn(async move {
@@ -124,6 +137,8 @@ impl Running {
 
     /// Accepts no more requests, answers the current ones, and ends the node.
     pub fn stop(self) {
+        // If this fails, a standby takes over when the lease has expired.
+        let _ = self.runtime.block_on(self.everview.node().writer.in_cluster(ClusterJob::HandOver));
         self.everview.node().set_stopping(true);
         // The server may have ended already.
         let _ = self.stop.send(());

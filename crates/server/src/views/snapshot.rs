@@ -30,7 +30,7 @@ const NEW_EVENTS_DIVISOR: u64 = 8;
 pub(crate) struct SnapshotFile {
     /// None for a node without a folder.
     file: Option<PathBuf>,
-    history: History,
+    pub(super) history: History,
     head: Position,
     /// The position of the last snapshot.
     last: Position,

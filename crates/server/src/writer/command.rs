@@ -19,7 +19,7 @@ use crate::log::{EventLog, LogError, LogReader, Record};
 /// How many events of a stream are read at a time.
 const PAGE: usize = 1_000;
 
-impl WriterThread {
+impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Decides a command, and adds its events and its receipt to a group.
     pub(super) fn decide(
         &mut self,
@@ -28,7 +28,7 @@ impl WriterThread {
     ) -> Result<Outcome, WriteError> {
         check_unreserved(&envelope.command.stream)?;
         let Self { bus, log, reader, .. } = self;
-        let (start, epoch) = (group.savepoint(), log.history().epoch());
+        let (start, epoch) = (group.savepoint(), log.as_mut().history().epoch());
         let log_and_group =
             LogAndGroup { log: log.as_mut(), reader: reader.as_mut(), group: &mut *group };
         let mut store = Store {

@@ -103,7 +103,8 @@ fn start(folder: &Path) -> TestWriter {
         }
     });
     let register = |bus: &mut CommandBus| bus.register(Orders).unwrap();
-    let (writer, thread) = Writer::start((log, Metrics::default()), register, publish).unwrap();
+    let (writer, thread) =
+        Writer::start((NodeLog::Own(log), Metrics::default()), register, publish).unwrap();
     TestWriter { writer, disk, published, thread }
 }
 

@@ -33,7 +33,9 @@ fn send_example(node: &Node, method: &str, path: &str, operation: &Value) -> u16
     if method == "get" {
         return node.agent.get(address).call().unwrap().status().as_u16();
     }
-    let bodies = operation["requestBody"]["content"].as_object().unwrap();
+    let Some(bodies) = operation["requestBody"]["content"].as_object() else {
+        return node.agent.post(address).send_empty().unwrap().status().as_u16();
+    };
     let (kind, body) = bodies.iter().next().unwrap();
     let request = if method == "put" { node.agent.put(address) } else { node.agent.post(address) };
     let request = headers

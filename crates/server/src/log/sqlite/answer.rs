@@ -3,6 +3,7 @@
 use everview_core::Position;
 use rusqlite::types::Value as SqlValue;
 use rusqlite::{Connection, OptionalExtension as _, Row, params};
+use serde::{Deserialize, Serialize};
 
 use super::fingerprint::{Fingerprint, Kind};
 use super::keys::LogKeys;
@@ -19,7 +20,32 @@ pub(super) struct StoredAnswer {
     answer: SqlValue,
 }
 
+/// An answer of a group, with the fingerprint of its key.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum AnswerRow {
+    Plain(Fingerprint, String),
+    Sealed(Fingerprint, Vec<u8>),
+}
+
+impl AnswerRow {
+    /// Returns the row for a group that ends at a position.
+    pub(super) fn at(self, position: Position) -> StoredAnswer {
+        match self {
+            Self::Plain(key, text) => StoredAnswer { key, position, answer: text.into() },
+            Self::Sealed(key, bytes) => StoredAnswer { key, position, answer: bytes.into() },
+        }
+    }
+}
+
 impl StoredAnswer {
+    /// Returns the answer without its position.
+    pub(super) fn row(&self) -> AnswerRow {
+        match &self.answer {
+            SqlValue::Text(text) => AnswerRow::Plain(self.key, text.clone()),
+            _ => AnswerRow::Sealed(self.key, self.bytes().into()),
+        }
+    }
+
     /// Creates the row of an answer, encrypted if there are keys. `position` is the last event of
     /// the log.
     pub(super) fn new(

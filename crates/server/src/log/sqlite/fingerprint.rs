@@ -4,7 +4,9 @@ use rusqlite::ToSql;
 use rusqlite::types::{FromSql, FromSqlResult, ToSqlOutput, ValueRef};
 
 /// The first 16 bytes of a BLAKE3 hash.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize,
+)]
 pub(super) struct Fingerprint([u8; 16]);
 
 /// The source of a fingerprint. It is part of the hash, so different kinds never have the same

@@ -57,6 +57,11 @@ impl RecentEntries {
         self.0.write().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Removes all entries.
+    pub(super) fn clear(&self) {
+        *self.parts_mut() = EntrySets::default();
+    }
+
     /// Adds the entries of events that were written.
     pub(super) fn add(&self, events: &[StoredEvent]) {
         let latest = &mut self.parts_mut().latest;

@@ -11,7 +11,8 @@
 use std::fmt;
 use std::fs;
 use std::io::Write as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, PoisonError, RwLock};
 
 use aws_lc_rs::aead::{
     AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, RandomizedNonceKey, UnboundKey,
@@ -29,10 +30,11 @@ const SUBJECTS: &str = "everview 2026 keys of subjects";
 
 /// The keys of an encrypted log.
 pub struct LogKeys {
+    file: PathBuf,
     /// The last one encrypts new records.
-    keys: Vec<FileKey>,
+    keys: RwLock<Vec<Arc<FileKey>>>,
     names: [u8; 32],
-    pub(super) subjects: SubjectSecrets,
+    pub(crate) subjects: SubjectSecrets,
 }
 
 /// A key of the file.
@@ -43,7 +45,7 @@ struct FileKey {
 }
 
 /// An encrypted text.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(super) struct Sealed {
     /// The number of the key, from 1.
     pub(super) key: u32,
@@ -53,7 +55,7 @@ pub(super) struct Sealed {
 
 impl fmt::Debug for LogKeys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("LogKeys").field("count", &self.keys.len()).finish_non_exhaustive()
+        f.debug_struct("LogKeys").field("count", &self.count()).finish_non_exhaustive()
     }
 }
 
@@ -73,16 +75,29 @@ impl LogKeys {
             let bytes = *blake3::Hash::from_hex(line.trim()).map_err(|_| no_key())?.as_bytes();
             names.get_or_insert_with(|| blake3::derive_key(NAMES, &bytes));
             let cipher = RandomizedNonceKey::new(&AES_256_GCM, &bytes).map_err(|_| no_key())?;
-            keys.push(FileKey { cipher, subjects: blake3::derive_key(SUBJECTS, &bytes) });
+            keys.push(Arc::new(FileKey { cipher, subjects: blake3::derive_key(SUBJECTS, &bytes) }));
         }
         let names = names.ok_or_else(|| failed("expected a key in the first line".into()))?;
         let subjects = SubjectSecrets::read(file).map_err(|error| failed(error.to_string()))?;
-        Ok(Self { keys, names, subjects })
+        Ok(Self { file: file.into(), keys: keys.into(), names, subjects })
+    }
+
+    /// Reads the keys that were added to the file since. Another node may already use them.
+    pub(crate) fn read_added(&self) -> Result<(), LogError> {
+        let found = Self::read(&self.file)?.keys.into_inner();
+        let mut keys = self.keys.write().unwrap_or_else(PoisonError::into_inner);
+        let added = found.unwrap_or_default().into_iter().skip(keys.len());
+        keys.extend(added);
+        Ok(())
+    }
+
+    fn count(&self) -> usize {
+        self.keys.read().unwrap_or_else(PoisonError::into_inner).len()
     }
 
     /// Returns the number of keys in the file, and that of erased subjects.
     pub(crate) fn counts(&self) -> (usize, usize) {
-        (self.keys.len(), self.subjects.erased())
+        (self.count(), self.subjects.erased())
     }
 
     /// Adds a new key to a file, which is created if it does not exist. Returns the number of keys.
@@ -91,7 +106,7 @@ impl LogKeys {
     ///
     /// When the file has something else than keys, or cannot be written.
     pub fn add(file: &Path) -> Result<usize, LogError> {
-        let known = if file.exists() { Self::read(file)?.keys.len() } else { 0 };
+        let known = if file.exists() { Self::read(file)?.count() } else { 0 };
         let mut key = [0; 32];
         getrandom::fill(&mut key).map_err(|error| LogError::Other(error.into()))?;
         let mut file = for_owner().create(true).append(true).open(file)?;
@@ -113,14 +128,11 @@ impl LogKeys {
     /// Encrypts a text. It can be read only with the same `place`, so nobody can exchange texts.
     fn seal(&self, place: u64, text: &[u8]) -> Result<Sealed, LogError> {
         let mut bytes = text.to_vec();
-        let key = &self.keys.last().ok_or_else(not_encrypted)?.cipher;
+        let number = u32::try_from(self.count()).map_err(|_| not_encrypted())?;
+        let key = &self.key(number).ok_or_else(not_encrypted)?.cipher;
         let nonce = key.seal_in_place_append_tag(Aad::from(place.to_le_bytes()), &mut bytes);
         let nonce = *nonce.map_err(|_| not_encrypted())?.as_ref();
-        Ok(Sealed {
-            key: u32::try_from(self.keys.len()).map_err(|_| not_encrypted())?,
-            nonce,
-            bytes,
-        })
+        Ok(Sealed { key: number, nonce, bytes })
     }
 
     /// Decrypts a text. Returns none if it was changed, or if its key is missing.
@@ -134,8 +146,9 @@ impl LogKeys {
         Some(bytes)
     }
 
-    fn key(&self, number: u32) -> Option<&FileKey> {
-        self.keys.get(usize::try_from(number).ok()?.checked_sub(1)?)
+    fn key(&self, number: u32) -> Option<Arc<FileKey>> {
+        let keys = self.keys.read().unwrap_or_else(PoisonError::into_inner);
+        keys.get(usize::try_from(number).ok()?.checked_sub(1)?).cloned()
     }
 
     fn subject_key(&self, number: u32, secret: &[u8]) -> Option<LessSafeKey> {

@@ -44,6 +44,13 @@ impl Shared {
         }
     }
 
+    /// Resets the state to that of an empty log.
+    pub(super) fn clear(&self) {
+        self.set_head(Position::START);
+        self.damaged.store(u64::MAX, Ordering::Release);
+        self.recent.clear();
+    }
+
     /// Returns the fingerprint by which this log finds a name.
     pub(super) fn hide(&self, name: Fingerprint) -> Fingerprint {
         self.keys.as_ref().map_or(name, |keys| keys.hide(name))

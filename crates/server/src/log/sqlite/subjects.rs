@@ -13,17 +13,18 @@ use std::sync::{Mutex, PoisonError, RwLock};
 use super::file::sync_folder_of;
 use crate::log::LogError;
 
-const SLOT_BYTES: usize = 32;
+/// The size of a secret.
+pub(crate) const SLOT_BYTES: usize = 32;
 
 /// The content of an erased slot. Zeros would make a damaged disk look like an erasure.
-const ERASED: &[u8; SLOT_BYTES] = b"everview: this subject is erased";
+pub(crate) const ERASED_SECRET: &[u8; SLOT_BYTES] = b"everview: this subject is erased";
 
 /// The slots of the first block, and of the largest. Each has twice those of the one before.
 const FIRST_BLOCK: usize = 64;
 const LARGEST_BLOCK: usize = 16_384;
 
 /// The secrets of all subjects.
-pub(super) struct SubjectSecrets {
+pub(crate) struct SubjectSecrets {
     file: PathBuf,
     slots: RwLock<Vec<[u8; SLOT_BYTES]>>,
     /// The slots that no subject has yet, and the size of the next block.
@@ -40,7 +41,7 @@ impl SubjectSecrets {
     }
 
     /// Returns the secret in a slot, or none if it is erased.
-    pub(super) fn get(&self, slot: u32) -> Result<Option<[u8; SLOT_BYTES]>, LogError> {
+    pub(crate) fn get(&self, slot: u32) -> Result<Option<[u8; SLOT_BYTES]>, LogError> {
         let slots = self.slots.read().unwrap_or_else(PoisonError::into_inner);
         let secret = slots.get(slot as usize).ok_or_else(|| {
             self.failed(format!(
@@ -49,13 +50,18 @@ impl SubjectSecrets {
                 slots.len()
             ))
         })?;
-        Ok(Some(*secret).filter(|secret| secret != ERASED))
+        Ok(Some(*secret).filter(|secret| secret != ERASED_SECRET))
+    }
+
+    /// Changes the secrets in memory only. A cluster keeps them in its store instead of the file.
+    pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Vec<[u8; SLOT_BYTES]>) -> T) -> T {
+        change(&mut self.slots.write().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// Returns the number of erased subjects.
     pub(super) fn erased(&self) -> usize {
         let slots = self.slots.read().unwrap_or_else(PoisonError::into_inner);
-        slots.iter().filter(|secret| *secret == ERASED).count()
+        slots.iter().filter(|secret| *secret == ERASED_SECRET).count()
     }
 
     /// Returns the slot for a new subject. Its secret is on disk.
@@ -95,12 +101,13 @@ impl SubjectSecrets {
         let overwrite = || {
             let mut file = self.open()?;
             file.seek(SeekFrom::Start(u64::from(slot) * SLOT_BYTES as u64))?;
-            file.write_all(ERASED)?;
+            file.write_all(ERASED_SECRET)?;
             file.sync_all()
         };
         if self.get(slot)?.is_some() {
             overwrite().map_err(|error| self.failed(error))?;
-            self.slots.write().unwrap_or_else(PoisonError::into_inner)[slot as usize] = *ERASED;
+            self.slots.write().unwrap_or_else(PoisonError::into_inner)[slot as usize] =
+                *ERASED_SECRET;
         }
         Ok(())
     }

@@ -170,7 +170,7 @@ fn a_group_that_was_reported_as_failed_is_deleted() {
     let answer = Remembered { key: "k".into(), answer: "no".into() };
     let group = [draft("cart", 11), draft("cart", 12)];
     let failed = log.with_connection(|log, connection| -> Result<(), _> {
-        log.write(connection, &group, &[answer])?;
+        log.commit(connection, |log, file| log.rows(file, &group, &[answer], &mut |_| Ok(0)))?;
         let failure = rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_IOERR_FSYNC);
         Err(rusqlite::Error::SqliteFailure(failure, None).into())
     });
@@ -324,7 +324,7 @@ fn an_event_that_was_forged_without_the_keys_is_damage_despite_its_checksum() {
     let forger = rusqlite::Connection::open(file("new/log/log.sqlite")).unwrap();
     forger.execute("DELETE FROM events", []).unwrap();
     let none = super::Fingerprint::default();
-    super::StoredEvent::new(record, [none; 2], none, None).insert(&forger).unwrap();
+    super::event::StoredEvent::new(record, [none; 2], none, None).insert(&forger).unwrap();
 
     let mut log = SqliteLog::open_with(&file("new"), Some(keys)).unwrap();
 

@@ -1,0 +1,143 @@
+//! Several nodes over one log, which NATS `JetStream` or `PostgreSQL` replicates.
+//!
+//! The shared log is a row of entries, and the [`store`] takes an entry only at the place that its
+//! writer expected. That is the only rule that safety rests on: a node that has missed something,
+//! be it an event or its own deposition, is refused, reads on, and decides again. Clocks and
+//! heartbeats decide only who tries.
+//!
+//! Each node copies the entries into a log of its own ([`Replica`]), from which it serves.
+
+mod entry;
+mod incident;
+mod members;
+mod replica;
+mod store;
+
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::thread::Thread;
+
+use tokio::sync::watch;
+
+pub(crate) use entry::Change;
+pub(crate) use incident::Recorder;
+pub(crate) use members::Members;
+pub(crate) use replica::Replica;
+
+/// Which nodes take writes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
+#[non_exhaustive]
+pub enum Mode {
+    /// Every node takes writes
+    #[default]
+    ActiveActive,
+    /// One node leads; the others send writers to it, and take over when it is lost
+    ActivePassive,
+    /// This node takes no writes and never leads: for heavy queries
+    ReadOnly,
+}
+
+/// The settings of a node in a cluster, for [`Server::shared_log`](crate::Server::shared_log).
+///
+/// ```no_run
+/// use everview_server::{Mode, Server, SharedLog};
+///
+/// let log = SharedLog::new("nats://localhost:4222").name("A").mode(Mode::ActivePassive);
+/// Server::new("data").shared_log(log).start()?.wait_for_signal();
+/// # Ok::<(), everview_server::ServeError>(())
+/// ```
+#[derive(Clone, Default, clap::Args)]
+#[command(next_help_heading = "Cluster")]
+pub struct SharedLog {
+    #[arg(
+        long,
+        value_name = "URL",
+        env = "EVERVIEW_LOG",
+        hide_env_values = true,
+        required = false
+    )]
+    #[arg(help = "Share the log with other nodes: nats://HOST,HOST/NAME or postgres://HOST/NAME")]
+    log: String,
+
+    /// Which nodes take writes
+    #[arg(long, value_enum, default_value_t, requires = "log")]
+    mode: Mode,
+
+    /// The name of this node; without it, its address
+    #[arg(long, requires = "log")]
+    name: Option<String>,
+
+    /// The address at which clients reach this node, if it is not that of --listen
+    #[arg(long, value_name = "URL", requires = "log")]
+    advertise: Option<String>,
+
+    /// Connect to the log with TLS 1.3, and trust the certificates in this PEM file
+    #[arg(long, value_name = "FILE", requires = "log")]
+    log_trust: Option<PathBuf>,
+
+    /// The address at which `cargo xtask cluster` takes faults
+    #[arg(long, hide = true, requires = "log")]
+    faults: Option<String>,
+}
+
+impl fmt::Debug for SharedLog {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // The address of the log may contain a password.
+        f.debug_struct("SharedLog").field("mode", &self.mode).finish_non_exhaustive()
+    }
+}
+
+impl SharedLog {
+    /// Creates the settings for the log at `nats://…` or `postgres://…`.
+    pub fn new(url: impl Into<String>) -> Self {
+        Self { log: url.into(), ..Self::default() }
+    }
+
+    /// Sets which nodes take writes.
+    pub fn mode(self, mode: Mode) -> Self {
+        Self { mode, ..self }
+    }
+
+    /// Sets the name of this node. Without one, it is called by its address.
+    pub fn name(self, name: impl Into<String>) -> Self {
+        Self { name: Some(name.into()), ..self }
+    }
+
+    /// Sets the address at which clients reach this node, such as `https://a.shop.example`.
+    pub fn advertise(self, url: impl Into<String>) -> Self {
+        Self { advertise: Some(url.into()), ..self }
+    }
+
+    /// Connects with TLS 1.3, and trusts the certificates in a PEM file. If the store asks for a
+    /// certificate, the node shows its own.
+    pub fn trust(self, file: impl Into<PathBuf>) -> Self {
+        Self { log_trust: Some(file.into()), ..self }
+    }
+
+    /// Returns the file with the trusted certificates.
+    pub(crate) const fn trusted(&self) -> Option<&PathBuf> {
+        self.log_trust.as_ref()
+    }
+}
+
+/// The part of a node's knowledge about its cluster that all of its threads share.
+#[derive(Debug)]
+pub(crate) struct Cluster {
+    members: Mutex<Members>,
+    /// The latest definitions in the shared log.
+    pub(crate) definitions: watch::Sender<Option<String>>,
+    /// The thread that writes, which parks while it has nothing to do.
+    pub(crate) writer: OnceLock<Thread>,
+}
+
+impl Cluster {
+    pub(crate) fn members(&self) -> MutexGuard<'_, Members> {
+        self.members.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Wakes the thread that writes.
+    pub(crate) fn wake(&self) {
+        self.writer.get().into_iter().for_each(Thread::unpark);
+    }
+}

@@ -1,0 +1,127 @@
+//! The entries of the shared log, and their bytes. `docs/formats.md` describes them.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::log::{GroupRows, LogError, LogKeys};
+
+/// The first byte of everything in the store. A change to [`Entry`] needs a new format.
+const FORMAT: u8 = 1;
+
+/// The BLAKE3 hash of the bytes of an entry.
+pub(super) type EntryHash = [u8; 32];
+
+/// An entry of the shared log.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Entry {
+    /// The entry that its writer had read last. After another one, it has no effect.
+    pub(super) previous: EntryHash,
+    /// A random number, by which a writer knows its own entry from an equal one.
+    pub(super) nonce: u64,
+    pub(super) change: Change,
+}
+
+/// The effect of an entry.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Change {
+    /// Events, and answers to commands.
+    Group(GroupRows),
+    /// A term begins. With a leader it is that node's lease, which its heartbeats renew.
+    Term { lineage: u128, epoch: u64, leader: Option<String> },
+    /// The secret in this slot is to be destroyed.
+    Erasure(u32),
+    /// The text of new definitions.
+    Definitions(String),
+    /// A measured failover, as JSON.
+    Incident(String),
+}
+
+/// Adds the format to bytes for the store, and encrypts them if the log has keys.
+#[derive(Debug, Clone)]
+pub(super) struct Wrapping(pub(super) Option<Arc<LogKeys>>);
+
+impl Wrapping {
+    /// Wraps bytes. Encrypted ones can be opened only with the same `place`.
+    pub(super) fn wrap(&self, place: u64, bytes: &[u8]) -> Result<Vec<u8>, LogError> {
+        Ok(match &self.0 {
+            None => [&[FORMAT, 0], bytes].concat(),
+            Some(keys) => [&[FORMAT, 1], &keys.seal_whole(place, bytes)?[..]].concat(),
+        })
+    }
+
+    pub(super) fn open(&self, place: u64, bytes: &[u8]) -> Result<Vec<u8>, LogError> {
+        let file = || "the shared log".to_owned();
+        let refuse = |problem: &str| LogError::Keys { file: file(), problem: problem.into() };
+        match (bytes, &self.0) {
+            ([FORMAT, 0, plain @ ..], None) => Ok(plain.into()),
+            ([FORMAT, 1, sealed @ ..], Some(keys)) => keys
+                .open_whole(place, sealed)
+                .or_else(|| keys.read_added().ok().and_then(|()| keys.open_whole(place, sealed)))
+                .ok_or_else(|| refuse("these keys do not open it: give every node the same file")),
+            ([FORMAT, 0, ..], _) => Err(refuse("it is not encrypted: leave out --log-keys")),
+            ([FORMAT, 1, ..], _) => Err(refuse("it is encrypted: name its keys with --log-keys")),
+            ([found @ (2..), 0 | 1, ..], _) => Err(LogError::Format {
+                file: file(),
+                found: (*found).into(),
+                newest: FORMAT.into(),
+            }),
+            _ => Err(LogError::Foreign { file: file() }),
+        }
+    }
+}
+
+impl Entry {
+    /// Returns the bytes of the entry with this number.
+    pub(super) fn write(&self, number: u64, wrapping: &Wrapping) -> Result<Vec<u8>, LogError> {
+        let mut bytes = encode(self)?;
+        bytes.extend(hash(&bytes));
+        wrapping.wrap(number, &bytes)
+    }
+
+    /// Reads the entry with this number.
+    pub(super) fn read(number: u64, bytes: &[u8], wrapping: &Wrapping) -> Result<Self, LogError> {
+        let bytes = wrapping.open(number, bytes)?;
+        let whole = bytes.split_last_chunk().filter(|(entry, sum)| hash(entry) == **sum);
+        whole.and_then(|(entry, _)| postcard::from_bytes(entry).ok()).ok_or_else(|| {
+            LogError::Corrupt { detail: format!("entry {number} of the shared log cannot be read") }
+        })
+    }
+}
+
+pub(super) fn encode(value: &impl Serialize) -> Result<Vec<u8>, LogError> {
+    postcard::to_allocvec(value).map_err(|error| LogError::Other(error.to_string().into()))
+}
+
+pub(super) fn hash(bytes: &[u8]) -> EntryHash {
+    blake3::hash(bytes).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn term() -> Vec<u8> {
+        let change = Change::Term { lineage: 300, epoch: 2, leader: Some("A".into()) };
+        Entry { previous: [9; 32], nonce: 7, change }.write(1, &Wrapping(None)).unwrap()
+    }
+
+    #[test]
+    fn an_entry_has_the_bytes_of_format_1() {
+        let entry = [&[9; 32][..], &[7, 1, 0xac, 2, 2, 1, 1, b'A']].concat();
+
+        assert_eq!(term(), [&[1, 0][..], &entry, &hash(&entry)].concat());
+    }
+
+    #[test]
+    fn every_changed_or_missing_byte_is_noticed() {
+        let read = |bytes: &[u8]| Entry::read(1, bytes, &Wrapping(None));
+        assert!(read(&term()).is_ok());
+        for at in 0..term().len() {
+            let mut changed = term();
+            changed[at] ^= 1;
+            assert!(read(&changed).is_err() && read(&term()[..at]).is_err(), "{at}");
+        }
+        assert!(matches!(read(&[2, 0]), Err(LogError::Format { found: 2, .. })));
+    }
+}

@@ -1,0 +1,221 @@
+//! The nodes of a cluster as one of them hears them: who is alive, who leads, whose turn it is.
+//!
+//! It reads no clock, and nothing in it decides what gets into the log.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use everview_cluster::Timing;
+use everview_protocol::wire::{ClusterReport, MemberReport, MemberRole};
+use serde::{Deserialize, Serialize};
+
+use super::Mode;
+
+/// The longest that a node leaves the next entry to one that was refused before.
+const TURN: Duration = Duration::from_millis(100);
+
+/// The time without an answer of the store after which a node sends its followers elsewhere.
+const OUT_OF_TOUCH: Duration = Duration::from_secs(2);
+
+/// The time after which a silent node is no longer listed.
+const FORGOTTEN: Duration = Duration::from_hours(1);
+
+/// A message to all nodes, as JSON. It may be lost.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum Notice {
+    Heartbeat(MemberReport),
+    /// A node has appended the entry with this number.
+    Appended(String, u64),
+    /// A node has been waiting to append since the entry with this number.
+    Waiting(String, u64),
+}
+
+/// The state of a cluster.
+#[derive(Debug)]
+pub(crate) struct Members {
+    pub(crate) mode: Mode,
+    /// This node. It has no name until it listens.
+    pub(crate) own: MemberReport,
+    /// The leader of the latest term.
+    pub(crate) leader: Option<String>,
+    /// The report of the cluster, without its nodes.
+    pub(super) facts: ClusterReport,
+    /// The number of requests that wait for the log.
+    pub(crate) requests: u64,
+    /// The number of events that this node had, and the store has lost.
+    pub(super) lost: u64,
+    /// The number of the latest entry that a node has announced.
+    pub(super) announced: u64,
+    /// The last time at which this node had the whole log.
+    pub(super) touched: Option<Instant>,
+    /// The last time at which this node set out to lead.
+    pub(super) claimed: Option<Instant>,
+    /// Since when this node could have heard the leader.
+    pub(super) listening: Instant,
+    others: BTreeMap<String, (MemberReport, Instant)>,
+    waiting: BTreeMap<String, (u64, Instant)>,
+}
+
+/// Returns a time of the [`Timing`] that the simulator uses.
+pub(super) fn timing(field: impl Fn(Timing) -> i64) -> Duration {
+    Duration::from_millis(field(Timing::default()).unsigned_abs())
+}
+
+pub(super) fn millis(duration: Duration) -> u64 {
+    duration.as_millis().try_into().unwrap_or(u64::MAX)
+}
+
+impl Members {
+    pub(super) fn new(mode: Mode, now: Instant) -> Self {
+        Self {
+            mode,
+            own: MemberReport::default(),
+            leader: None,
+            facts: ClusterReport::default(),
+            requests: 0,
+            lost: 0,
+            announced: 0,
+            touched: None,
+            claimed: None,
+            listening: now,
+            others: BTreeMap::new(),
+            waiting: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn hear(&mut self, notice: Notice, now: Instant) {
+        match notice {
+            Notice::Heartbeat(report) if report.node == self.own.node => {}
+            Notice::Heartbeat(report) => {
+                self.others.retain(|_, (_, heard)| now - *heard < FORGOTTEN);
+                self.others.insert(report.node.clone(), (report, now));
+            }
+            Notice::Appended(node, number) => {
+                self.waiting.remove(&node);
+                self.announced = self.announced.max(number);
+            }
+            Notice::Waiting(node, since) => drop(self.waiting.insert(node, (since, now))),
+        }
+    }
+
+    /// Returns true unless another node has been waiting for longer. Without turns, the node that
+    /// wrote last would always be the first to write again.
+    pub(super) fn is_own_turn(&self, since: u64, now: Instant) -> bool {
+        self.waiting.iter().all(|(node, (other, heard))| {
+            *node == self.own.node
+                || TURN < now - *heard
+                || (since, &self.own.node) < (*other, node)
+        })
+    }
+
+    /// Records that this node has the whole log.
+    pub(super) fn touch(&mut self, now: Instant) {
+        // A node that was frozen or cut off cannot tell whether the leader was silent.
+        if timing(|of| of.suspicion_ms) < self.staleness(now) {
+            self.listening = now;
+        }
+        self.touched = Some(now);
+    }
+
+    pub(super) fn staleness(&self, now: Instant) -> Duration {
+        self.touched.map_or(FORGOTTEN, |touched| now - touched)
+    }
+
+    /// Returns true if this node had the whole log a moment ago.
+    pub(crate) fn is_in_touch(&self, now: Instant) -> bool {
+        self.staleness(now) < OUT_OF_TOUCH
+    }
+
+    pub(crate) fn role(&self) -> MemberRole {
+        match self.mode {
+            Mode::ActiveActive => MemberRole::Active,
+            Mode::ReadOnly => MemberRole::Reader,
+            Mode::ActivePassive if self.leader.as_ref() == Some(&self.own.node) => {
+                MemberRole::Leader
+            }
+            Mode::ActivePassive => MemberRole::Standby,
+        }
+    }
+
+    /// Returns the time of a node's last heartbeat.
+    pub(super) fn heard(&self, node: &str) -> Option<Instant> {
+        self.others.get(node).map(|(_, heard)| *heard)
+    }
+
+    /// Returns true if this node is a standby, and no leader has renewed its lease.
+    pub(super) fn may_take_over(&self, now: Instant) -> bool {
+        let has_expired = |leader: &String| {
+            let renewed = self.heard(leader).unwrap_or(self.listening).max(self.listening);
+            timing(|of| of.lease_ms) <= now - renewed
+        };
+        self.role() == MemberRole::Standby && self.leader.as_ref().is_none_or(has_expired)
+    }
+
+    /// Returns the other nodes that have missed no heartbeat, by name.
+    pub(crate) fn alive(&self, now: Instant) -> impl Iterator<Item = &MemberReport> {
+        let patience = 2 * timing(|of| of.heartbeat_ms);
+        self.others.values().filter(move |(_, heard)| now - *heard < patience).map(|(node, _)| node)
+    }
+
+    /// Returns the address of another node that takes writes.
+    pub(crate) fn writer(&self, now: Instant) -> Option<String> {
+        let writes = |node: &&MemberReport| {
+            node.role == MemberRole::Active || self.leader.as_ref() == Some(&node.node)
+        };
+        self.alive(now).find(writes)?.address.clone()
+    }
+
+    /// Returns true if a node has this address.
+    pub(crate) fn has_address(&self, address: &str) -> bool {
+        self.others.values().any(|(node, _)| node.address.as_deref() == Some(address))
+    }
+
+    pub(crate) fn report(&self, now: Instant) -> ClusterReport {
+        let mut own = self.own.clone();
+        (own.role, own.is_down) = (self.role(), !self.is_in_touch(now));
+        let others = self.others.values().cloned().map(|(mut node, heard)| {
+            node.silent_ms = millis(now - heard);
+            node.is_down = timing(|of| of.suspicion_ms) < now - heard;
+            node
+        });
+        let mut report = self.facts.clone();
+        report.nodes = [own].into_iter().chain(others).collect();
+        report
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the standby B, which has just heard its leader A, and a clock in milliseconds.
+    fn standby() -> (Members, impl Fn(u64) -> Instant) {
+        let (start, mut leader) = (Instant::now(), MemberReport::default());
+        let mut members = Members::new(Mode::ActivePassive, start);
+        (members.own.node, leader.node, members.leader) =
+            ("B".into(), "A".into(), Some("A".into()));
+        members.hear(Notice::Heartbeat(leader), start);
+        members.touch(start);
+        (members, move |millis| start + Duration::from_millis(millis))
+    }
+
+    #[test]
+    fn a_lease_expires_only_while_the_standby_listens() {
+        let (mut members, at) = standby();
+        assert!(!members.may_take_over(at(1_499)) && members.may_take_over(at(1_500)));
+
+        members.touch(at(5_000));
+        assert!(!members.may_take_over(at(6_499)) && members.may_take_over(at(6_500)));
+    }
+
+    #[test]
+    fn the_node_that_has_waited_longest_writes_next_unless_it_is_gone() {
+        let (mut members, at) = standby();
+        members.hear(Notice::Waiting("A".into(), 7), at(0));
+
+        assert!(members.is_own_turn(6, at(1)) && !members.is_own_turn(7, at(1)));
+        assert!(members.is_own_turn(8, at(101)));
+        members.hear(Notice::Appended("A".into(), 9), at(2));
+        assert!(members.is_own_turn(8, at(3)));
+    }
+}

@@ -1,0 +1,273 @@
+//! A node's copy of the shared log, and its way of appending to that log.
+
+mod apply;
+mod connection;
+mod secrets;
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use everview_core::Epoch;
+use tokio::sync::watch;
+use tokio_rustls::rustls::ClientConfig;
+
+use super::entry::{Change, Entry, EntryHash, Wrapping, hash};
+use super::members::{Members, Notice, timing};
+use super::store::StoreAddress;
+use super::{Cluster, SharedLog};
+use crate::command_line::eprint_line;
+use crate::log::{Draft, EventLog, LogError, LogKeys, Remembered, SqliteLog, new_term};
+use crate::traces::Spans;
+use crate::writer::Publish;
+use apply::Mark;
+use connection::StoreConnection;
+
+/// How long a node waits for the store when it starts. An election of `JetStream` fits in.
+const START_PATIENCE: Duration = Duration::from_secs(15);
+
+/// The pause before an unavailable store is tried again.
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
+
+/// A copy of the shared log. All calls block.
+pub(crate) struct Replica {
+    pub(crate) cluster: Arc<Cluster>,
+    pub(crate) copy: SqliteLog,
+    /// Called with each change of the copy.
+    pub(crate) publish: Publish,
+    folder: PathBuf,
+    store: StoreConnection,
+    mark: Mark,
+    /// False until the copy is known to be a beginning of the log that this connection leads to.
+    is_verified: bool,
+    /// True until a term has begun on this connection. It may lead to a promoted replica, whose
+    /// next events must not get the lineage of those that were lost.
+    needs_term: bool,
+    /// The highest epoch that this node has had. Followers refuse a lower one.
+    highest: Epoch,
+    /// Since when the store has had fewer entries than the copy.
+    ahead_since: Option<Instant>,
+    /// The entry that this node has sent and not yet read back, with the spans of its requests.
+    sent: Option<(EntryHash, Spans)>,
+    /// The number of the entry since which this node has been waiting for its turn.
+    waiting_since: Option<u64>,
+    next_heartbeat: Instant,
+}
+
+impl AsMut<dyn EventLog> for Replica {
+    fn as_mut(&mut self) -> &mut (dyn EventLog + 'static) {
+        &mut self.copy
+    }
+}
+
+impl Replica {
+    /// Connects to the store, and brings the copy in a data folder up to date.
+    pub(crate) fn open(
+        settings: SharedLog,
+        folder: &Path,
+        keys: Option<Arc<LogKeys>>,
+        (tls, is_unguarded): (Option<ClientConfig>, bool),
+    ) -> Result<Self, LogError> {
+        if SqliteLog::is_in(folder) {
+            return Err(LogError::Unsuitable(format!(
+                "{} has a log of its own: choose another folder with --data",
+                folder.display()
+            )));
+        }
+        let mut members = Members::new(settings.mode, Instant::now());
+        members.own.node = settings.name.unwrap_or_default();
+        members.own.address = settings.advertise.map(|url| url.trim_end_matches('/').into());
+        members.facts.faults = settings.faults;
+        let definitions = watch::Sender::new(None);
+        let cluster =
+            Arc::new(Cluster { members: members.into(), definitions, writer: OnceLock::new() });
+        let address = StoreAddress { url: settings.log, tls, is_unguarded };
+        let mut store = StoreConnection::new(address, Wrapping(keys.clone()), &cluster)?;
+        let (name, caveats) = patiently(|| {
+            store.connect()?;
+            let facts = store.call(async |store| store.set_up().await)?;
+            store.load_secrets(0).map(|()| facts)
+        })?;
+        for caveat in &caveats {
+            eprint_line(&format!("everview: note: {caveat}"));
+        }
+        cluster.members().facts.store = Some(name);
+        cluster.members().facts.caveats = caveats;
+        let copy = SqliteLog::open_copy(&folder.join("copy"), keys)?;
+        let mut replica = Self {
+            highest: copy.history().epoch(),
+            cluster,
+            copy,
+            publish: Box::new(drop),
+            folder: folder.into(),
+            store,
+            mark: Mark::default(),
+            is_verified: false,
+            needs_term: true,
+            ahead_since: None,
+            sent: None,
+            waiting_since: None,
+            next_heartbeat: Instant::now(),
+        };
+        replica.read_notes()?;
+        patiently(|| replica.catch_up())?;
+        Ok(replica)
+    }
+
+    /// Copies every entry that the store has now.
+    pub(crate) fn catch_up(&mut self) -> Result<(), LogError> {
+        if self.store.connect()? {
+            (self.is_verified, self.needs_term) = (false, true);
+            let mut members = self.cluster.members();
+            (members.announced, members.listening) = (0, Instant::now());
+        }
+        let head = self.store.call(async |store| store.head().await)?;
+        if !self.is_verified || head < self.mark.number || self.copy.is_damaged() {
+            self.verify(head)?;
+        }
+        self.read_to(head)?;
+        self.cluster.members().touch(Instant::now());
+        Ok(())
+    }
+
+    /// Does what is due: copies announced entries, sends a heartbeat, takes over from a lost
+    /// leader. A node that cannot do this falls silent, and so loses its lease.
+    pub(crate) fn keep_up(&mut self) -> Result<(), LogError> {
+        let is_due = self.next_heartbeat <= Instant::now();
+        if is_due || !self.is_verified || !self.store.is_connected() {
+            self.catch_up()?;
+        }
+        let announced = std::mem::take(&mut self.cluster.members().announced);
+        self.read_to(announced)?;
+        let cluster = Arc::clone(&self.cluster);
+        let (mut members, now) = (cluster.members(), Instant::now());
+        if is_due {
+            self.next_heartbeat = now + timing(|of| of.heartbeat_ms);
+        }
+        // Until it listens, the node must neither be named to clients nor lead.
+        if members.own.lineage.is_empty() {
+            return Ok(());
+        }
+        if is_due {
+            members.own.role = members.role();
+            self.store.announce(&Notice::Heartbeat(members.own.clone()));
+        }
+        let leader = if members.may_take_over(now) {
+            members.claimed = Some(now);
+            Some(members.own.node.clone())
+        } else if self.copy.history().epoch() < self.highest {
+            members.leader.clone()
+        } else {
+            return Ok(());
+        };
+        drop(members);
+        self.begin_term(leader).map(drop)
+    }
+
+    /// Waits for this node's turn. Returns false if another node was faster all the same.
+    pub(crate) fn take_turn(&mut self) -> Result<bool, LogError> {
+        self.keep_up()?;
+        let since = self.waiting_since.unwrap_or(self.mark.number);
+        while !self.cluster.members().is_own_turn(since, Instant::now()) {
+            if self.waiting_since.is_none() {
+                self.ask_for_turn();
+            }
+            thread::park_timeout(RETRY_PAUSE);
+            self.keep_up()?;
+        }
+        self.keep_up()?;
+        Ok(!self.needs_term || self.begin_term(self.mark.leader.clone())?)
+    }
+
+    fn ask_for_turn(&mut self) {
+        let since = *self.waiting_since.get_or_insert(self.mark.number);
+        self.store.announce(&Notice::Waiting(self.name(), since));
+    }
+
+    fn name(&self) -> String {
+        self.cluster.members().own.node.clone()
+    }
+
+    /// Begins a term with this leader. Returns false if another entry came first.
+    pub(crate) fn begin_term(&mut self, leader: Option<String>) -> Result<bool, LogError> {
+        let term = new_term(self.highest, self.copy.head())?;
+        let change = Change::Term { lineage: term.lineage.get(), epoch: term.epoch.get(), leader };
+        let is_begun = self.send(&self.entry(change)?)?;
+        self.needs_term &= !is_begun;
+        Ok(is_begun)
+    }
+
+    /// Returns a group that follows the head of the copy as a change.
+    pub(crate) fn group(&mut self, content: (&[Draft], &[Remembered])) -> Result<Change, LogError> {
+        let mut next = self.mark.slots;
+        self.copy.prepare(content, &mut |keys| self.store.allot(keys, &mut next)).map(Change::Group)
+    }
+
+    /// Appends a change right after the entries of the copy. Returns false if another entry came
+    /// first. Without an answer of the store, this tries to find out until the deadline.
+    pub(crate) fn append(
+        &mut self,
+        change: Change,
+        spans: Spans,
+        deadline: Instant,
+    ) -> Result<bool, LogError> {
+        let (after, entry) = (self.mark.number, self.entry(change)?);
+        self.sent = Some((hash(&entry), spans));
+        let mut result = self.send(&entry).map(drop);
+        while let Err(error) = result {
+            if deadline <= Instant::now() || !matches!(error, LogError::Unavailable(_)) {
+                let reason = match error {
+                    LogError::Unavailable(reason) => reason,
+                    other => other.to_string(),
+                };
+                return Err(LogError::Unavailable(format!(
+                    "{reason}. The write may have arrived: repeat it with the same key or ids"
+                )));
+            }
+            thread::sleep(RETRY_PAUSE);
+            // The entry may still be on its way. Once its place is taken, it cannot arrive.
+            result = self.catch_up().and_then(|()| {
+                while self.mark.number == after && !self.begin_term(self.mark.leader.clone())? {}
+                Ok(())
+            });
+        }
+        Ok(self.sent.take().is_none())
+    }
+
+    fn entry(&self, change: Change) -> Result<Bytes, LogError> {
+        let nonce = getrandom::u64().map_err(|error| LogError::Other(error.into()))?;
+        let entry = Entry { previous: self.mark.last, nonce, change };
+        let bytes = entry.write(self.mark.number + 1, &self.store.wrapping)?;
+        let (most, found) = (self.store.current()?.most_bytes(), bytes.len());
+        if most < found { Err(LogError::TooLarge { most, found }) } else { Ok(bytes.into()) }
+    }
+
+    fn send(&mut self, entry: &Bytes) -> Result<bool, LogError> {
+        let after = self.mark.number;
+        if !self.store.call(async |store| store.append(after, entry.clone()).await)? {
+            self.ask_for_turn();
+            return self.read_to(after + 1).map(|()| false);
+        }
+        self.waiting_since = None;
+        self.store.announce(&Notice::Appended(self.name(), after + 1));
+        self.apply(after + 1, entry).map(|()| true)
+    }
+}
+
+fn patiently<T>(mut attempt: impl FnMut() -> Result<T, LogError>) -> Result<T, LogError> {
+    let mut deadline = None;
+    loop {
+        let result = attempt();
+        let Err(error @ LogError::Unavailable(_)) = &result else { return result };
+        let deadline = deadline.get_or_insert_with(|| {
+            eprint_line(&format!("everview: {error}. Trying for {START_PATIENCE:?}"));
+            Instant::now() + START_PATIENCE
+        });
+        if *deadline <= Instant::now() {
+            return result;
+        }
+        thread::sleep(RETRY_PAUSE);
+    }
+}

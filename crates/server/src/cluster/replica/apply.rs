@@ -1,0 +1,226 @@
+//! Copies the entries of the shared log, and notices when that has become another history.
+
+use std::sync::Arc;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use everview_cluster::{Lineage, Term};
+use everview_core::Epoch;
+use everview_protocol::wire::IncidentReport;
+use serde::{Deserialize, Serialize};
+
+use super::Replica;
+use crate::clock;
+use crate::cluster::entry::{Change, Entry, EntryHash, encode, hash};
+use crate::command_line::eprint_line;
+use crate::feed::Commit;
+use crate::log::{EventLog as _, GroupRows, LogError};
+use crate::writer::LogChange;
+
+/// The names of the notes in the copy.
+const MARK: &str = "mark";
+const DEFINITIONS: &str = "definitions";
+const INCIDENTS: &str = "incidents";
+
+/// The number of incidents that a node lists.
+const LISTED: usize = 10;
+
+/// How long the server that a node reads from may lag behind the store's leader.
+const LAG: Duration = Duration::from_secs(1);
+
+/// How far the shared log is copied.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(super) struct Mark {
+    /// The number of the last entry.
+    pub(super) number: u64,
+    pub(super) last: EntryHash,
+    /// The first entry, which tells this log from all others.
+    first: EntryHash,
+    /// The position of the last event.
+    head: u64,
+    /// The first slot that no subject has.
+    pub(super) slots: u32,
+    pub(super) leader: Option<String>,
+}
+
+impl Replica {
+    pub(super) fn read_notes(&mut self) -> Result<(), LogError> {
+        let mark = self.copy.note(MARK)?.and_then(|bytes| postcard::from_bytes(&bytes).ok());
+        self.mark = mark.unwrap_or_default();
+        if self.mark.head != self.copy.head().get() {
+            return self.start_over();
+        }
+        let definitions =
+            self.copy.note(DEFINITIONS)?.map(|bytes| self.store.wrapping.open(0, &bytes));
+        let definitions = definitions.transpose()?.and_then(|text| String::from_utf8(text).ok());
+        self.cluster.definitions.send_replace(definitions);
+        let incidents = self.copy.note(INCIDENTS)?.unwrap_or_default();
+        let mut members = self.cluster.members();
+        members.facts.incidents = serde_json::from_slice(&incidents).unwrap_or_default();
+        members.leader.clone_from(&self.mark.leader);
+        Ok(())
+    }
+
+    /// Makes the copy a beginning of the shared log, which ends at the entry `head`.
+    pub(super) fn verify(&mut self, head: u64) -> Result<(), LogError> {
+        self.is_verified = false;
+        let Mark { number, last, first, .. } = self.mark;
+        if head < number
+            && self.ahead_since.get_or_insert_with(Instant::now).elapsed()
+                < self.store.current()?.staleness()
+        {
+            return Err(self.store.give_up(format!("expected {number} entries, found {head}")));
+        }
+        if head < number || (0 < number && self.hash_of(number)? != last) {
+            // The copy may be all that is left of its log.
+            if head == 0 || self.hash_of(1)? != first {
+                return Err(LogError::Unsuitable(format!(
+                    "{} is a copy of another log: check --log, or choose an empty folder with --data",
+                    self.folder.display()
+                )));
+            }
+            self.give_back(head)?;
+        } else if self.copy.is_damaged() {
+            eprint_line("everview: this node's copy of the log is damaged, and is made anew");
+            self.start_over()?;
+        }
+        // Secrets that no event uses yet may have been lost too.
+        self.store.load_secrets(self.mark.slots)?;
+        self.publish_erasures();
+        (self.is_verified, self.ahead_since) = (true, None);
+        Ok(())
+    }
+
+    /// Replaces a copy whose end the store has lost. The old one is kept for the operator.
+    fn give_back(&mut self, head: u64) -> Result<(), LogError> {
+        let (history, end) = (self.copy.history().clone(), self.copy.head());
+        let file = self.folder.join(format!("lost-{}.sqlite", clock::now().millis()));
+        let kept = match self.copy.reader()?.back_up(&file) {
+            Ok(()) => format!("{} is a backup with them", file.display()),
+            Err(error) => format!("They could not be backed up: {error}"),
+        };
+        eprint_line(&format!("everview: the shared log has lost its latest entries. {kept}"));
+        self.start_over()?;
+        self.read_to(head)?;
+        let shared = history.parting(end, self.copy.history()).min(self.copy.head());
+        self.cluster.members().lost += end.get() - shared.get();
+        Ok(())
+    }
+
+    fn start_over(&mut self) -> Result<(), LogError> {
+        self.copy.clear()?;
+        (self.mark, self.needs_term, self.waiting_since) = (Mark::default(), true, None);
+        (self.publish)(LogChange::Rewritten(self.copy.history().clone(), self.copy.head()));
+        self.store.load_secrets(0)
+    }
+
+    fn hash_of(&mut self, number: u64) -> Result<EntryHash, LogError> {
+        Ok(hash(&self.page(number - 1)?[0].1))
+    }
+
+    /// Returns at least one entry. The store is known to have the next one.
+    fn page(&mut self, after: u64) -> Result<Vec<(u64, Bytes)>, LogError> {
+        let start = Instant::now();
+        while start.elapsed() < LAG {
+            let page = self.store.call(async |store| store.read(after).await)?;
+            if !page.is_empty() {
+                return Ok(page);
+            }
+            thread::sleep(start.elapsed() / 2);
+        }
+        Err(self.store.give_up(format!("expected entry {}, found none", after + 1)))
+    }
+
+    /// Copies the entries up to this one at least.
+    pub(super) fn read_to(&mut self, last: u64) -> Result<(), LogError> {
+        while self.mark.number < last {
+            for (number, bytes) in self.page(self.mark.number)? {
+                self.apply(number, &bytes)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Copies the next entry. A group is written together with the mark. Other changes may be
+    /// applied again after a crash.
+    pub(super) fn apply(&mut self, number: u64, bytes: &[u8]) -> Result<(), LogError> {
+        if number != self.mark.number + 1 {
+            let detail = format!("the shared log has no entry {}", self.mark.number + 1);
+            return Err(LogError::Corrupt { detail });
+        }
+        let Entry { previous, change, .. } = Entry::read(number, bytes, &self.store.wrapping)?;
+        let mut mark = Mark { number, last: hash(bytes), ..self.mark.clone() };
+        if number == 1 {
+            mark.first = mark.last;
+        }
+        let is_void = previous != self.mark.last;
+        // Either its writer had another history, or this node has.
+        if is_void && 1 < number && self.hash_of(number - 1)? != self.mark.last {
+            return Err(self.store.give_up("it has become another history".into()));
+        }
+        match change {
+            _ if is_void => {}
+            Change::Group(rows) => return self.insert(rows, mark),
+            Change::Term { lineage, epoch, leader } => {
+                let (lineage, epoch) = (Lineage::new(lineage), Epoch::new(epoch));
+                self.copy.begin(Term { lineage, epoch, first: self.copy.head().next() })?;
+                self.highest = self.highest.max(epoch);
+                (self.publish)(LogChange::Term(self.copy.history().clone()));
+                if leader != mark.leader {
+                    let mut members = self.cluster.members();
+                    (members.leader, members.listening) = (leader.clone(), Instant::now());
+                }
+                mark.leader = leader;
+            }
+            Change::Erasure(slot) => {
+                self.store.destroy_secret(slot)?;
+                self.publish_erasures();
+            }
+            Change::Definitions(text) => {
+                self.copy
+                    .set_note((DEFINITIONS, &self.store.wrapping.wrap(0, text.as_bytes())?))?;
+                self.cluster.definitions.send_replace(Some(text));
+            }
+            Change::Incident(json) => self.list_incident(serde_json::from_str(&json).ok())?,
+        }
+        self.copy.set_note((MARK, &encode(&mark)?))?;
+        self.sent.take_if(|(sent, _)| !is_void && *sent == mark.last);
+        self.mark = mark;
+        Ok(())
+    }
+
+    fn insert(&mut self, rows: GroupRows, mut mark: Mark) -> Result<(), LogError> {
+        mark.slots = mark.slots.max(rows.slots());
+        if self.store.need_secrets(mark.slots)? {
+            self.publish_erasures();
+        }
+        let (after, events) = (self.copy.head(), self.copy.drafts(&rows)?);
+        mark.head += events.len() as u64;
+        self.copy.insert(rows, (MARK, &encode(&mark)?))?;
+        let (_, spans) = self.sent.take_if(|(sent, _)| *sent == mark.last).unwrap_or_default();
+        spans.end();
+        self.mark = mark;
+        if let Some(term) = self.copy.history().last().filter(|_| !events.is_empty()) {
+            (self.publish)(LogChange::Appended(Arc::new(Commit::new(after, term, events, spans))));
+        }
+        Ok(())
+    }
+
+    fn publish_erasures(&mut self) {
+        if self.copy.notice_erasures() {
+            (self.publish)(LogChange::Rewritten(self.copy.history().clone(), self.copy.head()));
+        }
+    }
+
+    fn list_incident(&mut self, incident: Option<IncidentReport>) -> Result<(), LogError> {
+        let mut members = self.cluster.members();
+        let all = &mut members.facts.incidents;
+        all.retain(|other| Some(other) != incident.as_ref());
+        all.splice(..0, incident);
+        all.truncate(LISTED);
+        let json = serde_json::to_vec(all).unwrap_or_default();
+        drop(members);
+        self.copy.set_note((INCIDENTS, &json))
+    }
+}

@@ -1,0 +1,132 @@
+//! The connection to the store, for a thread that blocks. Any error ends it.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::runtime::{Builder, Runtime};
+
+use crate::cluster::Cluster;
+use crate::cluster::entry::Wrapping;
+use crate::cluster::members::Notice;
+use crate::cluster::store::{Hear, Store, StoreAddress};
+use crate::log::LogError;
+
+/// How long the store may take to answer. A frozen server looks like a slow one, so this is short.
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A store that answers small requests may be too slow for a large one. Each time that a call times
+/// out after an answer, calls get twice the time, up to this.
+const LONGEST_TIMEOUT: Duration = Duration::from_secs(16);
+
+/// The number of answers in a row after which the timeout is short again.
+const RECOVERED: u32 = 16;
+
+pub(super) struct StoreConnection {
+    pub(super) wrapping: Wrapping,
+    address: StoreAddress,
+    hear: Hear,
+    store: Option<Arc<dyn Store>>,
+    attempt: usize,
+    timeout: Duration,
+    /// The number of answers on this connection.
+    answers: u32,
+    runtime: Runtime,
+}
+
+impl StoreConnection {
+    pub(super) fn new(
+        address: StoreAddress,
+        wrapping: Wrapping,
+        cluster: &Arc<Cluster>,
+    ) -> Result<Self, LogError> {
+        let (cluster, of_notices) = (Arc::clone(cluster), wrapping.clone());
+        let hear = Arc::new(move |bytes: &[u8]| {
+            // Later versions may send other notices.
+            if let Ok(Ok(notice)) =
+                of_notices.open(0, bytes).map(|json| serde_json::from_slice(&json))
+            {
+                cluster.members().hear(notice, Instant::now());
+                cluster.wake();
+            }
+        });
+        let runtime = Builder::new_multi_thread()
+            .worker_threads(1)
+            .thread_name("store")
+            .enable_all()
+            .build()?;
+        Ok(Self {
+            wrapping,
+            address,
+            hear,
+            store: None,
+            attempt: 0,
+            timeout: TIMEOUT,
+            answers: 0,
+            runtime,
+        })
+    }
+
+    pub(super) const fn is_connected(&self) -> bool {
+        self.store.is_some()
+    }
+
+    /// Connects, unless there is a connection. Returns true for a new one.
+    pub(super) fn connect(&mut self) -> Result<bool, LogError> {
+        if self.is_connected() {
+            return Ok(false);
+        }
+        let connecting = self.address.connect(self.attempt, Arc::clone(&self.hear));
+        (self.attempt, self.answers) = (self.attempt + 1, 0);
+        self.store = Some(self.within(3 * TIMEOUT, connecting)?);
+        Ok(true)
+    }
+
+    pub(super) fn current(&self) -> Result<Arc<dyn Store>, LogError> {
+        self.store.clone().ok_or_else(|| LogError::Unavailable("the connection was lost".into()))
+    }
+
+    pub(super) fn call<T>(
+        &mut self,
+        call: impl AsyncFnOnce(&dyn Store) -> Result<T, LogError>,
+    ) -> Result<T, LogError> {
+        let (store, start) = (self.current()?, Instant::now());
+        let result = self.within(self.timeout, call(&*store));
+        if result.is_ok() {
+            self.answers = self.answers.saturating_add(1);
+            if self.answers == RECOVERED {
+                self.timeout = TIMEOUT;
+            }
+        } else {
+            self.store = None;
+            if self.timeout <= start.elapsed() && (1..RECOVERED).contains(&self.answers) {
+                self.timeout = LONGEST_TIMEOUT.min(2 * self.timeout);
+            }
+        }
+        result
+    }
+
+    /// Ends the connection, and returns the error for that.
+    pub(super) fn give_up(&mut self, reason: String) -> LogError {
+        self.store = None;
+        LogError::Unavailable(reason)
+    }
+
+    fn within<T>(
+        &self,
+        time: Duration,
+        call: impl Future<Output = Result<T, LogError>>,
+    ) -> Result<T, LogError> {
+        let result = self.runtime.block_on(async { tokio::time::timeout(time, call).await });
+        result.map_err(|_| LogError::Unavailable(format!("no answer within {time:?}")))?
+    }
+
+    /// Sends a notice without waiting for it. The next heartbeat makes up for a lost one.
+    pub(super) fn announce(&self, notice: &Notice) {
+        let bytes = self.wrapping.wrap(0, &serde_json::to_vec(notice).unwrap_or_default());
+        if let (Ok(store), Ok(bytes)) = (self.current(), bytes) {
+            self.runtime.spawn(async move {
+                tokio::time::timeout(TIMEOUT, store.announce(bytes.into())).await
+            });
+        }
+    }
+}

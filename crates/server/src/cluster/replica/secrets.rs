@@ -1,0 +1,96 @@
+//! The secrets of subjects in a cluster: in blocks beside the shared log, encrypted with the key
+//! file. They are not part of the log, so an erasure can overwrite one. Nodes have them in memory.
+
+use super::StoreConnection;
+use crate::log::{ERASED_SECRET, LogError, LogKeys, SLOT_BYTES};
+
+/// The number of secrets in a block.
+const BLOCK: u32 = 2_048;
+
+type Secrets = Vec<[u8; SLOT_BYTES]>;
+
+impl StoreConnection {
+    /// Reads the secrets from a slot on, instead of those in memory.
+    pub(super) fn load_secrets(&mut self, from: u32) -> Result<(), LogError> {
+        let Some(keys) = self.wrapping.0.clone() else { return Ok(()) };
+        let first = from.min(known(&keys)) / BLOCK;
+        let (mut block, mut found) = (first, Vec::new());
+        while let Some((_, secrets)) = self.block(block)? {
+            found.extend(secrets);
+            block += 1;
+        }
+        keys.subjects.change(|slots| drop(slots.splice((first * BLOCK) as usize.., found)));
+        Ok(())
+    }
+
+    /// Reads more secrets if there are fewer than `count` in memory. Returns true if it did.
+    pub(super) fn need_secrets(&mut self, count: u32) -> Result<bool, LogError> {
+        let Some(keys) = self.wrapping.0.clone().filter(|keys| known(keys) < count) else {
+            return Ok(false);
+        };
+        self.load_secrets(count)?;
+        if known(&keys) < count { Err(missing(count)) } else { Ok(true) }
+    }
+
+    /// Returns the slot for a new subject, which is `next` or a later one, and moves `next` on.
+    pub(super) fn allot(&mut self, keys: &LogKeys, next: &mut u32) -> Result<u32, LogError> {
+        loop {
+            let slot = *next;
+            if known(keys) <= slot {
+                let mut secrets = vec![[0; SLOT_BYTES]; BLOCK as usize];
+                getrandom::fill(secrets.as_flattened_mut())
+                    .map_err(|error| LogError::Other(error.into()))?;
+                // If another node was faster, its secrets count.
+                self.set_block(slot / BLOCK, 0, &secrets)?;
+                self.need_secrets(slot + 1)?;
+            }
+            *next += 1;
+            // After a restore of the log, a later subject may have been erased in it.
+            if keys.subjects.get(slot)?.is_some() {
+                return Ok(slot);
+            }
+        }
+    }
+
+    /// Destroys a secret in the store and in memory. Every node does so, in case the first one dies.
+    pub(super) fn destroy_secret(&mut self, slot: u32) -> Result<(), LogError> {
+        let keys = self.wrapping.0.clone().ok_or(LogError::NotEncrypted)?;
+        while keys.subjects.get(slot)?.is_some() {
+            let (revision, mut secrets) = self.block(slot / BLOCK)?.ok_or_else(|| missing(slot))?;
+            if std::mem::replace(&mut secrets[(slot % BLOCK) as usize], *ERASED_SECRET)
+                == *ERASED_SECRET
+            {
+                keys.subjects.change(|slots| slots[slot as usize] = *ERASED_SECRET);
+            } else {
+                self.set_block(slot / BLOCK, revision, &secrets)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn block(&mut self, block: u32) -> Result<Option<(u64, Secrets)>, LogError> {
+        let found = self.call(async |store| store.secrets(block).await)?;
+        let Some((revision, bytes)) = found else { return Ok(None) };
+        Ok(Some((revision, self.wrapping.open(place(block), &bytes)?.as_chunks().0.to_vec())))
+    }
+
+    fn set_block(&mut self, block: u32, revision: u64, secrets: &Secrets) -> Result<(), LogError> {
+        let bytes = self.wrapping.wrap(place(block), secrets.as_flattened())?;
+        self.call(async |store| store.set_secrets(block, revision, bytes.into()).await)
+    }
+}
+
+/// Returns a place that no entry has.
+fn place(block: u32) -> u64 {
+    u64::MAX - u64::from(block)
+}
+
+fn known(keys: &LogKeys) -> u32 {
+    keys.subjects.change(|slots| slots.len()).try_into().unwrap_or(u32::MAX)
+}
+
+fn missing(count: u32) -> LogError {
+    LogError::Unavailable(format!(
+        "expected the secrets of {count} subjects, found fewer: after a restore, put back the latest ones"
+    ))
+}

@@ -1,0 +1,104 @@
+//! The engine that replicates the shared log. It knows only numbered bytes.
+
+mod jetstream;
+mod postgres;
+
+use std::error::Error;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use tokio_rustls::rustls::ClientConfig;
+
+use crate::log::LogError;
+
+/// The most entries that are read at once. They end with the one that exceeds the bytes.
+const PAGE_ENTRIES: u32 = 256;
+const PAGE_BYTES: u32 = 4 << 20;
+
+/// How long a server may take to accept a connection, before the next one is tried.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// One connection to the store. It never reconnects by itself, since it might find another history.
+#[async_trait]
+pub(super) trait Store: Send + Sync {
+    /// Creates what is missing in the store, and checks its version and settings. Returns its name
+    /// and version, and the promises that do not hold with it.
+    async fn set_up(&self) -> Result<(String, Vec<String>), LogError>;
+
+    /// Returns the most bytes of an entry.
+    fn most_bytes(&self) -> usize;
+
+    /// Returns for how long a deposed server of the store may answer with an earlier head.
+    fn staleness(&self) -> Duration;
+
+    /// Returns the number of the last entry.
+    async fn head(&self) -> Result<u64, LogError>;
+
+    /// Returns the next entries with their numbers. The latest ones may still be missing.
+    async fn read(&self, after: u64) -> Result<Vec<(u64, Bytes)>, LogError>;
+
+    /// Appends an entry if the head is `after`. Returns false if it is not.
+    async fn append(&self, after: u64, entry: Bytes) -> Result<bool, LogError>;
+
+    /// Returns the revision and the content of a block of secrets.
+    async fn secrets(&self, block: u32) -> Result<Option<(u64, Bytes)>, LogError>;
+
+    /// Replaces a block of secrets if it has this revision, which is 0 for a new one.
+    async fn set_secrets(&self, block: u32, revision: u64, bytes: Bytes) -> Result<(), LogError>;
+
+    /// Sends bytes to all nodes that are connected now.
+    async fn announce(&self, notice: Bytes) -> Result<(), LogError>;
+}
+
+/// Called with the bytes that a node announces.
+pub(super) type Hear = Arc<dyn Fn(&[u8]) + Send + Sync>;
+
+/// The way to a store.
+pub(super) struct StoreAddress {
+    pub(super) url: String,
+    pub(super) tls: Option<ClientConfig>,
+    /// True if connections to other machines need no TLS.
+    pub(super) is_unguarded: bool,
+}
+
+impl StoreAddress {
+    /// Connects. Each `attempt` begins with another server.
+    pub(super) async fn connect(
+        &self,
+        attempt: usize,
+        hear: Hear,
+    ) -> Result<Arc<dyn Store>, LogError> {
+        match self.url.split_once("://") {
+            Some(("nats", rest)) => {
+                Ok(Arc::new(jetstream::connect(self, rest, attempt, hear).await?))
+            }
+            Some(("postgres" | "postgresql", _)) => {
+                Ok(Arc::new(postgres::connect(self, hear).await?))
+            }
+            _ => Err(LogError::Unsuitable(
+                "expected an address that begins with nats:// or postgres://".into(),
+            )),
+        }
+    }
+
+    fn check_guarded(&self, host: &str) -> Result<(), LogError> {
+        let is_local = host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
+        if is_local || self.tls.is_some() || self.is_unguarded {
+            return Ok(());
+        }
+        Err(LogError::Unsuitable(format!(
+            "events would go to {host} without TLS: add --log-trust, or --unguarded if the network \
+             is safe"
+        )))
+    }
+}
+
+/// Converts an error of a client library, some of which tell the reason only in its source.
+fn unavailable(error: impl Error) -> LogError {
+    let text = error.to_string();
+    let source = error.source().map(ToString::to_string).filter(|source| !text.contains(source));
+    LogError::Unavailable(source.map_or_else(|| text.clone(), |source| format!("{text}: {source}")))
+}

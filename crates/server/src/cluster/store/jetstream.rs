@@ -1,0 +1,238 @@
+//! The shared log in NATS `JetStream`: a message for each entry, so that none can be half written.
+//!
+//! Entries are read by direct get, since consumers may stall after a server is lost.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use async_nats::{Client, ConnectOptions, HeaderMap, Message, ServerAddr};
+use async_trait::async_trait;
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use bytes::Bytes;
+use futures_util::StreamExt as _;
+use percent_encoding::percent_decode_str;
+use serde_json::{Value, json};
+use tokio::task::JoinSet;
+
+use super::{CONNECT_TIMEOUT, Hear, PAGE_BYTES, PAGE_ENTRIES, Store, StoreAddress, unavailable};
+use crate::log::LogError;
+
+/// The error codes of `JetStream` for a missing stream, a missing message, and another last message.
+const NO_STREAM: &[u64] = &[10_059];
+const NO_MESSAGE: &[u64] = &[10_037];
+const OTHER_SEQUENCE: &[u64] = &[10_071, 10_164];
+
+pub(super) struct JetStream {
+    client: Client,
+    /// The name of the stream, and the beginning of all subjects.
+    name: String,
+    _listening: JoinSet<()>,
+}
+
+/// Connects to one server of `[USER:PASSWORD@]HOST[,HOST…][/NAME]`.
+pub(super) async fn connect(
+    address: &StoreAddress,
+    rest: &str,
+    attempt: usize,
+    hear: Hear,
+) -> Result<JetStream, LogError> {
+    let (login, rest) = rest.rsplit_once('@').unwrap_or(("", rest));
+    let (hosts, name) = rest.trim_end_matches('/').split_once('/').unwrap_or((rest, "everview"));
+    if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte)) {
+        return Err(LogError::Unsuitable(format!(
+            "expected nats://HOST,HOST/NAME with letters, digits, - and _ in NAME, found `{name}`"
+        )));
+    }
+    let servers: Result<Vec<ServerAddr>, _> = hosts.split(',').map(str::parse).collect();
+    let servers = servers.map_err(|error| LogError::Unsuitable(error.to_string()))?;
+    servers.iter().try_for_each(|server| address.check_guarded(server.host()))?;
+    let decoded = |text| percent_decode_str(text).decode_utf8_lossy().into_owned();
+    let mut options = match login.split_once(':') {
+        Some((user, word)) => ConnectOptions::with_user_and_password(decoded(user), decoded(word)),
+        None if login.is_empty() => ConnectOptions::new(),
+        None => ConnectOptions::with_token(decoded(login)),
+    };
+    if let Some(tls) = address.tls.clone() {
+        options = options.require_tls(true).tls_client_config(tls);
+    }
+    let options = options.ignore_discovered_servers().max_reconnects(1).name("everview");
+    let connected = options.connect(&servers[attempt % servers.len()]);
+    let connected = tokio::time::timeout(CONNECT_TIMEOUT, connected).await.map_err(unavailable)?;
+    let client = connected.map_err(unavailable)?;
+    let mut notices = client.subscribe(format!("{name}.notices")).await.map_err(unavailable)?;
+    let mut listening = JoinSet::new();
+    listening.spawn(async move {
+        while let Some(notice) = notices.next().await {
+            hear(&notice.payload);
+        }
+    });
+    Ok(JetStream { client, name: name.into(), _listening: listening })
+}
+
+impl JetStream {
+    /// Calls the API. Returns none for the errors in `expected`.
+    async fn call(
+        &self,
+        path: String,
+        body: Value,
+        expected: &[u64],
+    ) -> Result<Option<Value>, LogError> {
+        let answer = self.client.request(format!("$JS.API.{path}"), body.to_string().into()).await;
+        self.answer(&answer.map_err(unavailable)?, expected)
+    }
+
+    /// Publishes a message if the sequence that a header names is as expected.
+    async fn publish(
+        &self,
+        subject: String,
+        (header, sequence): (&str, u64),
+        bytes: Bytes,
+    ) -> Result<bool, LogError> {
+        let mut headers = HeaderMap::new();
+        headers.insert(header, sequence.to_string());
+        let answer = self.client.request_with_headers(subject, headers, bytes).await;
+        Ok(self.answer(&answer.map_err(unavailable)?, OTHER_SEQUENCE)?.is_some())
+    }
+
+    fn answer(&self, message: &Message, expected: &[u64]) -> Result<Option<Value>, LogError> {
+        self.check_connection()?;
+        let answer: Value = serde_json::from_slice(&message.payload).map_err(unavailable)?;
+        let Some(error) = answer.get("error") else { return Ok(Some(answer)) };
+        if expected.iter().any(|code| error["err_code"] == *code) {
+            return Ok(None);
+        }
+        Err(LogError::Unavailable(format!("JetStream answers {}", error["description"])))
+    }
+
+    /// The library cannot be kept from reconnecting.
+    fn check_connection(&self) -> Result<(), LogError> {
+        match self.client.statistics().connects.load(Ordering::Relaxed) {
+            0 | 1 => Ok(()),
+            _ => Err(LogError::Unavailable("the connection was lost".into())),
+        }
+    }
+
+    /// Returns the settings of a stream, which is created with `wanted` if it is missing.
+    async fn stream(&self, name: &str, mut wanted: Value) -> Result<Value, LogError> {
+        let mut info = self.call(format!("STREAM.INFO.{name}"), json!({}), NO_STREAM).await?;
+        if info.is_none() {
+            let is_clustered = self.client.server_info().cluster.is_some();
+            wanted["num_replicas"] = if is_clustered { 3 } else { 1 }.into();
+            wanted["name"] = name.into();
+            info = self.call(format!("STREAM.CREATE.{name}"), wanted.clone(), &[]).await?;
+        }
+        let found = info.unwrap_or_default()["config"].take();
+        let lasting = json!({ "storage": "file", "retention": "limits", "max_age": 0 });
+        for (setting, value) in
+            [&wanted, &lasting].into_iter().filter_map(Value::as_object).flatten()
+        {
+            if found[setting] != *value {
+                let found = &found[setting];
+                return Err(LogError::Unsuitable(format!(
+                    "expected {value} as {setting} of the stream {name}, found {found}"
+                )));
+            }
+        }
+        Ok(found)
+    }
+}
+
+#[async_trait]
+impl Store for JetStream {
+    async fn set_up(&self) -> Result<(String, Vec<String>), LogError> {
+        let (name, version) = (&self.name, self.client.server_info().version);
+        if !self.client.is_server_compatible(2, 12, 0) {
+            return Err(LogError::Unsuitable(format!(
+                "expected NATS 2.12 or later, found {version}"
+            )));
+        }
+        if !self.client.server_info().jetstream {
+            return Err(LogError::Unsuitable(
+                "JetStream is off: start NATS with --jetstream".into(),
+            ));
+        }
+        let log = json!({
+            "subjects": [format!("{name}.log")], "max_msgs_per_subject": -1, "discard": "new",
+            "allow_direct": true, "deny_delete": true, "deny_purge": true,
+        });
+        let log = self.stream(name, log).await?;
+        let secrets = json!({
+            "subjects": [format!("{name}.secrets.*")], "max_msgs_per_subject": 1, "discard": "new",
+        });
+        self.stream(&format!("{name}_secrets"), secrets).await?;
+        let mut caveats = vec![
+            "A power cut loses answered writes unless NATS has `sync_interval: always`, which a \
+             node cannot see"
+                .to_owned(),
+        ];
+        if log["num_replicas"].as_u64() < Some(3) {
+            caveats
+                .push("The log has fewer than 3 replicas: it stops when a server is lost".into());
+        }
+        Ok((format!("NATS JetStream {version}"), caveats))
+    }
+
+    fn most_bytes(&self) -> usize {
+        // Headers count too.
+        self.client.max_payload().saturating_sub(1_024)
+    }
+
+    fn staleness(&self) -> Duration {
+        // A leader steps down 10 s after it has lost its quorum.
+        Duration::from_secs(12)
+    }
+
+    async fn head(&self) -> Result<u64, LogError> {
+        let info = self.call(format!("STREAM.INFO.{}", self.name), json!({}), &[]).await?;
+        let is_led = |info: &Value| info.get("cluster").is_none_or(|of| of["leader"].is_string());
+        let head = info.filter(is_led).and_then(|info| info["state"]["last_seq"].as_u64());
+        head.ok_or_else(|| LogError::Unavailable("JetStream has no leader".into()))
+    }
+
+    async fn read(&self, after: u64) -> Result<Vec<(u64, Bytes)>, LogError> {
+        let inbox = self.client.new_inbox();
+        let mut answers = self.client.subscribe(inbox.clone()).await.map_err(unavailable)?;
+        let (subject, log) =
+            (format!("$JS.API.DIRECT.GET.{}", self.name), format!("{}.log", self.name));
+        let page = json!({
+            "seq": after + 1, "next_by_subj": log, "batch": PAGE_ENTRIES, "max_bytes": PAGE_BYTES,
+        });
+        let asked = self.client.publish_with_reply(subject, inbox, page.to_string().into()).await;
+        asked.map_err(unavailable)?;
+        let mut entries = Vec::new();
+        while let Some(Message { status, headers, payload, .. }) = answers.next().await {
+            let number = headers.and_then(|all| all.get("Nats-Sequence")?.as_str().parse().ok());
+            match (status.map(|status| status.as_u16()), number) {
+                (None, Some(number)) => entries.push((number, payload)),
+                // The end of the page, or of the log.
+                (Some(204 | 404), _) => return self.check_connection().map(|()| entries),
+                _ => break,
+            }
+        }
+        Err(LogError::Unavailable("no server of JetStream has the log".into()))
+    }
+
+    async fn append(&self, after: u64, entry: Bytes) -> Result<bool, LogError> {
+        self.publish(format!("{}.log", self.name), ("Nats-Expected-Last-Sequence", after), entry)
+            .await
+    }
+
+    async fn secrets(&self, block: u32) -> Result<Option<(u64, Bytes)>, LogError> {
+        let last = json!({ "last_by_subj": format!("{}.secrets.{block}", self.name) });
+        let found = self.call(format!("STREAM.MSG.GET.{}_secrets", self.name), last, NO_MESSAGE);
+        let Some(found) = found.await? else { return Ok(None) };
+        let bytes = BASE64_STANDARD.decode(found["message"]["data"].as_str().unwrap_or_default());
+        let revision = found["message"]["seq"].as_u64().unwrap_or_default();
+        Ok(Some((revision, bytes.map_err(unavailable)?.into())))
+    }
+
+    async fn set_secrets(&self, block: u32, revision: u64, bytes: Bytes) -> Result<(), LogError> {
+        let expected = ("Nats-Expected-Last-Subject-Sequence", revision);
+        self.publish(format!("{}.secrets.{block}", self.name), expected, bytes).await.map(drop)
+    }
+
+    async fn announce(&self, notice: Bytes) -> Result<(), LogError> {
+        self.client.publish(format!("{}.notices", self.name), notice).await.map_err(unavailable)
+    }
+}

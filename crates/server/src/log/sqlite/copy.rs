@@ -1,0 +1,99 @@
+//! A log as a node's copy of a shared log.
+//!
+//! The table `notes` has what the node knows besides events, such as how far it has copied.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use everview_cluster::History;
+use rusqlite::{Connection, OptionalExtension as _, params};
+
+use super::rows::Allot;
+use super::{End, GroupRows, Indexer, LogKeys, SqliteLog};
+use crate::log::{Draft, LogError, Remembered};
+
+/// The name of a note, and its content.
+type Note<'a> = (&'a str, &'a [u8]);
+
+impl SqliteLog {
+    /// Opens or creates a copy. It does not wait for the disk, since a lost end is copied again.
+    pub(crate) fn open_copy(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<Self, LogError> {
+        let mut copy = Self::open_with(folder, keys)?;
+        copy.term = copy.stored.last();
+        copy.with_connection(|_, connection| {
+            Ok(connection.execute_batch(
+                "PRAGMA synchronous = normal;
+                 CREATE TABLE IF NOT EXISTS notes (name TEXT PRIMARY KEY, content BLOB NOT NULL)",
+            )?)
+        })?;
+        Ok(copy)
+    }
+
+    /// Returns the rows of a group that follows the head, without writing them.
+    pub(crate) fn prepare(
+        &mut self,
+        (drafts, answers): (&[Draft], &[Remembered]),
+        allot: Allot<'_>,
+    ) -> Result<GroupRows, LogError> {
+        self.with_connection(|log, connection| {
+            log.rows(&*connection.transaction()?, drafts, answers, allot)
+        })
+    }
+
+    /// Writes rows and a note, both or neither.
+    pub(crate) fn insert(&mut self, rows: GroupRows, note: Note<'_>) -> Result<(), LogError> {
+        self.write(|_, connection| write_note(connection, note).map(|()| rows))
+    }
+
+    /// Writes a note.
+    pub(crate) fn set_note(&mut self, note: Note<'_>) -> Result<(), LogError> {
+        self.with_connection(|_, connection| write_note(connection, note))
+    }
+
+    /// Returns the content of a note.
+    pub(crate) fn note(&mut self, name: &str) -> Result<Option<Vec<u8>>, LogError> {
+        self.with_connection(|_, connection| {
+            let select = "SELECT content FROM notes WHERE name = ?1";
+            Ok(connection.query_row(select, [name], |row| row.get(0)).optional()?)
+        })
+    }
+
+    /// Returns the slot of the secret of a stream, and the number of its events.
+    pub(crate) fn slot(&mut self, stream: &str) -> Result<Option<(u32, u64)>, LogError> {
+        self.shared.keys.as_ref().ok_or(LogError::NotEncrypted)?;
+        self.end_of(stream).map(|end| end.slot.map(|slot| (slot, end.version)))
+    }
+
+    /// Derives the history again after secrets have changed. Returns true if it is another one.
+    pub(crate) fn notice_erasures(&mut self) -> bool {
+        std::mem::replace(&mut self.history, self.shared.shown(&self.stored)) != self.history
+    }
+
+    /// Returns true if an event is known to be damaged.
+    pub(crate) fn is_damaged(&self) -> bool {
+        self.shared.damaged().is_some()
+    }
+
+    /// Removes everything.
+    pub(crate) fn clear(&mut self) -> Result<(), LogError> {
+        self.with_connection(|log, connection| {
+            let transaction = connection.transaction()?;
+            transaction.execute_batch(
+                "DELETE FROM events; DELETE FROM entries; DELETE FROM indexed;
+                 DELETE FROM terms; DELETE FROM answers; DELETE FROM notes",
+            )?;
+            // Before the commit, or readers would take the missing events for damage.
+            log.shared.clear();
+            Ok(transaction.commit()?)
+        })?;
+        (self.stored, self.history) = (History::default(), History::default());
+        (self.term, self.end, self.indexer) = (None, End::default(), Indexer::default());
+        Ok(())
+    }
+}
+
+fn write_note(connection: &Connection, (name, content): Note<'_>) -> Result<(), LogError> {
+    let replace = "INSERT INTO notes VALUES (?1, ?2) ON CONFLICT DO UPDATE SET content = ?2";
+    connection.prepare_cached(replace)?.execute(params![name, content])?;
+    Ok(())
+}

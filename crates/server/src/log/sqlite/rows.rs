@@ -1,0 +1,165 @@
+//! Writes a group in two steps: check and encrypt it, then insert it. In a cluster, the shared log
+//! carries it from the first step on one node to the second on all of them.
+
+use std::collections::{HashMap, HashSet};
+
+use everview_core::NewEvent;
+use rusqlite::{Connection, TransactionBehavior};
+use serde::{Deserialize, Serialize};
+
+use super::answer::{AnswerRow, StoredAnswer};
+use super::event::{self, StoredEvent};
+use super::fingerprint::Fingerprint;
+use super::index::Column;
+use super::keys::{LogKeys, Sealed};
+use super::{End, SqliteLog, StreamEnd, terms};
+use crate::log::{Draft, LogError, Record, Remembered};
+
+/// The index entries that are written with each event. An event adds two, so a batch of entries is
+/// written before the next one is due.
+const ENTRIES_PER_EVENT: usize = 4;
+
+/// A group as it is stored. This is part of the format of the shared log.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct GroupRows {
+    events: Vec<EventRow>,
+    answers: Vec<AnswerRow>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct EventRow {
+    /// The fingerprints of its stream, and of its source and id.
+    names: [Fingerprint; 2],
+    version: u64,
+    /// Empty if it is encrypted.
+    json: String,
+    /// The slot of its subject, and its encrypted JSON.
+    sealed: Option<(u32, Sealed)>,
+}
+
+/// The result of writing a group.
+pub(super) struct Written {
+    events: Vec<StoredEvent>,
+    end: End,
+    /// The last index entry that was written.
+    last_entry: Option<(i64, i64)>,
+}
+
+/// Returns the slot for the secret of a new subject.
+pub(super) type Allot<'a> = &'a mut dyn FnMut(&LogKeys) -> Result<u32, LogError>;
+
+impl GroupRows {
+    /// Returns the slot after the highest one that an event uses.
+    pub(crate) fn slots(&self) -> u32 {
+        let slots = self.events.iter().filter_map(|event| event.sealed.as_ref());
+        slots.map(|(slot, _)| slot.saturating_add(1)).max().unwrap_or(0)
+    }
+}
+
+impl SqliteLog {
+    /// Returns the rows of a group that follows the head.
+    pub(super) fn rows(
+        &self,
+        connection: &Connection,
+        drafts: &[Draft],
+        answers: &[Remembered],
+        allot: Allot<'_>,
+    ) -> Result<GroupRows, LogError> {
+        let (mut position, keys) = (self.end.position, self.shared.keys.as_deref());
+        let mut events = Vec::with_capacity(drafts.len());
+        let (mut streams, mut identities) = (HashMap::new(), HashSet::new());
+        for draft in drafts {
+            let NewEvent { source, id, subject, .. } = &draft.event;
+            let stream = self.shared.hide(event::stream_of(subject));
+            let identity = self.shared.hide(event::identity_of(source, id));
+            let known = self.shared.recent.last(connection, Column::Identity, identity)?;
+            if !identities.insert(identity) || known.is_some() {
+                return Err(LogError::Duplicate { source_name: source.clone(), id: id.clone() });
+            }
+            let StreamEnd { version, slot } = match streams.get(&stream) {
+                Some(&in_group) => in_group,
+                None => self.stream_end(connection, stream)?,
+            };
+            let version = version + 1;
+            if draft.version != version {
+                let (stream, found) = (subject.clone(), draft.version);
+                return Err(LogError::Version { stream, expected: version, found });
+            }
+            position = position.next();
+            let seal = |keys: &LogKeys| {
+                let slot = slot.map_or_else(|| allot(keys), Ok)?;
+                let sealed = keys.seal_event((position.get(), slot), &draft.event, &draft.json);
+                sealed.map(|sealed| (slot, sealed))
+            };
+            let sealed = keys.map(seal).transpose()?;
+            let slot = sealed.as_ref().map(|(slot, _)| *slot);
+            streams.insert(stream, StreamEnd { version, slot });
+            let json = if sealed.is_some() { String::new() } else { draft.json.clone() };
+            events.push(EventRow { names: [stream, identity], version, json, sealed });
+        }
+        let row = |answer| StoredAnswer::new(answer, position, keys).map(|answer| answer.row());
+        Ok(GroupRows { events, answers: answers.iter().map(row).collect::<Result<_, _>>()? })
+    }
+
+    /// Inserts the rows that `make` returns, in one transaction with it.
+    pub(super) fn write(
+        &mut self,
+        make: impl FnOnce(&Self, &Connection) -> Result<GroupRows, LogError>,
+    ) -> Result<(), LogError> {
+        self.check_whole()?;
+        let Written { events, end, last_entry } =
+            self.with_connection(|log, connection| log.commit(connection, make))?;
+        self.end = end;
+        // The entries come first: readers expect them for every event up to the head.
+        self.shared.recent.add(&events);
+        self.shared.set_head(end.position);
+        self.indexer.wrote(last_entry, &self.shared.recent, end);
+        Ok(())
+    }
+
+    pub(super) fn commit(
+        &self,
+        connection: &mut Connection,
+        make: impl FnOnce(&Self, &Connection) -> Result<GroupRows, LogError>,
+    ) -> Result<Written, LogError> {
+        let term = self.term.ok_or_else(|| LogError::Other("no term has begun".into()))?;
+        let (mut end, mut events) = (self.end, Vec::new());
+        let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        let rows = make(self, &transaction)?;
+        for EventRow { names, version, json, sealed } in rows.events {
+            let record = Record { position: end.position.next(), epoch: term.epoch, version, json };
+            let event = StoredEvent::new(record, names, end.checksum, sealed);
+            event.insert(&transaction)?;
+            end = event.end();
+            events.push(event);
+        }
+        if !events.is_empty() {
+            terms::write(&transaction, term, end)?;
+        }
+        for answer in rows.answers {
+            answer.at(end.position).insert(&transaction)?;
+        }
+        let most = ENTRIES_PER_EVENT * events.len();
+        let last_entry = self.indexer.write(&transaction, &self.shared.recent, most)?;
+        transaction.commit()?;
+        Ok(Written { events, end, last_entry })
+    }
+
+    /// Returns the events of rows that follow the head, decrypted.
+    pub(crate) fn drafts(&self, rows: &GroupRows) -> Result<Vec<Draft>, LogError> {
+        let mut position = self.end.position;
+        let draft = |row: &EventRow| {
+            position = position.next();
+            let damaged = |detail| LogError::Damaged { position, detail };
+            let json = match (&row.sealed, &self.shared.keys) {
+                (Some((slot, sealed)), Some(keys)) => keys
+                    .open_event((position.get(), *slot), sealed)?
+                    .ok_or_else(|| damaged("the key of its subject does not fit".into()))?,
+                _ => row.json.clone(),
+            };
+            let event = NewEvent::from_json(&json).map_err(|error| damaged(error.to_string()))?;
+            Ok(Draft { event, json, version: row.version })
+        };
+        rows.events.iter().map(draft).collect()
+    }
+}

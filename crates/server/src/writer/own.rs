@@ -1,0 +1,118 @@
+//! Writes to a log that the node has to itself.
+
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::time::{Duration, Instant};
+
+use everview_core::Position;
+use opentelemetry::Context;
+
+use super::group::{Group, GroupParts};
+use super::{Job, LogChange, MAX_GROUP_EVENTS, Publish, WriteError, WriterThread};
+use crate::feed::Commit;
+use crate::log::EventLog;
+
+/// How often a log that refused events is tried again while no request comes.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+pub(super) struct OwnLog {
+    pub(super) log: Box<dyn EventLog>,
+    pub(super) publish: Publish,
+}
+
+impl AsMut<dyn EventLog> for OwnLog {
+    fn as_mut(&mut self) -> &mut (dyn EventLog + 'static) {
+        &mut *self.log
+    }
+}
+
+impl WriterThread<OwnLog> {
+    pub(super) fn run(mut self, jobs: &Receiver<(Context, Job)>) {
+        while let Some(first) = self.next(jobs) {
+            let mut group = Group::new(self.log.as_mut().head());
+            self.take(first, &mut group);
+            while group.len() < MAX_GROUP_EVENTS
+                && let Ok(job) = jobs.try_recv()
+            {
+                self.take(job, &mut group);
+            }
+            self.commit(group);
+        }
+    }
+
+    /// Waits for the next request. Returns None when the last `Writer` is dropped. If the log
+    /// refused events, this tries it again meanwhile, because clients may wait for `/readyz` before
+    /// they send more.
+    fn next(&mut self, jobs: &Receiver<(Context, Job)>) -> Option<(Context, Job)> {
+        loop {
+            if self.trouble.borrow().is_none() {
+                return jobs.recv().ok();
+            }
+            match jobs.recv_timeout(RETRY_PAUSE) {
+                Ok(job) => return Some(job),
+                Err(RecvTimeoutError::Disconnected) => return None,
+                Err(RecvTimeoutError::Timeout) => {
+                    let trouble =
+                        self.log.as_mut().can_append().err().map(|error| error.to_string());
+                    self.trouble.send_replace(trouble);
+                }
+            }
+        }
+    }
+
+    fn take(&mut self, (trace, job): (Context, Job), group: &mut Group) {
+        if matches!(job, Job::Append(..) | Job::Command(..)) {
+            group.spans.begin("append", &trace);
+        }
+        match job {
+            Job::Append(append, answer) => {
+                let result = self.append(group, append);
+                group.answer_later(result, answer);
+            }
+            Job::Command(command, answer) => {
+                let result = self.decide(group, &command);
+                group.answer_later(result, answer);
+            }
+            Job::Erase(stream, answer) => {
+                // The group may have events of the stream, which need its key to be written.
+                self.commit(std::mem::replace(group, Group::new(Position::START)));
+                *group = Group::new(self.log.as_mut().head());
+                let erased = self.log.as_mut().erase(&stream);
+                if let Ok(Some(_)) = erased {
+                    let OwnLog { log, publish } = &mut self.log;
+                    publish(LogChange::Rewritten(log.history().clone(), log.head()));
+                }
+                // The client may have hung up.
+                let _ = answer.send(erased.map_err(WriteError::from));
+            }
+            // A node on its own leads, has every event, and has nobody to tell.
+            Job::Cluster(_, answer) => drop(answer.send(Ok(()))),
+            Job::Bus(task) => task(&mut self.bus),
+        }
+    }
+
+    fn commit(&mut self, group: Group) {
+        let (events, answers) = group.content();
+        let (has_events, after) = (!events.is_empty(), self.log.as_mut().head());
+        if !has_events && answers.is_empty() {
+            group.spans.end();
+            return group.into_parts().replies.answer(&Ok(()));
+        }
+        let start = Instant::now();
+        let written = self.log.as_mut().append(events, answers);
+        let (took, GroupParts { events, replies, spans }) = (start.elapsed(), group.into_parts());
+        spans.end();
+        if let Err(error) = written {
+            self.trouble.send_replace(Some(error.to_string()));
+            return replies.answer(&Err(error.into()));
+        }
+        self.metrics.committed(events.len(), took);
+        self.trouble.send_if_modified(|trouble| trouble.take().is_some());
+        if let (true, Some(term)) = (has_events, self.log.as_mut().history().last()) {
+            (self.log.publish)(LogChange::Appended(Arc::new(Commit::new(
+                after, term, events, spans,
+            ))));
+        }
+        replies.answer(&Ok(()));
+    }
+}

@@ -1,0 +1,242 @@
+//! Writes to a shared log: decides requests on the node's copy, and again if the log has moved on.
+//!
+//! A group is appended even if all of its requests were refused. That proves that they were decided
+//! on the latest events.
+
+use std::collections::VecDeque;
+use std::sync::mpsc::{Receiver, TryRecvError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use everview_core::command::Outcome;
+use everview_protocol::wire::MemberRole;
+use opentelemetry::Context;
+
+use super::{Appended, Group, Job, MAX_GROUP_EVENTS, WriteError, WriterThread};
+use crate::cluster::{Change, Replica};
+use crate::log::{ERASED_STREAM, Erasure, EventLog as _, LogError, OWN_SOURCE};
+use crate::traces::Spans;
+
+/// How long a request waits for the store or for a leader. An election of `JetStream` fits in.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// The longest pause of the thread.
+const TICK: Duration = Duration::from_millis(25);
+
+/// A job that only a node in a cluster has.
+#[derive(Debug)]
+pub(crate) enum ClusterJob {
+    /// Copy every entry that the store has now.
+    CatchUp,
+    /// Make this node the leader.
+    Lead,
+    /// If this node leads, make a standby the leader.
+    HandOver,
+    /// Give all nodes these definitions.
+    Define(String),
+    /// Give all nodes the JSON of an incident.
+    Report(String),
+}
+
+/// A job that is not answered yet.
+struct Pending {
+    job: Job,
+    trace: Context,
+    deadline: Instant,
+}
+
+/// The result of a job.
+enum Done {
+    Append(Appended),
+    Command(Outcome),
+    Erase(Option<Erasure>),
+    Cluster,
+}
+
+/// The results of the first jobs. There are none if another node was faster.
+type Attempt = Result<Vec<Result<Done, WriteError>>, LogError>;
+
+impl WriterThread<Replica> {
+    pub(super) fn run(mut self, jobs: &Receiver<(Context, Job)>) {
+        self.log.cluster.writer.get_or_init(thread::current);
+        let mut queue = VecDeque::new();
+        loop {
+            match jobs.try_recv() {
+                Ok((_, Job::Bus(task))) => task(&mut self.bus),
+                Ok((trace, job)) => {
+                    queue.push_back(Pending { job, trace, deadline: Instant::now() + PATIENCE });
+                }
+                Err(TryRecvError::Disconnected) => return,
+                Err(TryRecvError::Empty) => {
+                    let writes = queue.iter().filter(|pending| pending.job.needs_leader()).count();
+                    self.log.cluster.members().requests = writes as u64;
+                    let stepped = self.step(&mut queue);
+                    self.trouble.send_replace(stepped.as_ref().err().map(LogError::to_string));
+                    match stepped {
+                        Ok(true) => {}
+                        Ok(false) => thread::park_timeout(TICK),
+                        Err(error) => {
+                            refuse(&mut queue, error);
+                            thread::sleep(2 * TICK);
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    /// Keeps up with the log, and tries the first jobs. Returns false if there was nothing to try.
+    fn step(&mut self, queue: &mut VecDeque<Pending>) -> Result<bool, LogError> {
+        self.log.keep_up()?;
+        if queue.is_empty() {
+            return Ok(false);
+        }
+        let reads = |pending: &Pending| matches!(pending.job, Job::Cluster(ClusterJob::CatchUp, _));
+        // A standby may have been made the leader a moment ago.
+        if queue.iter().any(reads) || !self.takes_writes() {
+            self.log.catch_up()?;
+            answer(queue, reads, || Ok(Done::Cluster));
+        }
+        let takes_writes = self.takes_writes();
+        let is_for_other = |pending: &Pending| !takes_writes && pending.job.needs_leader();
+        if !takes_writes && let Some(address) = self.other_writer() {
+            answer(queue, is_for_other, || Err(WriteError::Elsewhere(address.clone())));
+        }
+        refuse(queue, LogError::Unavailable(format!("no node took the write within {PATIENCE:?}")));
+        queue.make_contiguous().sort_by_key(is_for_other);
+        let count = queue.partition_point(|pending| !is_for_other(pending));
+        if count == 0 || !self.log.take_turn()? || self.takes_writes() != takes_writes {
+            return Ok(0 < count);
+        }
+        let results = self.attempt(&queue.make_contiguous()[..count])?;
+        for (pending, result) in queue.drain(..results.len()).zip(results) {
+            pending.job.answer(result);
+        }
+        Ok(true)
+    }
+
+    fn takes_writes(&self) -> bool {
+        matches!(self.log.cluster.members().role(), MemberRole::Leader | MemberRole::Active)
+    }
+
+    fn other_writer(&self) -> Option<String> {
+        self.log.cluster.members().writer(Instant::now())
+    }
+
+    fn attempt(&mut self, jobs: &[Pending]) -> Attempt {
+        let (change, done) = match &jobs[0].job {
+            Job::Erase(stream, _) => {
+                match self.log.catch_up().map(|()| self.log.copy.slot(stream))? {
+                    Ok(Some((slot, events))) => {
+                        let stream = format!("{ERASED_STREAM}{slot}");
+                        (Change::Erasure(slot), Done::Erase(Some(Erasure { events, stream })))
+                    }
+                    none => return Ok(vec![none.map(|_| Done::Erase(None)).map_err(Into::into)]),
+                }
+            }
+            Job::Cluster(ClusterJob::Define(text), _) => {
+                (Change::Definitions(text.clone()), Done::Cluster)
+            }
+            Job::Cluster(ClusterJob::Report(json), _) => {
+                (Change::Incident(json.clone()), Done::Cluster)
+            }
+            Job::Cluster(job, _) => return self.change_leader(job),
+            Job::Append(..) | Job::Command(..) | Job::Bus(_) => return self.write_group(jobs),
+        };
+        Ok(settle(self.log.append(change, Spans::default(), jobs[0].deadline), vec![Ok(done)]))
+    }
+
+    fn change_leader(&mut self, job: &ClusterJob) -> Attempt {
+        let members = self.log.cluster.members();
+        let standby = members.alive(Instant::now()).find(|node| node.role == MemberRole::Standby);
+        let leader = match (job, members.role(), standby) {
+            (ClusterJob::Lead, MemberRole::Standby, _) => members.own.node.clone(),
+            (ClusterJob::HandOver, MemberRole::Leader, Some(standby)) => standby.node.clone(),
+            _ => return Ok(vec![Ok(Done::Cluster)]),
+        };
+        drop(members);
+        // The next attempt sees whether it is done.
+        self.log.begin_term(Some(leader)).map(|_| Vec::new())
+    }
+
+    fn write_group(&mut self, jobs: &[Pending]) -> Attempt {
+        let (mut group, mut results) = (Group::new(self.log.copy.head()), Vec::new());
+        for Pending { job, trace, .. } in jobs {
+            results.push(match job {
+                _ if MAX_GROUP_EVENTS <= group.len() => break,
+                Job::Append(append, _) => self.append(&mut group, append.clone()).map(Done::Append),
+                Job::Command(command, _) => self.decide(&mut group, command).map(Done::Command),
+                _ => break,
+            });
+            group.spans.begin("append", trace);
+        }
+        let (start, events) = (Instant::now(), group.len());
+        let change = self.log.group(group.content())?;
+        let written = self.log.append(change, group.spans, jobs[0].deadline);
+        match written {
+            Err(LogError::TooLarge { .. }) if 1 < results.len() => {
+                return self.write_group(&jobs[..results.len() / 2]);
+            }
+            Ok(true) => self.metrics.committed(events, start.elapsed()),
+            Ok(false) => drop(self.metrics.conflicts.inc()),
+            Err(_) => {}
+        }
+        Ok(settle(written, results))
+    }
+}
+
+/// Returns the results that hold after an entry was sent.
+fn settle(
+    written: Result<bool, LogError>,
+    results: Vec<Result<Done, WriteError>>,
+) -> Vec<Result<Done, WriteError>> {
+    match written.map_err(WriteError::from) {
+        Ok(true) => results,
+        Ok(false) => Vec::new(),
+        Err(error) => results.iter().map(|_| Err(error.clone())).collect(),
+    }
+}
+
+/// Refuses the jobs that have waited long enough, or all if waiting does not help.
+fn refuse(queue: &mut VecDeque<Pending>, error: LogError) {
+    let (may_pass, now) = (matches!(error, LogError::Unavailable(_)), Instant::now());
+    let error = WriteError::from(error);
+    answer(queue, |pending| !may_pass || pending.deadline <= now, || Err(error.clone()));
+}
+
+fn answer(
+    queue: &mut VecDeque<Pending>,
+    is_meant: impl Fn(&Pending) -> bool,
+    result: impl Fn() -> Result<Done, WriteError>,
+) {
+    for pending in std::mem::take(queue) {
+        if is_meant(&pending) { pending.job.answer(result()) } else { queue.push_back(pending) }
+    }
+}
+
+impl Job {
+    /// Returns true for the writes of clients. Every node may write its audit, erase and define.
+    fn needs_leader(&self) -> bool {
+        match self {
+            Self::Append(append, _) => {
+                append.events.iter().any(|(event, _)| event.source != OWN_SOURCE)
+            }
+            Self::Command(..) => true,
+            Self::Bus(_) | Self::Erase(..) | Self::Cluster(..) => false,
+        }
+    }
+
+    /// Sends the result. The client may have hung up.
+    fn answer(self, result: Result<Done, WriteError>) {
+        match (self, result) {
+            (Self::Append(_, to), Ok(Done::Append(done))) => drop(to.send(Ok(done))),
+            (Self::Command(_, to), Ok(Done::Command(done))) => drop(to.send(Ok(done))),
+            (Self::Erase(_, to), Ok(Done::Erase(done))) => drop(to.send(Ok(done))),
+            (Self::Append(_, to), Err(error)) => drop(to.send(Err(error))),
+            (Self::Command(_, to), Err(error)) => drop(to.send(Err(error))),
+            (Self::Erase(_, to), Err(error)) => drop(to.send(Err(error))),
+            (Self::Cluster(_, to), result) => drop(to.send(result.map(drop))),
+            _ => unreachable!("each job gets the result of its own kind"),
+        }
+    }
+}
