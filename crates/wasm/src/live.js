@@ -5,8 +5,11 @@
 /** The longest time until the state is checked again, in milliseconds. */
 const CHECK_MS = 500;
 
-/** The pause before a command is sent again, in milliseconds. */
-const RETRY_MS = 500;
+/** The pause after a command was sent to every node in vain, in milliseconds. */
+const RETRY_MS = 250;
+
+/** The time after which a command is sent to the next node too, in milliseconds. Its key makes that harmless. */
+const ANSWER_MS = 1_000;
 
 /** Returns an error with a code, as all errors of this package have. */
 function coded(code, message, cause) {
@@ -18,12 +21,19 @@ function invalid(expected, name, found) {
   return coded("argument-invalid", `expected ${expected} for \`${name}\`, found ${String(found)}`);
 }
 
-/** Checks the arguments of `connect`. Returns the server's address and token, and the definitions. */
-export function target(url, options) {
-  const address = URL.canParse(url, globalThis.location?.href) && new URL(url, globalThis.location?.href);
+/** Returns the address of a server, without a slash at its end. */
+function baseOf(url) {
+  const here = globalThis.location?.href;
+  const address = typeof url === "string" && URL.canParse(url, here) && new URL(url, here);
   if (!/^https?:$/.test(address.protocol)) {
-    throw invalid("the address of a server, such as http://localhost:4300,", "url", url);
+    throw invalid("the address of a server, such as http://localhost:4300,", "url", typeof url === "string" ? url : typeof url);
   }
+  return `${address.origin}${address.pathname}`.replace(/\/+$/, "");
+}
+
+/** Checks the arguments of `connect`. Returns the addresses and the token, and the definitions. */
+export function target(url, options) {
+  const nodes = (Array.isArray(url) && url.length > 0 ? url : [url]).map(baseOf);
   if (options != null && (typeof options !== "object" || Array.isArray(options) || ArrayBuffer.isView(options))) {
     throw invalid("object", "options", typeof options);
   }
@@ -32,7 +42,7 @@ export function target(url, options) {
   if (unknown !== undefined) throw invalid("only `views` and `token`", "options", unknown);
   if (views !== undefined && typeof views !== "string") throw invalid("string", "views", typeof views);
   if (!["undefined", "string", "function"].includes(typeof token)) throw invalid("string or function", "token", typeof token);
-  return { server: { base: `${address.origin}${address.pathname}`.replace(/\/+$/, ""), token }, views };
+  return { server: { nodes, token }, views };
 }
 
 /** Returns the JSON of an answer, or an empty object if it is not JSON. */
@@ -59,7 +69,8 @@ async function accepted(answer) {
 export async function follow(engine, follower, { server, views }) {
   const connection = new Connection(engine, follower, server);
   try {
-    const [text, state] = await Promise.all([views ?? read(server, "/definitions"), read(server, "/views")]);
+    const base = await discover(server);
+    const [text, state] = await Promise.all([views ?? read(server, `${base}/definitions`), read(server, `${base}/views`)]);
     engine.define(text);
     // An event that was confirmed before this call is in the server's views, so the engine waits
     // for it.
@@ -85,22 +96,34 @@ export async function follow(engine, follower, { server, views }) {
   });
 }
 
+/** Adds the other nodes of the cluster to those of a server. Returns the one that answers first. */
+async function discover(server) {
+  const asked = new AbortController();
+  const report = async (base) => [base, parsed(await read(server, `${base}/cluster`, { signal: asked.signal }))];
+  const [base, { nodes = [] }] = await Promise.any(server.nodes.map(report)).catch(({ errors }) => Promise.reject(errors[0]));
+  asked.abort();
+  // Behind a balancer, the addresses of the nodes are not those that clients reach.
+  const others = nodes[0]?.address === base ? nodes.map(({ address }) => address) : [];
+  server.nodes = [...new Set([base, ...server.nodes, ...others])];
+  return base;
+}
+
 /** Returns the text at an address. */
-async function read(server, path) {
-  const answer = await accepted(await ask(server, path));
+async function read(server, address, options) {
+  const answer = await accepted(await ask(server, address, options));
   return answer.text();
 }
 
 /** Returns the server's answer, also if it is a refusal. */
-async function ask({ base, token }, path, options) {
+async function ask({ token }, address, options) {
   const current = typeof token === "function" ? await token() : token;
   const headers = { ...options?.headers, ...(current && { authorization: `Bearer ${current}` }) };
   try {
-    return await fetch(`${base}${path}`, { cache: "no-store", ...options, headers });
+    return await fetch(address, { cache: "no-store", ...options, headers });
   } catch (cause) {
     // In Node.js, only the cause has the reason.
     const reason = cause?.cause?.message || cause?.message;
-    throw coded("server-unreachable", `${new URL(base).origin} does not answer: ${reason}`, cause);
+    throw coded("server-unreachable", `${new URL(address).origin} does not answer: ${reason}`, cause);
   }
 }
 
@@ -121,6 +144,8 @@ class Connection {
   #first;
   /** True if the server has answered a request for events. */
   #isAnswered = false;
+  /** The index of the node that decided the last command. */
+  #decider = 0;
 
   constructor(engine, follower, server) {
     this.#engine = engine;
@@ -144,6 +169,7 @@ class Connection {
   begin(position) {
     return new Promise((resolve, reject) => {
       this.#first = { position, resolve, reject };
+      this.#follower.begin(this.#server.nodes.join(" "));
       this.#step("tick");
     });
   }
@@ -170,14 +196,14 @@ class Connection {
       return this.#fail(error);
     }
     this.#engine.isWorking = false;
-    const path = follower.takePath();
-    if (path !== undefined) this.#follow(path, follower.request);
+    const address = follower.takeAddress();
+    if (address !== undefined) this.#follow(address, follower.request);
     clearTimeout(this.#timer);
     const pause = Math.min(Math.max(follower.until - Date.now(), 0), CHECK_MS);
     this.#timer = setTimeout(() => this.#step("tick"), pause);
     this.#update();
     // A listener may have closed the connection.
-    if (this.#end.signal.aborted || !this.#first || !follower.isConnected) return;
+    if (this.#end.signal.aborted || !this.#first || !follower.node) return;
     if (this.#first.position <= follower.position) {
       this.#first.resolve();
       this.#first = undefined;
@@ -192,13 +218,13 @@ class Connection {
   }
 
   /** Passes on the server's answer until it ends or another request replaces it. */
-  async #follow(path, number) {
+  async #follow(address, number) {
     this.#request.abort();
     const request = new AbortController();
     this.#request = request;
     try {
       const headers = { accept: "text/event-stream" };
-      const answer = await accepted(await ask(this.#server, path, { headers, signal: request.signal }));
+      const answer = await accepted(await ask(this.#server, address, { headers, signal: request.signal }));
       const reader = answer.body.getReader();
       this.#isAnswered = true;
       for (let read = await reader.read(); !read.done; read = await reader.read()) {
@@ -208,7 +234,7 @@ class Connection {
     } catch (error) {
       if (request.signal.aborted) return;
       this.#problem = error.message;
-      if (!this.#isAnswered) this.#first?.reject(error);
+      if (!this.#isAnswered && this.#server.nodes.length <= number) this.#first?.reject(error);
     }
     if (!request.signal.aborted) this.#step("lose", number);
   }
@@ -218,12 +244,13 @@ class Connection {
     const follower = this.#follower;
     const isClosed = this.#end.signal.aborted;
     const since = follower.since(Date.now());
-    const open = since === undefined ? "live" : follower.isConnected ? "stale" : "reconnecting";
+    const open = since === undefined ? "live" : follower.node ? "stale" : "reconnecting";
     const state = {
       status: isClosed ? "closed" : open,
       since,
       position: follower.position,
       rewinds: follower.rewinds,
+      node: follower.node ?? this.#state?.node ?? this.#server.nodes[0],
       problem: follower.problem ?? this.#problem,
     };
     const before = this.#state;
@@ -253,15 +280,36 @@ class Connection {
     const path = `/commands/${encodeURIComponent(type)}?stream=${encodeURIComponent(stream)}`;
     const headers = { "content-type": "application/json", "idempotency-key": key };
     if (expectedVersion !== undefined) headers["if-match"] = `"${expectedVersion}"`;
-    const { signal } = this.#end;
-    while (!signal.aborted) {
-      const request = { method: "POST", headers, body: data, signal };
-      const answer = await ask(this.#server, path, request).catch(() => undefined);
-      const text = await answer?.text().catch(() => undefined);
-      const isAnswered = text !== undefined && answer.status < 500 && answer.status !== 429;
-      if (isAnswered) return this.#settle(key, answer.status, parsed(text));
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    // A redirect would lose the token, so a standby counts as a node that does not answer.
+    const { status, text } = await this.#post(path, { method: "POST", headers, body: data, redirect: "manual" });
+    return this.#settle(key, status, parsed(text));
+  }
+
+  /** Sends a request to one node after the other, until one decides it. A slow node may still be the first. */
+  async #post(path, request) {
+    const { nodes } = this.#server;
+    const [sending, open] = [new AbortController(), new Map()];
+    let decided;
+    const attempt = async (index) => {
+      const answer = await ask(this.#server, nodes[index] + path, { ...request, signal: sending.signal });
+      const [status, text] = [answer.status, await answer.text()];
+      if (answer.ok || (400 <= status && status < 500 && status !== 429)) [decided, this.#decider] = [{ status, text }, index];
+    };
+    const wait = async (ms) => {
+      let timer;
+      await Promise.race([...open.values(), new Promise((resolve) => (timer = setTimeout(resolve, ms)))]);
+      clearTimeout(timer);
+    };
+    for (let first = this.#decider, turn = 0; !decided && !this.#end.signal.aborted; turn += 1) {
+      const index = (first + turn) % nodes.length;
+      if (!open.has(index)) {
+        open.set(index, attempt(index).catch(() => undefined).then(() => open.delete(index)));
+        await wait(ANSWER_MS);
+      }
+      if (!decided && (turn + 1) % nodes.length === 0) await wait(RETRY_MS);
     }
+    sending.abort();
+    if (decided) return decided;
     throw coded("closed", "the connection was closed before the server had answered");
   }
 

@@ -44,6 +44,8 @@ export interface LiveState {
      * after a restored backup. Rows that were read before may have changed then.
      */
     readonly rewinds: number;
+    /** The address of the node that is followed, or was followed last. */
+    readonly node: string;
     /** The error, while there is one. */
     readonly problem: string | undefined;
 }
@@ -74,18 +76,19 @@ export interface Live extends Engine {
 
 /**
  * Returns an engine that follows the server at an address such as `http://localhost:4300`, once it
- * has every event. It reconnects by itself, and goes on from its last event.
+ * has every event. It reconnects by itself, and goes on from its last event. Of a cluster, name any
+ * of the nodes: it finds the others, and moves on when one is lost.
  *
  * Throws `server-unreachable`, `definitions-invalid`, `follow-failed` and `argument-invalid`, or
  * the code of the server's answer if it refuses.
  */
-export function connect(url: string, options?: ConnectOptions): Promise<Live>;
+export function connect(url: string | readonly string[], options?: ConnectOptions): Promise<Live>;
 "#;
 
 #[wasm_bindgen(module = "/src/live.js")]
 extern "C" {
     #[wasm_bindgen(catch)]
-    fn target(url: &str, options: &JsValue) -> Result<JsValue, JsValue>;
+    fn target(url: &JsValue, options: &JsValue) -> Result<JsValue, JsValue>;
 
     // Without `catch` the module would import this file itself, which `load.ts` has no way to give it.
     #[wasm_bindgen(catch)]
@@ -95,7 +98,7 @@ extern "C" {
 /// Returns an engine that follows a server. `TYPES` has its documentation.
 #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arguments over")]
 #[wasm_bindgen(skip_typescript)]
-pub fn connect(url: &str, options: JsValue) -> Result<Promise, JsValue> {
+pub fn connect(url: &JsValue, options: JsValue) -> Result<Promise, JsValue> {
     let target = target(url, &options)?;
     let (engine, follower) = (Engine::new(None)?, Follower::new());
     follow(engine.into(), follower.into(), target)
@@ -106,8 +109,8 @@ pub fn connect(url: &str, options: JsValue) -> Result<Promise, JsValue> {
 #[derive(Debug)]
 pub struct Follower {
     mirror: Mirror,
-    /// The path of the next request.
-    path: Option<String>,
+    /// The address of the next request.
+    address: Option<String>,
     request: f64,
     until: f64,
     rewinds: u32,
@@ -115,6 +118,11 @@ pub struct Follower {
 
 #[wasm_bindgen]
 impl Follower {
+    /// Sets the addresses of the nodes, separated by spaces.
+    pub fn begin(&mut self, addresses: &str) {
+        self.mirror = mirror(addresses);
+    }
+
     /// Handles the passing of time.
     pub fn tick(&mut self, engine: &mut Engine, now: f64) -> Result<(), JsValue> {
         self.step(engine, now, LinkInput::Tick)
@@ -136,10 +144,10 @@ impl Follower {
         self.step(engine, now, LinkInput::Closed { request: place(request).get() })
     }
 
-    /// Returns the path of the next request, if the current one is to be replaced.
-    #[wasm_bindgen(js_name = takePath)]
-    pub fn take_path(&mut self) -> Option<String> {
-        self.path.take()
+    /// Returns the address of the next request, if the current one is to be replaced.
+    #[wasm_bindgen(js_name = takeAddress)]
+    pub fn take_address(&mut self) -> Option<String> {
+        self.address.take()
     }
 
     /// The number of the latest request.
@@ -176,10 +184,10 @@ impl Follower {
         }
     }
 
-    /// True if it follows a server.
-    #[wasm_bindgen(getter, js_name = isConnected)]
-    pub fn is_connected(&self) -> bool {
-        self.mirror.link().address().is_some()
+    /// The address of the node that it follows.
+    #[wasm_bindgen(getter)]
+    pub fn node(&self) -> Option<String> {
+        self.mirror.link().address().map(str::to_owned)
     }
 
     /// The error in the latest connection, if it was closed because of its content.
@@ -191,11 +199,7 @@ impl Follower {
 
 impl Follower {
     fn new() -> Self {
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it fits")]
-        let seed = (Math::random() * 1e15) as u64;
-        // The paths are completed in `live.js`, which knows the server's address.
-        let mirror = Mirror::new(vec![String::new()], seed, moment(js_sys::Date::now()));
-        Self { mirror, path: None, request: 0.0, until: 0.0, rewinds: 0 }
+        Self { mirror: mirror(""), address: None, request: 0.0, until: 0.0, rewinds: 0 }
     }
 
     fn step(&mut self, engine: &mut Engine, now: f64, input: LinkInput<'_>) -> Result<(), JsValue> {
@@ -203,7 +207,7 @@ impl Follower {
         let wanted = self.mirror.step(moment(now), input);
         self.until = millis(wanted.until);
         if let Some(request) = wanted.open {
-            (self.path, self.request) = (Some(request.address), exact(request.number));
+            (self.address, self.request) = (Some(request.address), exact(request.number));
         }
         if self.mirror.has_news() {
             let mirrored = engine.receive(read, |engine| self.mirror.apply(engine))?;
@@ -212,6 +216,12 @@ impl Follower {
         }
         Ok(())
     }
+}
+
+fn mirror(addresses: &str) -> Mirror {
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it fits")]
+    let seed = (Math::random() * 1e15) as u64;
+    Mirror::new(addresses.split(' ').map(String::from).collect(), seed, moment(js_sys::Date::now()))
 }
 
 #[expect(clippy::cast_precision_loss, reason = "times are far below 2^53")]

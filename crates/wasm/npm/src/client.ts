@@ -178,12 +178,13 @@ export class Everview {
   /**
    * Adds the events of a server as they happen, and reconnects by itself: the address of server-sent events, or of
    * an Everview server. The log of an Everview server replaces events that were added before. `token` is an API key
-   * or a signed token.
+   * or a signed token. A list names nodes of a cluster.
    *
    * Throws `server-unreachable` and `server-refused`.
    */
-  follow(url: string | URL, { token }: { token?: string | undefined } = {}): Promise<void> {
-    return this.#engine.call("follow", new URL(url, globalThis.location?.href).href, token);
+  follow(url: string | URL | readonly (string | URL)[], { token }: { token?: string | undefined } = {}): Promise<void> {
+    const whole = (one: string | URL) => new URL(one, globalThis.location?.href).href;
+    return this.#engine.call("follow", Array.isArray(url) ? url.map(whole) : whole(url as string | URL), token);
   }
 
   /**
@@ -260,7 +261,7 @@ export class Everview {
   #take({ queries, ...state }: News): void {
     const before = this.#state;
     const [one, other] = [before.connection, state.connection];
-    if (one?.status === other?.status && one?.problem === other?.problem) state.connection = one;
+    if (one?.status === other?.status && one?.problem === other?.problem && one?.node === other?.node) state.connection = one;
     this.#state = state;
     // All rows are of the same position before anybody sees them.
     const changed = queries.map(([number, watch]) => this.#queries.get(number)?.take(watch));

@@ -49,7 +49,8 @@ export class Host {
       return change ? [[number, change] as const] : [];
     });
     const state = this.#live?.state ?? this.#messages?.state;
-    return { position, head, connection: state && { status: state.status, problem: state.problem }, queries };
+    const node = this.#live && { node: this.#live.state.node };
+    return { position, head, connection: state && { status: state.status, problem: state.problem, ...node }, queries };
   }
 
   open(definitions: Definitions, deciders: readonly Decider[]): void {
@@ -105,8 +106,9 @@ export class Host {
   }
 
   /** Follows the server-sent events at an address, or the Everview server that is there. */
-  async follow(url: string, token: string | undefined): Promise<void> {
+  async follow(url: string | string[], token: string | undefined): Promise<void> {
     this.#unfollow();
+    if (Array.isArray(url)) return this.#mirror(url, token);
     let introduce!: (isServer: boolean) => void;
     const introduced = new Promise<boolean>((resolve) => (introduce = resolve));
     const messages = new Messages(
@@ -176,7 +178,7 @@ export class Host {
   }
 
   /** Replaces the engine by one that has the log of a server. */
-  async #mirror(url: string, token: string | undefined): Promise<void> {
+  async #mirror(url: string | string[], token: string | undefined): Promise<void> {
     const followed = this.#followed;
     // Views that are functions come before those that read them.
     const live = await connect(url, this.#definitions.text === undefined ? { token } : { token, views: '{"views":{}}' });

@@ -18,6 +18,8 @@ export interface Connection {
   readonly status: "live" | "stale" | "reconnecting" | "closed";
   /** The latest error, while there is one. */
   readonly problem: string | undefined;
+  /** The address of the Everview node that is followed. */
+  readonly node?: string;
 }
 
 /** Receives the messages at an address, and connects again when the connection is lost. */

@@ -119,6 +119,8 @@ impl Border<'_> {
         let value = |&Parameter { name, types, is_optional }: &Parameter<'_>| {
             let take = match types {
                 "string" => "takeString",
+                // `live.js` checks addresses itself, before WebAssembly sees them.
+                "string | readonly string[]" => return Ok(name.to_owned()),
                 "number" => "takeNumber",
                 "Uint8Array" | "Uint8Array | number[]" => "takeBytes",
                 "Float64Array | number[]" => "takeNumbers",
