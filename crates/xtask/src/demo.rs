@@ -2,6 +2,7 @@
 
 use std::env;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::path::PathBuf;
 use std::thread;
 use std::time::Duration;
 
@@ -27,10 +28,19 @@ pub(crate) fn run(options: &DemoOptions) -> Result<()> {
     TcpListener::bind(address).with_context(|| {
         format!("port {} is not free; choose another with --port", options.port)
     })?;
-    let build = if options.release { Build::Published } else { Build::Quick };
+    let program = build(options.release)?;
+    thread::spawn(move || announce(address));
+    let mut server = shell::command(&program.display().to_string());
+    server.args(["serve", "--example", "--listen", &address.to_string(), "--data"]);
+    shell::run(server.arg(project::target("demo-data")))
+}
+
+/// Builds the server with its dashboard, and returns its path.
+pub(crate) fn build(is_release: bool) -> Result<PathBuf> {
+    let build = if is_release { Build::Published } else { Build::Quick };
     eprintln!("Building the dashboard and the server; the first time takes some minutes.");
     // Without optimisation, as this command: some of what the server needs is built already.
-    let (profile, folder) = if options.release { ("release", "release") } else { ("dev", "debug") };
+    let (profile, folder) = if is_release { ("release", "release") } else { ("dev", "debug") };
     let build_server = || {
         shell::run(&mut shell::cargo(&format!(
             "build --package everview-server --profile {profile}"
@@ -43,11 +53,7 @@ pub(crate) fn run(options: &DemoOptions) -> Result<()> {
         page::put(build)
     })?;
     build_server()?;
-    thread::spawn(move || announce(address));
-    let program = project::target(folder).join("everview");
-    let mut server = shell::command(&program.display().to_string());
-    server.args(["serve", "--example", "--listen", &address.to_string(), "--data"]);
-    shell::run(server.arg(project::target("demo-data")))
+    Ok(project::target(folder).join("everview"))
 }
 
 /// Waits until the dashboard answers, then prints its address and opens it.
@@ -55,12 +61,12 @@ fn announce(address: SocketAddr) {
     while !dashboard::is_served(address).is_ok_and(|is_served| is_served) {
         thread::sleep(Duration::from_millis(200));
     }
-    eprintln!("\nThe dashboard is at http://{address}/ (Ctrl+C stops it)\n");
     open(&format!("http://{address}/"));
 }
 
-/// Opens an address in the browser, if there is a screen.
-fn open(address: &str) {
+/// Prints the address of a dashboard, and opens it if there is a screen.
+pub(crate) fn open(address: &str) {
+    eprintln!("\nThe dashboard is at {address} (Ctrl+C stops it)\n");
     let is_seen = ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(|name| env::var_os(name).is_some());
     let opener = match env::consts::OS {
         "macos" => "open",

@@ -3,6 +3,7 @@
 //! | command | what it does |
 //! |---|---|
 //! | `cargo xtask demo` | starts a server with its dashboard |
+//! | `cargo xtask cluster` | starts a cluster whose processes the dashboard can make fail |
 //! | `cargo xtask page` | builds the dashboard into the server |
 //! | `cargo xtask test` | checks everything |
 //! | `cargo xtask npm` | builds the npm package |
@@ -16,6 +17,7 @@
 mod api;
 mod bench;
 mod chromium;
+mod cluster;
 mod dashboard;
 mod demo;
 mod fuzz;
@@ -38,6 +40,7 @@ use clap::Parser;
 #[command(name = "cargo xtask", bin_name = "cargo xtask")]
 enum Task {
     Demo(demo::DemoOptions),
+    Cluster(cluster::ClusterOptions),
     Page(page::PageOptions),
     Test(test::TestOptions),
     Npm(npm::NpmOptions),
@@ -50,6 +53,7 @@ enum Task {
 fn main() -> ExitCode {
     let done = match Task::parse() {
         Task::Demo(options) => demo::run(&options),
+        Task::Cluster(options) => cluster::run(&options),
         Task::Page(options) => page::run(&options),
         Task::Test(options) => return test::run(&options),
         Task::Npm(options) => npm::run(&options),

@@ -1,5 +1,6 @@
 //! Programs of other projects that tests run, from Debian or conda-forge.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
@@ -40,6 +41,27 @@ pub(crate) fn from_conda_into(
         shell::run(create.arg(&folder).arg(format!("{program}={version}")))?;
     }
     Ok(Some(installed))
+}
+
+/// Unpacks a package of Debian unstable below `target`, and returns its folder. The system's own
+/// packages and lists stay as they are.
+pub(crate) fn from_unstable(package: &str) -> Result<PathBuf> {
+    let unpacked = project::target("tools").join(package);
+    if unpacked.exists() {
+        return Ok(unpacked);
+    }
+    let folder = project::empty_target("tools/apt")?;
+    let keys = "/usr/share/keyrings/debian-archive-keyring.gpg";
+    fs::write(
+        folder.join("sid.list"),
+        format!("deb [signed-by={keys}] http://deb.debian.org/debian sid main"),
+    )?;
+    let script = "mkdir lists && for task in update \"download $0\"; do \
+                  apt-get -q -o Dir::Etc::SourceList=\"$PWD/sid.list\" -o Dir::Etc::SourceParts=- \
+                  -o Dir::State::Lists=\"$PWD/lists\" -o Dir::Cache=\"$PWD\" $task; \
+                  done && dpkg --extract ./*.deb files && mv files \"../$0\"";
+    shell::run(shell::command("sh").current_dir(folder).args(["-c", script, package]))?;
+    Ok(unpacked)
 }
 
 /// Installs Debian packages.

@@ -4,7 +4,7 @@ use anyhow::Result;
 
 use super::count::{Count, Runner};
 use crate::dashboard::{self, Build};
-use crate::{chromium, node, project, shell};
+use crate::{chromium, cluster, node, project, shell};
 
 pub(super) fn run(count: &mut Count) -> Result<()> {
     let chromium = chromium::require()?;
@@ -16,6 +16,7 @@ pub(super) fn run(count: &mut Count) -> Result<()> {
     playwright
         .args(["--no-install", "playwright", "test"])
         .env("CHROMIUM", chromium.browser)
+        .env("NATS", cluster::nats()?)
         .env("DASHBOARD", dashboard)
         .env("EVERVIEW", project::target("debug/everview"));
     count.run(Runner::Playwright, &mut playwright)

@@ -5,7 +5,7 @@ use std::fs;
 use anyhow::Result;
 
 use super::count::{Count, Runner};
-use crate::{api, chromium, node, npm, project, shell};
+use crate::{api, chromium, cluster, node, npm, project, shell};
 
 pub(super) fn run(count: &mut Count) -> Result<()> {
     let chromium = chromium::require()?;
@@ -32,4 +32,15 @@ pub(super) fn run(count: &mut Count) -> Result<()> {
         count.run(Runner::Node, &mut test)?;
     }
     Ok(())
+}
+
+/// Runs the tests of clusters, with the package as their client.
+pub(super) fn in_cluster(count: &mut Count) -> Result<()> {
+    shell::run(&mut shell::cargo("build --package everview-server"))?;
+    let mut test = cluster::script()?;
+    test.args(["--test", "--test-reporter=spec", "--test-timeout=900000", "cluster.test.mjs"])
+        .env("POSTGRES", cluster::postgres()?)
+        .env("PACKAGE", npm::build()?)
+        .env("EVERVIEW", project::target("debug/everview"));
+    count.run(Runner::Node, &mut test)
 }

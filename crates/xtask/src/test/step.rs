@@ -51,6 +51,11 @@ pub(super) const STEPS: &[Step] = &[
         run: wasm::chromium,
     },
     Step { name: "npm", about: "the npm package, installed and used", run: package::run },
+    Step {
+        name: "cluster",
+        about: "nodes over NATS and PostgreSQL, under faults",
+        run: package::in_cluster,
+    },
     Step { name: "e2e", about: "the release build of the dashboard, in Chromium", run: e2e::run },
     Step { name: "readme", about: "the commands in README.md", run: readme::run },
     Step { name: "trunk", about: "the dashboard alone, by trunk serve", run: readme::trunk },

@@ -1,0 +1,214 @@
+// Real nodes over real stores. `cargo xtask test --only cluster` installs the stores and runs this.
+
+import assert from "node:assert/strict";
+import { cpSync, readFileSync, readdirSync, rmSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { Cluster, everview } from "./cluster.mjs";
+import { violations } from "./history.mjs";
+import { until } from "./machine.mjs";
+import { Clients, FAULTS, connect } from "./rounds.mjs";
+import { JetStream, Postgres } from "./stores.mjs";
+
+const PASSIVE = ["--mode", "active-passive"];
+const stores = { JetStream: () => new JetStream({ servers: 1 }), PostgreSQL: () => new Postgres() };
+
+/** Ends a cluster or its clients with the test. */
+function owned(context, part) {
+  context.after(() => part.end());
+  return part;
+}
+
+const started = (context, store, settings) => owned(context, new Cluster()).start(store, settings);
+const loaded = (context, cluster) => owned(context, new Clients()).start(cluster);
+
+async function followed(context, ...urls) {
+  const live = await connect(urls);
+  context.after(() => live.free());
+  return live;
+}
+
+/** Waits until a node reports an incident with this cause. */
+function incident(node, cause) {
+  return until(`${cause} is reported`, async () => (await node.ask("/cluster")).incidents.find((one) => cause.test(one.cause)));
+}
+
+test("nothing is lost or doubled when the leader, the leader of the log or both are killed or frozen", async (context) => {
+  const cluster = await started(context, new JetStream(), { options: PASSIVE });
+  const clients = await loaded(context, cluster);
+  for (const fault of FAULTS) await clients.round(...fault);
+
+  assert.deepEqual(await clients.violations(), []);
+  const { failover } = await incident(cluster.nodes[0], /fell silent/);
+  assert.deepEqual(failover.phases.map(({ name }) => name), ["detect", "fence"]);
+});
+
+for (const [name, store] of Object.entries(stores)) {
+  test(`${name}: all nodes take writes, also while one is killed, frozen, cut off or full`, async (context) => {
+    const cluster = await started(context, store(), { hasLinks: true });
+    const clients = await loaded(context, cluster);
+    for (const fault of ["kill", "freeze", "isolate", "fillDisk"]) await clients.round(fault, "node");
+    assert.deepEqual(await clients.violations(), []);
+
+    for (let version = 0; version < 20; version += 1) {
+      const race = cluster.nodes.map((node) => node.append("raced", `${node.name}${version}`, {}, { "if-match": `"${version}"` }));
+      assert.deepEqual((await Promise.all(race)).map(({ status }) => status).sort(), [201, 412, 412]);
+    }
+  });
+
+  test(`${name}: a thawed leader is refused by the log, and sends its writers to the new one`, async (context) => {
+    const cluster = await started(context, store(), { options: PASSIVE });
+    const old = await cluster.leader();
+    old.freeze();
+    const body = { customer: "ann", region: "north" };
+    const late = old.ask("/commands/PlaceOrder?stream=late", { body, redirect: "manual" });
+    const next = await cluster.leader();
+    await old.mend();
+
+    assert.deepEqual([(await late).status, (await late).leader], [307, next.url]);
+    assert.equal((await old.ask("/commands/PlaceOrder?stream=late", { body })).version, 1);
+  });
+
+  test(`${name}: events are encrypted, and keys, erasures, definitions and the audit reach every node`, async (context) => {
+    const cluster = owned(context, new Cluster());
+    const keys = join(cluster.folder, "keys");
+    everview("log-key", keys);
+    const [a, b, c] = (await cluster.start(store(), { options: ["--log-keys", keys] })).nodes;
+    const live = await followed(context, b.url);
+    await a.append("MARKER-1", "1", { customer: "MARKER-ann" });
+    everview("log-key", keys);
+    await b.kill().then(() => b.start());
+    await b.append("MARKER-2", "2", { customer: "MARKER-bo" });
+    await cluster.agree([live]);
+    await c.kill();
+
+    assert.equal((await b.ask("/streams/MARKER-1", { method: "DELETE" })).events, 1);
+    await c.start();
+    await cluster.add("--log-keys", keys);
+    await cluster.agree([live]);
+    await c.ask("/definitions", { method: "PUT", body: '[views.people]\nkey = "subject"\non.OrderPlaced.set.name = "data.customer"' });
+    for (const node of cluster.nodes) {
+      await until("the view is there", async () => (await node.ask("/views/people")).text.includes("MARKER-bo"));
+      assert.doesNotMatch((await node.ask("/events")).text, /MARKER-(1|ann)/);
+      assert.match((await node.ask("/streams/$audit/events")).text, /SubjectErased/);
+      assert.equal((await node.append("MARKER-1", "3", {})).status, 410);
+    }
+    await assert.rejects(cluster.add(), /it is encrypted/);
+    await cluster.end();
+    const files = readdirSync(cluster.folder, { recursive: true }).map((file) => join(cluster.folder, file));
+    assert.deepEqual(files.filter((file) => statSync(file).isFile() && readFileSync(file).includes("MARKER-")), []);
+  });
+}
+
+test("no request fails while the lead is handed over, and a reader never gets it", async (context) => {
+  const cluster = await started(context, stores.JetStream(), { count: 2, options: PASSIVE });
+  const reader = await cluster.add("--mode", "read-only");
+  const [statuses, [a, b]] = [[], cluster.nodes];
+  let isOver = false;
+  const writing = cluster.nodes.map(async (node) => {
+    for (let id = 0; !isOver; id += 1) statuses.push((await node.append("s", `${node.name}${id}`, {})).status);
+  });
+  for (const node of [b, a, b]) {
+    statuses.push((await node.ask("/cluster/leader", { method: "POST" })).status);
+    const count = statuses.length;
+    await until("more is written", () => count + 20 < statuses.length);
+  }
+  isOver = true;
+  await Promise.all(writing);
+
+  assert.deepEqual([...new Set(statuses)].sort(), [201, 204]);
+  assert.equal((await reader.ask("/cluster/leader", { method: "POST" })).status, 409);
+  await incident(a, /A handed over/);
+  await b.kill("SIGTERM");
+  await incident(a, /B handed over/);
+});
+
+/** Writes an event, lets `lose` drop it from the store, and expects every node and a follower to give it back. */
+async function givesBack(context, cluster, lose) {
+  const [a, b] = cluster.nodes;
+  const live = await followed(context, a.url);
+  await a.append("lost", "2", {});
+  await cluster.agree([live]);
+  await lose();
+  await until("writes are taken again", async () => (await b.append("later", "3", {})).status < 300);
+  await cluster.agree([live]);
+
+  assert.deepEqual(["kept", "lost", "later"].map((key) => live.row("orders", [key])?.[0]), ["kept", undefined, "later"]);
+  assert.match(a.said, /lost-\d+\.sqlite is a backup/);
+  await until("the loss is reported", async () => (await a.ask("/cluster")).incidents.some(({ course }) => course.lost === 1));
+}
+
+test("clients give back what the promotion of an asynchronous replica has lost", async (context) => {
+  const store = new Postgres();
+  const cluster = await started(context, store);
+  await cluster.nodes[0].append("kept", "1", {});
+  await store.addReplica();
+  store.replication.cut(true);
+  assert.match(cluster.nodes[0].said, /No replica is synchronous/);
+  await givesBack(context, cluster, async () => {
+    await store.machines[0].kill("SIGQUIT");
+    store.sql(1, "SELECT pg_promote()");
+  });
+});
+
+test("clients give back what an older disk of JetStream lacks, and no node gives up its copy for an empty one", async (context) => {
+  const cluster = await started(context, stores.JetStream(), { count: 2 });
+  const [[server], [node], disk] = [cluster.store.machines, cluster.nodes, join(cluster.folder, "nats-0")];
+  const offline = async (change) => server.kill("SIGINT").then(change).then(() => server.start());
+  await node.append("kept", "1", {});
+  await offline(() => cpSync(disk, `${disk}.old`, { recursive: true }));
+  const restore = () => {
+    rmSync(disk, { recursive: true });
+    cpSync(`${disk}.old`, disk, { recursive: true });
+  };
+  await givesBack(context, cluster, () => offline(restore));
+
+  await node.kill();
+  await offline(() => rmSync(disk, { recursive: true }));
+  await assert.rejects(node.start(), /is a copy of another log/);
+});
+
+test("a request that is too large for the store is refused alone", async (context) => {
+  const [node] = (await started(context, new JetStream({ servers: 1, settings: "max_payload: 100000" }), { count: 1 })).nodes;
+  const sent = [60, 60, 60, 120, 60].map((size, id) => node.append("s", `${id}`, { text: "x".repeat(size * 1_000) }));
+
+  assert.deepEqual((await Promise.all(sent)).map(({ status }) => status), [201, 201, 201, 413, 201]);
+  assert.match(node.said, /fewer than 3 replicas/);
+});
+
+test("a node and its store show each other their certificates", async (context) => {
+  const cluster = owned(context, new Cluster());
+  const [certificate, key] = ["own.crt", "own.key"].map((name) => join(cluster.folder, name));
+  everview("certificate", "--out", certificate);
+  const settings = `tls { cert_file: "${certificate}", key_file: "${key}", ca_file: "${certificate}", verify: true }`;
+  await cluster.start(new JetStream({ servers: 1, settings }), { count: 0 });
+
+  await cluster.add("--log-trust", certificate, "--tls", certificate, key);
+  await assert.rejects(cluster.add("--log-trust", certificate), /unavailable/);
+});
+
+test("the history checker finds nodes whose appends name no expected sequence", async (context) => {
+  let isBroken = false;
+  const strip = (bytes) => Buffer.from(bytes.toString("latin1").replaceAll("Nats-Expected", "Nats-Exqected"), "latin1");
+  const cluster = await started(context, stores.JetStream(), { hasLinks: true, change: (bytes) => (isBroken ? strip(bytes) : bytes) });
+  const clients = await loaded(context, cluster);
+
+  await clients.during(async () => {
+    isBroken = true;
+    await until("two commands have got one position", () => new Set(clients.answers.map(({ position }) => position)).size < clients.answers.length);
+    isBroken = false;
+  });
+
+  assert.match(`${await clients.violations(await cluster.add())}`, /lost: k-/);
+});
+
+test("the history checker names each kind of violation", () => {
+  const log = (...keys) => keys.map((key) => ({ stream: "s", key }));
+  const answer = (key, position, sent) => ({ key, position, version: position, sent, answered: sent + 1 });
+  const kinds = (...history) => violations(...history).map((sentence) => sentence.split(":")[0]);
+
+  assert.deepEqual(kinds(log("a", "b"), [answer("a", 1, 0), answer("b", 2, 5)], [log("a")]), []);
+  assert.deepEqual(kinds(log("a", "b"), [answer("a", 1, 5), answer("b", 2, 0)], [log("b")]), ["reordered", "no prefix"]);
+  assert.deepEqual(kinds(log("a", "a"), [answer("a", 1, 0), answer("b", 2, 5)]), ["doubled", "moved", "lost"]);
+});

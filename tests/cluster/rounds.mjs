@@ -1,0 +1,99 @@
+// Faults under load, as clients of the npm package (PACKAGE is its folder) see them.
+
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
+
+import { violations } from "./history.mjs";
+import { until } from "./machine.mjs";
+
+const { connect, init } = await import(pathToFileURL(join(process.env.PACKAGE, "index.js")).href);
+await init();
+
+export { connect };
+
+/** Six kinds of round: the fault, and whom it hits. */
+export const FAULTS = ["node", "log", "both"].flatMap((whom) => [["kill", whom], ["freeze", whom]]);
+
+const named = ({ subject, source, id }) => ({ stream: subject, key: `${source} ${id}` });
+
+/** Ten followers, which also send commands. All write to the same two streams, so that nodes get in each other's way. */
+export class Clients {
+  answers = [];
+  #commands = 0;
+
+  async start(cluster) {
+    this.cluster = cluster;
+    const one = (_, index) => connect(cluster.nodes[index % cluster.nodes.length].url);
+    this.followers = await Promise.all(Array.from({ length: 10 }, one));
+    return this;
+  }
+
+  /** Sends commands while a task runs, and waits for their answers. */
+  async during(task) {
+    const streams = [`o-${this.#commands}-a`, `o-${this.#commands}-b`];
+    const data = JSON.stringify({ customer: "ann", region: "north" });
+    for (const stream of streams) await this.followers[0].send({ type: "PlaceOrder", stream, data, key: stream });
+    let isOver = false;
+    const sending = this.followers.map(async (live, index) => {
+      for (; !isOver; await pause(50)) {
+        const [key, sent] = [`k-${(this.#commands += 1)}`, performance.now()];
+        const data = JSON.stringify({ sku: key, quantity: 1, price_cents: 1 });
+        const { positions, version, reason } = await live.send({ type: "AddItem", stream: streams[index % 2], data, key });
+        assert.equal(reason, undefined);
+        this.answers.push({ key, position: positions[0], version, sent, answered: performance.now(), live });
+      }
+    });
+    const [result] = await Promise.all([task().finally(() => (isOver = true)), ...sending]);
+    return result;
+  }
+
+  /** Waits until each client has an answer to a command that it sent after this call. */
+  answered() {
+    const [start, known] = [performance.now(), this.answers.length];
+    const has = (one) => this.answers.slice(known).some(({ live, sent }) => live === one && start < sent);
+    return until("every client is answered", () => this.followers.every(has));
+  }
+
+  /** Plays a round. Returns the milliseconds until all followers were live elsewhere, and all clients were answered. */
+  async round(fault, whom) {
+    const { cluster, followers } = this;
+    const times = await this.during(async () => {
+      await this.answered();
+      const [node, log] = [whom !== "log" && (await cluster.leader()), whom !== "node" && (await cluster.store.leader())];
+      // Earlier rounds may have driven all followers away from this node.
+      const probe = node ? await connect(node.url) : undefined;
+      const start = performance.now();
+      await Promise.all([node, log].map((machine) => machine && machine[fault]()));
+      const since = () => performance.now() - start;
+      const hasMoved = ({ state }) => state.status === "live" && state.node !== node.url;
+      const moved = node && until("followers have moved", () => [probe, ...followers].every(hasMoved)).then(since);
+      const reader = cluster.nodes.find((other) => other !== node);
+      let commands;
+      const reading = async () => {
+        for (; !commands; await pause(100)) assert.equal((await reader.ask("/views/orders?limit=1")).status, 200);
+      };
+      const [views] = await Promise.all([moved, this.answered().finally(() => (commands = since())), reading()]);
+      probe?.free();
+      await cluster.mend();
+      return { views, commands };
+    });
+    await cluster.agree(followers);
+    return times;
+  }
+
+  /** Returns the promises that were broken so far, going by the log of a node. */
+  async violations(node = this.cluster.nodes[0]) {
+    const keyed = (event) => ({ ...named(event), ...(/^k-/.test(event.data?.sku) && { key: event.data.sku }) });
+    const logOf = (live) => Array.from({ length: live.head }, (_, index) => live.event(index + 1));
+    const followed = this.followers.map((live) => logOf(live).map((event) => keyed({ ...event, data: JSON.parse(event.data) })));
+    const lines = (await node.ask("/events")).text.trim().split("\n");
+    const rewound = this.followers.filter(({ state }) => state.rewinds > 0).map(() => "rewound: a follower gave events back");
+    return [...violations(lines.map((line) => keyed(JSON.parse(line))), this.answers, followed), ...rewound];
+  }
+
+  end() {
+    this.followers?.forEach((live) => live.free());
+  }
+}

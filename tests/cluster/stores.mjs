@@ -1,0 +1,114 @@
+// The engines that keep a shared log. NATS is the path of nats-server, POSTGRES the folder of PostgreSQL's programs.
+
+import { execFileSync } from "node:child_process";
+import { chownSync, mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { Link, Machine, freePort, until } from "./machine.mjs";
+
+const hosts = (ports) => ports.map((port) => `127.0.0.1:${port}`).join(",");
+
+export class JetStream {
+  constructor({ servers = 3, settings = "" } = {}) {
+    Object.assign(this, { servers, settings });
+  }
+
+  async start(folder) {
+    const some = () => Promise.all(Array.from({ length: this.servers }, freePort));
+    const routes = await some();
+    [this.ports, this.monitors] = [await some(), await some()];
+    this.machines = this.ports.map((port, index) => {
+      const file = join(folder, `nats-${index}.conf`);
+      const all = routes.map((route) => `"nats://127.0.0.1:${route}"`);
+      const lines = [
+        `server_name: s${index}`,
+        `listen: "127.0.0.1:${port}"`,
+        `http: "127.0.0.1:${this.monitors[index]}"`,
+        `jetstream { store_dir: "${folder}/nats-${index}", sync_interval: always }`,
+        this.servers > 1 ? `cluster { name: log, listen: "127.0.0.1:${routes[index]}", routes: [${all}] }` : "",
+        this.settings,
+      ];
+      writeFileSync(file, lines.join("\n"));
+      return new Machine([process.env.NATS, "--config", file], /Server is ready/);
+    });
+    await this.mend();
+  }
+
+  url(ports) {
+    return `nats://${hosts(ports)}`;
+  }
+
+  #ask(index, path) {
+    return fetch(`http://127.0.0.1:${this.monitors[index]}${path}`, { signal: AbortSignal.timeout(1_000) });
+  }
+
+  /** Returns the server that leads the stream of the log. */
+  leader() {
+    const own = async (machine, index) => {
+      const { account_details } = await (await this.#ask(index, "/jsz?streams=true")).json();
+      const { cluster } = account_details[0].stream_detail.find(({ name }) => name === "everview");
+      return cluster.leader === `s${index}` ? machine : Promise.reject();
+    };
+    return until("JetStream has a leader", () => Promise.any(this.machines.map(own)));
+  }
+
+  async mend() {
+    await Promise.all(this.machines.map((machine) => machine.mend()));
+    for (const index of this.machines.keys()) await until("JetStream is healthy", async () => (await this.#ask(index, "/healthz")).ok);
+  }
+
+  async end() {
+    await Promise.all(this.machines.map((machine) => machine.kill()));
+  }
+}
+
+/** A primary, and an asynchronous replica once `addReplica` is called. */
+export class Postgres {
+  async start(folder) {
+    this.folder = join(folder, "postgres");
+    mkdirSync(this.folder);
+    // PostgreSQL refuses to run as root.
+    this.options = { cwd: this.folder, ...(process.getuid() === 0 && { uid: 65534, gid: 65534 }) };
+    if (this.options.uid) chownSync(this.folder, this.options.uid, this.options.gid);
+    this.ports = [await freePort(), await freePort()];
+    this.run("initdb", "--no-sync", "--auth=trust", "--username=everview", "primary");
+    this.machines = ["primary", "replica"].map((data, index) => {
+      const command = [join(process.env.POSTGRES, "postgres"), "-D", data, "-h", "127.0.0.1", "-p", this.ports[index], "-k", ""];
+      return new Machine(command, /ready to accept/, this.options);
+    });
+    await this.mend();
+  }
+
+  run(program, ...words) {
+    return execFileSync(join(process.env.POSTGRES, program), words, { ...this.options, encoding: "utf8" }).trim();
+  }
+
+  sql(index, statement) {
+    return this.run("psql", "-XAtc", statement, this.url([this.ports[index]]));
+  }
+
+  url(ports) {
+    return `postgres://everview@${hosts(ports)}/postgres`;
+  }
+
+  /** Starts the replica. Cutting `replication` makes it lag. */
+  async addReplica() {
+    this.replication = await new Link().open(this.ports[0]);
+    this.run("pg_basebackup", "--no-sync", "--checkpoint=fast", "-R", "-D", "replica", "-d", this.url([this.ports[0]]));
+    this.machines[1].command.push("-c", `primary_conninfo=${this.url([this.replication.port])}`);
+    await this.machines[1].start();
+  }
+
+  leader() {
+    return this.machines[0];
+  }
+
+  mend() {
+    return this.machines[0].mend();
+  }
+
+  async end() {
+    this.replication?.close();
+    await Promise.all(this.machines.map((machine) => machine.kill("SIGQUIT")));
+  }
+}
