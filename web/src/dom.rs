@@ -3,6 +3,7 @@
 use gloo::events::EventListener;
 use leptos::prelude::*;
 use wasm_bindgen::prelude::*;
+use wasm_bindgen_futures::JsFuture;
 
 /// Calls `react` for every `event` on the window, until the owner is gone.
 pub(crate) fn on_window<F>(event: &'static str, mut react: F)
@@ -57,6 +58,15 @@ pub(crate) fn server_of_page() -> Option<String> {
     let base = window().location().href().ok()?;
     let url = web_sys::Url::new_with_base(&named.get_attribute("content")?, &base).ok()?;
     Some(url.href())
+}
+
+/// Returns the text of the answer to a request without a body, or none if the request failed.
+pub(crate) async fn request(method: &str, address: &str) -> Option<String> {
+    let request = web_sys::RequestInit::new();
+    request.set_method(method);
+    let answer = JsFuture::from(window().fetch_with_str_and_init(address, &request)).await.ok()?;
+    let answer = Some(answer.unchecked_into()).filter(web_sys::Response::ok)?;
+    JsFuture::from(answer.text().ok()?).await.ok()?.as_string()
 }
 
 /// Returns the milliseconds since the page was opened.
@@ -141,7 +151,7 @@ pub(crate) fn close_elsewhere(list: NodeRef<leptos::html::Details>) {
 pub(crate) fn copy(text: &str, is_copied: RwSignal<bool>) {
     let copying = window().navigator().clipboard().write_text(text);
     wasm_bindgen_futures::spawn_local(async move {
-        let is_done = wasm_bindgen_futures::JsFuture::from(copying).await.is_ok();
+        let is_done = JsFuture::from(copying).await.is_ok();
         is_copied.try_set(is_done);
     });
 }
@@ -186,6 +196,6 @@ pub(crate) fn keep_page() {
     let registered = navigator.service_worker().register("./offline.js");
     wasm_bindgen_futures::spawn_local(async move {
         // If the browser refuses, the page opens only with a network.
-        drop(wasm_bindgen_futures::JsFuture::from(registered).await);
+        drop(JsFuture::from(registered).await);
     });
 }

@@ -36,7 +36,13 @@ fn message(now: &ConnectionState, zone: Zone) -> Option<(Tone, &'static str, Str
     let server = host(&now.url);
     let problem = now.problem.as_ref().map(|problem| format!(" ({problem})")).unwrap_or_default();
     match (now.condition, now.caught_up) {
-        (Condition::Live, None) => None,
+        (Condition::Live, None) => now.moved_from.as_ref().map(|node| {
+            (
+                Tone::Ok,
+                "moved on",
+                format!("The connection to {} ended. This page follows {server} now.", host(node)),
+            )
+        }),
         (Condition::Live, Some(caught_up)) => {
             Some((Tone::Ok, "connected again", caught_up_text(caught_up)))
         }

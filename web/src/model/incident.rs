@@ -39,6 +39,7 @@ pub(crate) fn deed(step: &str, leader: &str) -> String {
         "power-loss" => format!("{whom} lost its power"),
         "store-loss" => format!("{whom} lost its store"),
         "freeze" => format!("{whom} was frozen"),
+        "fill-disk" => format!("The disk of {whom} was full"),
         "stall-disk" => format!("The disk of {whom} stopped"),
         "isolate" | "partition" => format!("{whom} was cut off"),
         "zone-outage" => format!("Zone {whom} lost its power"),
@@ -90,6 +91,7 @@ pub(crate) fn phase_words(name: &str, to: &str) -> (String, &'static str) {
         "detect" => ("The others notice".to_owned(), "The leader's signal is missing."),
         "elect" => (format!("They choose {to}"), "A majority is enough."),
         "fence" => ("They shut the old leader out".to_owned(), "It cannot write later."),
+        "store" => ("The log comes back".to_owned(), "Its servers may have to choose a leader."),
         "catch up" => (format!("{to} takes over"), "It has every event that was answered."),
         _ => ("Clients move".to_owned(), "They go on where they were."),
     }

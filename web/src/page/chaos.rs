@@ -2,6 +2,7 @@
 
 mod done;
 mod inject;
+mod real;
 mod scenarios;
 
 use everview_protocol::session::{ClusterState, Leadership};
@@ -13,11 +14,12 @@ use crate::model::format::duration;
 use crate::model::quorum::sentence;
 use crate::model::regions::{accepting, agreement, conflicts};
 use crate::model::scenario::SCENARIOS;
-use crate::page::cluster::{OfSimulation, Violation};
+use crate::page::cluster::{OfSimulation, Violation, cluster_report};
 use crate::reactive::{When, part};
 use crate::store::Store;
 use done::Done;
 use inject::Inject;
+use real::RealFaults;
 use scenarios::Scenarios;
 
 /// The user's drafts, which are kept while they visit another page.
@@ -27,12 +29,14 @@ pub(crate) struct Lab {
     scenario: RwSignal<String>,
     /// The fault that the user composes.
     fault: RwSignal<FaultDraft>,
+    /// The faults of real processes, each with its time.
+    done: RwSignal<Vec<(f64, String)>>,
 }
 
 impl Default for Lab {
     fn default() -> Self {
         let scenario = RwSignal::new(SCENARIOS[0].to_owned());
-        Self { scenario, fault: RwSignal::new(FaultDraft::default()) }
+        Self { scenario, fault: RwSignal::new(FaultDraft::default()), done: RwSignal::default() }
     }
 }
 
@@ -41,21 +45,27 @@ impl Default for Lab {
 pub(crate) fn ChaosPage() -> impl IntoView {
     let store = expect_context::<Store>();
     let cluster = Memo::new(move |_| store.simulated().cluster.get());
+    let report = cluster_report();
     view! {
         <div class="page chaos">
             <div class="page-head">
                 <h1>"Faults"</h1>
                 <p class="page-summary">
-                    "Break something in the simulation, and see what its clients notice."
+                    "Break something, and see what clients notice."
                 </p>
             </div>
-            <OfSimulation>
-                <Violation cluster />
-                <EffectCard cluster />
-                <Inject cluster />
-                <Done cluster />
-            </OfSimulation>
-            <Scenarios />
+            <When
+                is_true=move || report.with(|report| report.faults.is_none())
+                otherwise=move || view! { <RealFaults report /> }
+            >
+                <OfSimulation>
+                    <Violation cluster />
+                    <EffectCard cluster />
+                    <Inject cluster />
+                    <Done cluster />
+                </OfSimulation>
+                <Scenarios />
+            </When>
         </div>
     }
 }

@@ -6,6 +6,7 @@ mod conflicts;
 mod failovers;
 mod incident;
 mod map;
+mod members;
 mod node;
 mod nodes;
 mod past;
@@ -14,7 +15,6 @@ mod sla;
 mod study;
 
 use everview_protocol::session::{ClusterState, DigestCheck, Leadership};
-use everview_protocol::wire::AUDIT_STREAM;
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
@@ -26,18 +26,20 @@ use crate::store::Store;
 use balancer::BalancerPart;
 use beliefs::Beliefs;
 use conflicts::Conflicts;
-use failovers::Failovers;
 use map::ClusterMap;
+use members::ServerCluster;
 use nodes::NodeTable;
 use past::PastBanner;
 use regions::{Knowledge, RegionMap, RegionTable};
 use sla::Sla;
 use study::StudyPart;
 
+pub(crate) use failovers::Failovers;
+pub(crate) use members::{Members, cluster_report};
 pub(crate) use node::NodeCard;
 
 /// The reason why a server has no faults to inject.
-const NOT_SIMULATED: &str = "This is a real server. Faults can be injected only into a simulation.";
+const NOT_SIMULATED: &str = "This is a real server. Faults can be injected into the simulation, and into the nodes of `cargo xtask cluster`.";
 
 /// The tabs of the cluster page, and the chosen one.
 #[component]
@@ -61,7 +63,7 @@ pub(crate) fn ClusterPage(
                 // These have a simulation of their own, whatever is open.
                 Section::Conflicts => view! { <Conflicts /> }.into_any(),
                 Section::Study => view! { <StudyPart /> }.into_any(),
-                section => view! { <OfServer><OfSimulation><Parts section /></OfSimulation></OfServer> }.into_any(),
+                section => view! { <OfServer section><OfSimulation><Parts section /></OfSimulation></OfServer> }.into_any(),
             }}
         </div>
     }
@@ -82,31 +84,30 @@ const PARTS: [(Section, &str); 8] = [
 impl Section {
     /// Returns true if the part says something while a server is followed.
     const fn fits_server(self) -> bool {
-        matches!(self, Self::Map | Self::Conflicts | Self::Study)
+        matches!(self, Self::Map | Self::Failovers | Self::Conflicts | Self::Study)
     }
 }
 
 /// The state of the followed server. Without one, shows its children.
 #[component]
 fn OfServer(
+    section: Section,
     /// The content without a server.
     children: ChildrenFn,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
-    let audit = move || store.address.with(|address| address.on_stream(AUDIT_STREAM).to_string());
+    let report = cluster_report();
     let children = StoredValue::new(children);
     view! {
         <When
             is_true=move || store.is_server()
             otherwise=move || children.with_value(|children| children())
         >
-            <section class="card node" aria-label="Node">
-                <NodeCard connection=store.connection() has_facts=true />
-                <p>
-                    <a href=Signal::derive(audit)>"Show the audit"</a>
-                    <span class="faint">": who changed what, and who was refused. A node with keys keeps one."</span>
-                </p>
-            </section>
+            {if section == Section::Failovers {
+                view! { <Failovers cluster=store.shown_cluster() report /> }.into_any()
+            } else {
+                view! { <ServerCluster report /> }.into_any()
+            }}
         </When>
     }
 }

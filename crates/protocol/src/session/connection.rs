@@ -10,8 +10,10 @@ use super::DigestCheck;
 /// The state of the connection to a server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConnectionState {
-    /// The server's address.
+    /// The address of the node that is followed, or was followed last.
     pub url: String,
+    /// The address of the node that was lost, for some seconds after the page moved on from it.
+    pub moved_from: Option<String>,
     /// The condition of the connection.
     pub condition: Condition,
     /// The time at which the server was last heard, in milliseconds since 1970; 0 while it is

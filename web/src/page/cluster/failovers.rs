@@ -1,22 +1,36 @@
 //! The failovers on one scale, and one of them as a story.
 
 use everview_protocol::session::{ClusterState, FailoverState};
+use everview_protocol::wire::{ClusterReport, IncidentReport};
 use leptos::prelude::*;
 
 use super::incident::Incident;
 use crate::model::axis::float;
 use crate::model::format::{counted, duration};
 use crate::model::incident::cause;
+use crate::page::chaos::Lab;
 use crate::reactive::{When, part};
 use crate::store::Store;
+use crate::zone::Zone;
 
 /// All failovers, the latest first, beside the one that the address names or the latest.
 #[component]
-pub(crate) fn Failovers(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
+pub(crate) fn Failovers(
+    cluster: Memo<Option<ClusterState>>,
+    /// The report of real nodes, whose failovers are shown instead of simulated ones.
+    #[prop(optional)]
+    report: Option<RwSignal<ClusterReport>>,
+) -> impl IntoView {
     let store = expect_context::<Store>();
     // The list has the present too, so that a place in the past does not hide what came later.
     let present = store.simulated().cluster;
+    let lab = expect_context::<Lab>();
+    let zone = report.map(|_| Zone::of_page());
     let all = Memo::new(move |_| {
+        if let Some(report) = report {
+            let of = |incident: &IncidentReport| (incident.failover.clone(), lab.cause(incident));
+            return report.with(|report| report.incidents.iter().map(of).collect());
+        }
         present.with(|now| {
             let of = |failover: &FailoverState| {
                 let faults = now.iter().flat_map(|now| now.chaos.faults());
@@ -38,13 +52,13 @@ pub(crate) fn Failovers(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     let chosen = move || told.with(|told| told.as_ref().map(|(one, _)| one.at_ms));
     let rows = move || {
         let (longest, chosen) = (longest(), chosen());
-        all.get().into_iter().map(|one| row(&one, longest, chosen, store)).collect_view()
+        all.get().into_iter().map(|one| row(&one, longest, chosen, store, zone)).collect_view()
     };
     let title = move || all.with(|all| counted(all.len() as u64, "failover"));
     view! {
         <When
             is_true=move || all.with(|all| !all.is_empty())
-            otherwise=|| view! { <p class="empty">"No failover yet. Switch off the leader on the map, and watch."</p> }
+            otherwise=move || view! { <p class="empty">"No failover yet." {report.is_none().then_some(" Switch off the leader on the map, and watch.")}</p> }
         >
             <div class="incident-page">
                 <section class="incidents" aria-label="Failovers">
@@ -52,7 +66,7 @@ pub(crate) fn Failovers(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
                     <p class="hint">"All on one scale: a longer bar took longer. Filled: until the others noticed."</p>
                     <ol id="failovers">{part(rows)}</ol>
                 </section>
-                {part(move || told.get().map(|(failover, cause)| view! { <Incident failover cause cluster /> }))}
+                {part(move || told.get().map(|(failover, cause)| view! { <Incident failover cause cluster report /> }))}
             </div>
         </When>
     }
@@ -63,6 +77,7 @@ fn row(
     longest: u64,
     chosen: Option<u64>,
     store: Store,
+    zone: Option<Zone>,
 ) -> impl IntoView + use<> {
     let at = failover.at_ms;
     let change = match &failover.to {
@@ -85,7 +100,7 @@ fn row(
                     <span style:width=format!("{:.1}%", float(noticed) / float(total.unwrap_or(longest).max(1)) * 100.0)></span>
                 </span>
                 <small>{cause.clone()}</small>
-                <small class="number">{duration(at)}</small>
+                <small class="number">{zone.map_or_else(|| duration(at), |zone| zone.moment(at.cast_signed()))}</small>
             </button>
         </li>
     }

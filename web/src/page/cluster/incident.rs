@@ -3,6 +3,7 @@
 use everview_protocol::session::{
     ClusterState, DigestCheck, FailoverState, IncidentMoment, IncidentState, Reply, Request,
 };
+use everview_protocol::wire::ClusterReport;
 use leptos::html;
 use leptos::prelude::*;
 use web_sys::PointerEvent;
@@ -23,6 +24,8 @@ pub(super) fn Incident(
     cause: String,
     /// The cluster at the playhead.
     cluster: Memo<Option<ClusterState>>,
+    /// The report of real nodes, if the failover is one of theirs.
+    report: Option<RwSignal<ClusterReport>>,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
     let known = RwSignal::new(IncidentState::default());
@@ -36,6 +39,14 @@ pub(super) fn Incident(
         store.simulated().cluster.with(|now| now.as_ref().map_or(0, |now| now.now_ms.min(wanted)))
     });
     react(move || {
+        if let Some(report) = report {
+            let mut all = report.get_untracked().incidents.into_iter();
+            return known.set(
+                all.find(|one| one.failover.at_ms == at_ms)
+                    .map(|one| one.course)
+                    .unwrap_or_default(),
+            );
+        }
         let _ = now.get();
         store.ask(Request::Incident { at_ms }, move |reply| {
             if let Reply::Incident(Some(incident)) = reply {
@@ -51,6 +62,9 @@ pub(super) fn Incident(
     let signs = move || {
         let lost = known.with(|known| known.lost);
         let is_equal = cluster.with(|now| now.as_ref()?.check.as_ref().map(DigestCheck::is_equal));
+        let is_equal = is_equal.or_else(|| {
+            store.connection().with(|now| now.as_ref()?.check.as_ref().map(DigestCheck::is_equal))
+        });
         let writes = lanes.with(|lanes| {
             let lanes = lanes.as_ref()?;
             let tone = if lanes.most_waiting == 0 { Tone::Ok } else { Tone::Warn };
@@ -172,7 +186,7 @@ fn draw(
                 </svg>
                 <span class="age-words">{oldest}</span>
                 <span class="lane-start" style:--at=format!("{start}%")>
-                    {format!("{} after the start", duration(failover.at_ms))}
+                    {(!store.is_server()).then(|| format!("{} after the start", duration(failover.at_ms)))}
                 </span>
                 {part(move || here.get().map(|at| view! {
                     <span class="moment" style:--at=format!("{at}%")><span class="moment-flag">"You are here"</span></span>

@@ -13,6 +13,9 @@ use crate::model::map::{Area, Map, Spot, WIDTH, line};
 use crate::model::quorum::{Quorum, outlook, sentence as state};
 use crate::reactive::{When, part};
 
+const MODEL: &str = "These machines are a model of a database that replicates. Real nodes leave that \
+                     to NATS JetStream or PostgreSQL.";
+
 /// The radius of a machine.
 const RADIUS: u32 = 24;
 
@@ -30,7 +33,7 @@ pub(super) fn ClusterMap(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     view! {
         <p class="answer" role="status">{part(says)}</p>
         <div class="map-page">
-            <div class="map">{part(map)} <Servers cluster /></div>
+            <div class="map">{part(map)} <Servers cluster /> <p class="hint">{MODEL}</p></div>
             <Beside cluster />
         </div>
     }

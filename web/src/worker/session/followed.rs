@@ -30,7 +30,10 @@ const REMEMBERED: usize = 500;
 
 /// The state of the connection to a server, without the network.
 pub(super) struct Followed {
+    /// The address of the node that is followed, or was followed last.
     url: String,
+    /// The node that was left for it, and when.
+    moved: Option<(String, Timestamp)>,
     mirror: Mirror,
     /// The definitions of the server's views.
     definitions: String,
@@ -105,6 +108,7 @@ impl Session {
             first_head,
             is_complete: false,
             lost: None,
+            moved: None,
             caught_up: None,
             commands: Vec::new(),
             problem: None,
@@ -120,6 +124,21 @@ impl Session {
     /// Returns the address of the server that is followed.
     pub(in crate::worker) fn server(&self) -> Option<&str> {
         self.server.as_ref().map(|server| &*server.url)
+    }
+
+    /// Sets the nodes to go on with when the server is lost. No event may have been read yet.
+    pub(in crate::worker) fn note_nodes(&mut self, nodes: Vec<String>) {
+        // Behind a balancer, the addresses of the nodes are not those that clients reach.
+        if let Some(server) = self.server.as_mut().filter(|own| nodes.first() == Some(&own.url)) {
+            server.mirror = Mirror::new(nodes, server.now.millis().unsigned_abs(), server.now);
+        }
+    }
+
+    /// Returns the addresses of all nodes, the followed one first.
+    pub(in crate::worker) fn nodes(&self) -> Vec<String> {
+        let Some(server) = &self.server else { return Vec::new() };
+        let others = server.mirror.link().addresses().iter().filter(|node| **node != server.url);
+        [&server.url].into_iter().chain(others).cloned().collect()
     }
 
     /// Processes bytes from the server, or passed time. If events have to be requested anew,
@@ -233,6 +252,9 @@ impl Followed {
     fn look(&mut self) {
         let link = self.mirror.link();
         let position = link.position();
+        if let Some(node) = link.address().filter(|node| *node != self.url) {
+            self.moved = Some((std::mem::replace(&mut self.url, node.into()), self.now));
+        }
         let has_all = link.pulse().is_some_and(|pulse| pulse.head <= position);
         let (now, health) = (self.now, link.health(self.now));
         self.is_complete |= health == Health::Live && self.first_head <= position;
@@ -257,9 +279,8 @@ impl Followed {
             }
         }
         let is_old = |at: Timestamp| TOLD < self.now.millis_since(at);
-        if self.caught_up.is_some_and(|(_, at)| is_old(at)) {
-            self.caught_up = None;
-        }
+        self.caught_up.take_if(|(_, at)| is_old(*at));
+        self.moved.take_if(|(_, at)| is_old(*at));
     }
 
     /// Compares the views with those of the server at a position that both have had.
@@ -303,6 +324,7 @@ impl Followed {
         let problem = self.stopped.as_deref().or(link.problem()).or(self.problem.as_deref());
         ConnectionState {
             url: self.url.clone(),
+            moved_from: self.moved.clone().map(|(node, _)| node),
             condition,
             heard_ms: since.map_or(0, Timestamp::millis),
             silent_s: silent_ms.unsigned_abs() / 1_000,

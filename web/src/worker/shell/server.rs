@@ -13,7 +13,7 @@ use gloo::timers::future::TimeoutFuture;
 use js_sys::{Date, Reflect};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::spawn_local;
-use web_sys::{AbortController, Headers, RequestCache, RequestInit};
+use web_sys::{AbortController, Headers, RequestCache, RequestInit, RequestRedirect};
 
 use super::stream::{ByteStream, StreamError};
 use super::{SLICE, Shell, begin, fail, flush, with, work};
@@ -62,6 +62,7 @@ pub(in crate::worker) fn connect(shell: &Rc<Shell>, url: String) {
         };
         // A server that does not list its commands accepts events only.
         let commands = text(&format!("{url}/commands")).await.unwrap_or_default();
+        let cluster = text(&format!("{url}/cluster")).await.unwrap_or_default();
         if *shell.opening.borrow() != number {
             return;
         }
@@ -70,6 +71,7 @@ pub(in crate::worker) fn connect(shell: &Rc<Shell>, url: String) {
             return fail(&shell, &url, &error);
         }
         shell.session.borrow_mut().note_commands(known_commands(&commands));
+        shell.session.borrow_mut().note_nodes(addresses(&cluster));
         step(&shell, LinkInput::Tick);
         flush(&shell);
         work(&shell);
@@ -97,6 +99,13 @@ async fn views(url: &str) -> Result<(String, Position), StreamError> {
     let views = Json::parse(&views).ok();
     let position = views.and_then(|views| views.get("position")?.as_i64()?.try_into().ok());
     Ok((definitions, Position::new(position.unwrap_or_default())))
+}
+
+/// Reads the addresses of the nodes that a server lists.
+fn addresses(cluster: &str) -> Vec<String> {
+    let nodes = Json::parse(cluster).ok().and_then(|cluster| cluster.get("nodes"));
+    let nodes = nodes.into_iter().flat_map(Json::elements);
+    nodes.filter_map(|node| Some(node.get("address")?.as_str()?.into_owned())).collect()
 }
 
 /// Reads the commands that a server lists.
@@ -223,11 +232,19 @@ async fn read(
 pub(in crate::worker) fn dispatch(shell: &Rc<Shell>, id: u32, command: Command) {
     let shell = Rc::clone(shell);
     spawn_local(async move {
-        let (url, head) = {
+        let (nodes, head) = {
             let session = shell.session.borrow();
-            (session.server().unwrap_or_default().to_owned(), session.head())
+            (session.nodes(), session.head())
         };
-        let result = match send(&url, &command).await {
+        let mut answer = Ok(String::new());
+        for node in nodes {
+            answer = send(&node, &command).await;
+            // The redirect of a standby has no text. Only a command with a key can be sent twice.
+            if !answer.as_ref().map_or(command.idempotency_key.is_some(), String::is_empty) {
+                break;
+            }
+        }
+        let result = match answer {
             Ok(answer) => result(&answer, head),
             Err(error) => CommandResult::Unavailable {
                 reason: format!("{error}. Send it again with the same key: it is done once"),
@@ -243,6 +260,8 @@ async fn send(url: &str, command: &Command) -> Result<String, StreamError> {
     let (kind, stream) = (part(&command.command_type), part(&command.stream));
     let request = request();
     request.set_method("POST");
+    // After a redirect between nodes, a browser would no longer name the origin of the page.
+    request.set_redirect(RequestRedirect::Manual);
     request.set_body(&JsValue::from_str(&command.data));
     let headers = Headers::new()?;
     headers.set("content-type", "application/json")?;

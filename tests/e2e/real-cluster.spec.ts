@@ -1,0 +1,27 @@
+// The page on real nodes over JetStream, as `cargo xtask cluster` starts them.
+
+import { AxeBuilder } from "@axe-core/playwright";
+import { expect } from "@playwright/test";
+
+import { test, where } from "./dashboard.js";
+
+test("the page outlives the node that served it, and tells the failover", async ({ page }) => {
+  // The module handles signals, which the other specs must not get.
+  const { Lab } = await import("../cluster/lab.mjs");
+  const lab = new Lab();
+  try {
+    const leader = await (await lab.open()).leader();
+    await page.goto(`${leader.url}/#/chaos`);
+    await expect(page.locator("#members-said")).toHaveText(`${leader.name} leads. 3 of 3 nodes run.`);
+    await page.getByRole("button", { name: "Kill the leader for 10 s" }).click();
+
+    await expect(page.locator("#incident-story")).toHaveText(/^. was killed\. . led after .*\. Nothing was lost\.$/);
+    await expect(page.locator("#connection-said")).toContainText(/moved on|connected again/);
+    await expect(page.locator(".incident-signs")).toContainText("All views are correct");
+    await expect(where(page)).toHaveText(/Live/);
+    await expect(page.locator("#nodes")).toContainText(`${leader.name} stands by`);
+    expect((await new AxeBuilder({ page }).analyze()).violations).toEqual([]);
+  } finally {
+    await lab.end();
+  }
+});

@@ -1,0 +1,67 @@
+//! Faults for the real processes of `cargo xtask cluster`.
+
+use everview_protocol::wire::{ClusterReport, IncidentReport};
+use leptos::prelude::*;
+use wasm_bindgen_futures::spawn_local;
+
+use super::Lab;
+use crate::dom::request;
+use crate::model::axis::float;
+use crate::model::incident::deed;
+use crate::page::cluster::{Failovers, Members};
+use crate::store::Store;
+
+/// The faults, each with the text of its button and its path.
+const FAULTS: [(&str, &str); 7] = [
+    ("Kill the leader for 10 s", "kill/leader"),
+    ("Freeze the leader for 10 s", "freeze/leader"),
+    ("Cut the leader off for 10 s", "isolate/leader"),
+    ("Fill the leader's disk for 10 s", "fill-disk/leader"),
+    ("Kill the log's leader for 10 s", "kill/log"),
+    ("Freeze the log's leader for 10 s", "freeze/log"),
+    ("Mend everything", "mend"),
+];
+
+/// The longest time between a fault and the last heartbeat before it, in milliseconds.
+const CAUSE_MS: f64 = 1_500.0;
+
+impl Lab {
+    /// Returns the cause of an incident. Only this page knows why a node fell silent.
+    pub(crate) fn cause(self, incident: &IncidentReport) -> String {
+        let is_cause =
+            |(at, _): &&(f64, String)| (at - float(incident.failover.at_ms)).abs() < CAUSE_MS;
+        self.done.with(|done| {
+            done.iter().rfind(is_cause).map_or(&incident.cause, |(_, deed)| deed).clone()
+        })
+    }
+}
+
+/// The nodes, a button for each fault, and the failovers that followed.
+#[component]
+pub(super) fn RealFaults(report: RwSignal<ClusterReport>) -> impl IntoView {
+    let (store, lab) = (expect_context::<Store>(), expect_context::<Lab>());
+    let said = RwSignal::new(String::new());
+    let inject = move |path: &'static str| {
+        let address = format!("{}/{path}", report.get_untracked().faults.unwrap_or_default());
+        spawn_local(async move {
+            let done = request("POST", &address).await.map(|step| deed(&step, "The log's leader"));
+            said.try_set(
+                done.clone().unwrap_or_else(|| "That failed. Does the cluster still run?".into()),
+            );
+            let fault = done.filter(|_| path != "mend").map(|deed| (js_sys::Date::now(), deed));
+            lab.done.update(|all| all.extend(fault));
+        });
+    };
+    let button = |&(words, path): &(&'static str, &'static str)| {
+        view! { <button type="button" class="button" on:click=move |_| inject(path)>{words}</button> }
+    };
+    view! {
+        <Members report />
+        <section class="card inject" aria-label="Inject a fault">
+            <h2>"Inject a fault into the real processes"</h2>
+            <div class="row">{FAULTS.iter().map(button).collect_view()}</div>
+            <p role="status" class="hint">{Signal::<String>::from(said)}</p>
+        </section>
+        <Failovers cluster=store.shown_cluster() report />
+    }
+}

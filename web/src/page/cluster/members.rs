@@ -1,0 +1,157 @@
+//! The real nodes of the followed server's cluster.
+
+use everview_protocol::wire::{AUDIT_STREAM, ClusterReport, MemberReport, MemberRole};
+use gloo::timers::future::TimeoutFuture;
+use leptos::prelude::*;
+use wasm_bindgen_futures::spawn_local;
+
+use super::NodeCard;
+use crate::component::badge::{Badge, Tone};
+use crate::component::sentence::sentence;
+use crate::dom::request;
+use crate::model::format::{duration, grouped};
+use crate::reactive::{part, react};
+use crate::store::Store;
+
+/// The time between two reports, in milliseconds.
+const PAUSE_MS: u32 = 400;
+
+const COLUMNS: [&str; 6] =
+    ["epoch", "events", "views lag", "last heartbeat", "followers", "writes a second"];
+
+/// Returns the report of the followed node, and keeps it current until the owner is gone.
+pub(crate) fn cluster_report() -> RwSignal<ClusterReport> {
+    let (store, report) = (expect_context::<Store>(), RwSignal::new(ClusterReport::default()));
+    let node =
+        Memo::new(move |_| store.connection().with(|now| now.as_ref().map(|now| now.url.clone())));
+    react(move || {
+        let Some(url) = node.get() else { return report.set(ClusterReport::default()) };
+        // It is disposed of when the page moves to another node.
+        let asking = StoredValue::new(());
+        spawn_local(async move {
+            while !asking.is_disposed() {
+                let text = request("GET", &format!("{url}/cluster")).await.unwrap_or_default();
+                if let Ok(Ok(found)) =
+                    js_sys::JSON::parse(&text).map(serde_wasm_bindgen::from_value)
+                    && !asking.is_disposed()
+                {
+                    report.set(found);
+                }
+                TimeoutFuture::new(PAUSE_MS).await;
+            }
+        });
+    });
+    report
+}
+
+/// The nodes, the followed one in detail, and the store of their log.
+#[component]
+pub(super) fn ServerCluster(report: RwSignal<ClusterReport>) -> impl IntoView {
+    let store = expect_context::<Store>();
+    let audit = move || store.address.with(|address| address.on_stream(AUDIT_STREAM).to_string());
+    let log = move || {
+        let ClusterReport { store, caveats, .. } = report.get();
+        let kept = store.map_or_else(
+            || "The log is on this node's disk. To survive its loss, start several nodes with --log".into(),
+            |store| format!("{store} keeps the log. Each node has a copy"),
+        );
+        [kept].into_iter().chain(caveats).map(|line| view! { <p>{line}"."</p> }).collect_view()
+    };
+    view! {
+        <Members report />
+        <div class="stops">
+            <section class="stop node" aria-label="Node">
+                <h2>"This page follows"</h2>
+                <NodeCard connection=store.connection() has_facts=true />
+            </section>
+            <section class="stop" aria-label="Log">
+                <h2>"The log"</h2>
+                {part(log)}
+                <p>
+                    <a href=Signal::derive(audit)>"Show the audit"</a>
+                    <span class="faint">": who changed what, and who was refused. A node with keys keeps one."</span>
+                </p>
+            </section>
+        </div>
+    }
+}
+
+/// The state of the nodes, as a sentence and as a table.
+#[component]
+pub(crate) fn Members(report: RwSignal<ClusterReport>) -> impl IntoView {
+    let says = Memo::new(move |_| report.with(summary));
+    let rows = move || {
+        let mut nodes = report.get().nodes;
+        // The others come by name, so only the first one has to be moved to its place.
+        let place = nodes.iter().filter(|node| node.node <= nodes[0].node).count();
+        nodes[..place].rotate_left(place.min(1));
+        nodes.iter().map(|node| row(node, 1 < nodes.len())).collect_view()
+    };
+    view! {
+        <p class="answer" role="status" id="members-said">{part(move || sentence(says.get()))}</p>
+        <div class="table-scroll" tabindex="0" role="region" aria-label="Nodes">
+            <table class="table" id="nodes">
+                <thead>
+                    <tr>
+                        <th scope="col">"node"</th>
+                        {COLUMNS.iter().map(|name| view! { <th scope="col" class="number">{*name}</th> }).collect_view()}
+                    </tr>
+                </thead>
+                <tbody>{part(rows)}</tbody>
+            </table>
+        </div>
+    }
+}
+
+fn summary(report: &ClusterReport) -> Vec<(String, bool)> {
+    let running = || report.nodes.iter().filter(|node| !node.is_down);
+    let writer =
+        running().find(|node| matches!(node.role, MemberRole::Leader | MemberRole::Active));
+    let state = match (writer, report.nodes.first()) {
+        (_, None) => return vec![("Asking the server…".into(), false)],
+        _ if report.store.is_none() => return vec![("This server runs alone.".into(), true)],
+        (_, Some(own)) if own.is_down => {
+            return vec![
+                ("The log does not answer.".into(), true),
+                (" Reading works, writing waits.".into(), false),
+            ];
+        }
+        (Some(node), _) if node.role == MemberRole::Leader => format!("{} leads.", node.node),
+        (Some(_), _) => "Writes are answered.".into(),
+        (None, _) => "Nobody takes writes.".into(),
+    };
+    vec![
+        (state, true),
+        (format!(" {} of {} nodes run.", running().count(), report.nodes.len()), false),
+    ]
+}
+
+fn row(node: &MemberReport, has_peers: bool) -> AnyView {
+    let (tone, does) = match node.role {
+        _ if node.is_down && node.silent_ms == 0 => (Tone::Warn, "waits for the log"),
+        _ if node.is_down => (Tone::Crit, "is silent"),
+        MemberRole::Leader => (Tone::Info, "leads"),
+        MemberRole::Active => (Tone::Ok, "takes writes"),
+        MemberRole::Standby => (Tone::Ok, "stands by"),
+        _ => (Tone::Ok, "only reads"),
+    };
+    let cells = [
+        grouped(node.epoch),
+        grouped(node.head),
+        grouped(node.lag),
+        if node.silent_ms == 0 {
+            "now".into()
+        } else {
+            format!("{} ago", duration(node.silent_ms))
+        },
+        grouped(node.followers),
+        if has_peers { grouped(node.written) } else { "–".into() },
+    ];
+    view! {
+        <tr>
+            <th scope="row"><Badge tone=Signal::stored(tone) word=Signal::stored(format!("{} {does}", node.node)) /></th>
+            {cells.into_iter().map(|cell| view! { <td class="number">{cell}</td> }).collect_view()}
+        </tr>
+    }
+    .into_any()
+}
