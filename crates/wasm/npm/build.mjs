@@ -17,12 +17,23 @@ const letters = Array.from({ length: 95 }, (_, at) => String.fromCharCode(32 + a
   .join("")
   .replace(/["$<\\`]/g, "");
 
-writeFileSync(join(folder, "wasm.js"), packed(readFileSync(join(folder, "everview_bg.wasm"))));
+split(readFileSync(join(folder, "everview_bg.wasm")));
 writeFileSync(join(folder, "exports.d.ts"), declared(readFileSync(join(folder, "exports.d.ts"), "utf8")));
 compile(entries);
-if (existsSync(join(folder, "worker.js"))) await bundleWorker();
+if (existsSync(join(folder, "worker.js"))) await bundleHosts();
 
-/** Returns the code of `wasm.js`, which `unpack.ts` reads. */
+/** Writes the functions that `seldom.json` lists to `seldom.js`, and the rest of the module to `wasm.js`. */
+function split(module) {
+  const list = join(folder, "seldom.json");
+  const gaps = JSON.parse(readFileSync(list));
+  rmSync(list);
+  const between = [...gaps, [module.length]].map(([start], at) => [gaps[at - 1]?.[1] ?? 0, start]);
+  const part = (ranges) => packed(Buffer.concat(ranges.map((range) => module.subarray(...range))));
+  writeFileSync(join(folder, "seldom.js"), part(gaps));
+  writeFileSync(join(folder, "wasm.js"), `${part(between)}export const gaps = ${JSON.stringify(gaps)};\n`);
+}
+
+/** Returns code with bytes as text, which `unpack.ts` reads. */
 function packed(module) {
   const counts = new Array(256).fill(0);
   for (const byte of module) counts[byte] += 1;
@@ -34,11 +45,7 @@ function packed(module) {
     codes[byte] = begins[Math.floor(rank / singles.length)] + singles[rank % singles.length];
   });
   const text = Array.from(module, (byte) => codes[byte]).join("");
-  return `export const size = ${module.length};
-export const bytes = [${bytes}];
-export const letters = "${letters}";
-export const text = "${text}";
-`;
+  return `export const part = ${JSON.stringify({ size: module.length, bytes, letters, text })};\n`;
 }
 
 /** Returns declarations that every setting of TypeScript accepts. */
@@ -67,12 +74,15 @@ function compile(files) {
   }
 }
 
-/** Makes the worker one script, which `script.js` has as text. */
-async function bundleWorker() {
-  const entry = join(folder, "worker.js");
-  const lib = { entry, formats: ["iife"], name: "everview" };
-  const options = { lib, write: false, minify: true, target: "es2022" };
-  const [{ output }] = await build({ configFile: false, logLevel: "warn", build: options });
-  writeFileSync(entry, output[0].code);
-  writeFileSync(join(folder, "script.js"), `export const script = ${JSON.stringify(output[0].code)};\n`);
+/** Makes the worker one script, which `script.js` has as text, and gives `beside.js` bindings of its own. */
+async function bundleHosts() {
+  const bundle = async (file, format) => {
+    const lib = { entry: join(folder, file), formats: [format], name: "everview" };
+    const options = { lib, write: false, minify: true, target: "es2022" };
+    const [{ output }] = await build({ configFile: false, logLevel: "warn", build: options });
+    writeFileSync(lib.entry, output[0].code);
+    return output[0].code;
+  };
+  writeFileSync(join(folder, "script.js"), `export const script = ${JSON.stringify(await bundle("worker.js", "iife"))};\n`);
+  await bundle("beside.js", "es");
 }

@@ -135,8 +135,13 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
         let mut files = size::shipped(&package)?;
         // Copies for pages with a strict policy. Others get what the JavaScript contains.
         files.retain(|file| !file.ends_with("everview_bg.wasm") && !file.ends_with("worker.js"));
-        let (simulator, engine): (Vec<_>, Vec<_>) = files.into_iter().partition(is_simulator);
+        let (simulator, mut engine): (Vec<_>, Vec<_>) = files.into_iter().partition(is_simulator);
         size::report("package", &engine, &mut report)?;
+        let is_for_engine = |file: &PathBuf| {
+            ["seldom.js", "everview_bg.js", "exports.js"].iter().any(|name| file.ends_with(name))
+        };
+        engine.retain(|file| !is_for_engine(file));
+        size::report("page", &engine, &mut report)?;
         size::report("simulator", &simulator, &mut report)?;
     }
     if options.wants(Bench::Dashboard) {

@@ -5,6 +5,7 @@
 //! folder of its own.
 
 mod border;
+mod seldom;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -137,6 +138,8 @@ impl PackageModule {
         if snippets.exists() {
             copy_all(&snippets, &folder.join("snippets"))?;
         }
+        let seldom = seldom::functions(&fs::read(folder.join(WASM))?)?;
+        fs::write(folder.join("seldom.json"), serde_json::to_vec(&seldom)?)?;
         let mut complete = node::command(SOURCES, "node")?;
         shell::run(complete.arg("build.mjs").arg(folder).args(self.sources))
     }

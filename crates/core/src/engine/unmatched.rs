@@ -1,6 +1,5 @@
 //! Finds names in the definitions that no event has. They may be misspelt.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -78,8 +77,8 @@ impl Engine {
         let types: Vec<&str> =
             self.log.types().filter(|(_, count)| *count > 0).map(|(name, _)| name).collect();
         // Upcasters produce other types and fields.
-        let lifted: BTreeSet<&str> = self.lifted_types().collect();
-        let mentioned: BTreeSet<&str> =
+        let lifted: Vec<&str> = self.lifted_types().collect();
+        let mentioned: Vec<&str> =
             table.on.iter().flat_map(|(names, _)| names.split(',').map(str::trim)).collect();
         let others = || types.iter().copied().filter(|name| !mentioned.contains(name));
         let mut missing = Vec::new();

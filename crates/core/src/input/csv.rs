@@ -55,7 +55,7 @@ impl Header {
     /// Returns a name that several columns share.
     pub(super) fn repeated_name(&self) -> Option<String> {
         let mut names: Vec<&String> = self.names.iter().filter(|name| !name.is_empty()).collect();
-        names.sort_unstable();
+        crate::order::sort(&mut names, Ord::cmp);
         names.windows(2).find(|pair| pair[0] == pair[1]).map(|pair| pair[0].clone())
     }
 

@@ -50,7 +50,7 @@ fn by_names(record: Json<'_>, records: &[Json<'_>]) -> Option<Mapping> {
         let mut values: Vec<&str> =
             records.iter().filter_map(|record| record.get(name)).map(Json::text).collect();
         let count = values.len();
-        values.sort_unstable();
+        crate::order::sort(&mut values, Ord::cmp);
         values.dedup();
         values.len() < count
     };

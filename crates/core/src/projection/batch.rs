@@ -204,7 +204,7 @@ impl ShapePlan {
                 Finding::Constant(_) | Finding::Inside => plan.is_text = true,
             }
         }
-        plan.takes.sort_unstable();
+        crate::order::sort(&mut plan.takes, Ord::cmp);
         plan.holes = plan.takes.last().map_or(plan.holes, |(hole, _)| plan.holes.max(hole + 1));
         plan
     }

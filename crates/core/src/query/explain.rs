@@ -150,7 +150,7 @@ impl Branch {
                 argument.into_iter().for_each(see);
             }
         }
-        used.sort_unstable();
+        crate::order::sort(&mut used, Ord::cmp);
         used.dedup();
         let mut start = 0;
         let is_joined = !self.joins.is_empty();

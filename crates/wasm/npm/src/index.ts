@@ -1,15 +1,17 @@
-import { type Input, loadOnce } from "./load.js";
+import { type Input, whole } from "./compile.js";
+import { loadOnce } from "./load.js";
+import { part } from "./seldom.js";
 import { unpack } from "./unpack.js";
 
 export type { Input };
 export * from "./exports.js";
 
 /**
- * Loads the engine. Everything else in this package throws until this is done. Calling it again
+ * Loads the engine. Everything in this package but `Everview` throws until this is done. Calling it again
  * changes nothing.
  *
  * @param input the WebAssembly module, if the one inside the package is not to be used
  */
 export function init(input?: Input | Promise<Input>): Promise<void> {
-  return loadOnce(() => input ?? unpack());
+  return loadOnce(() => whole.compile(() => input ?? unpack(part)));
 }

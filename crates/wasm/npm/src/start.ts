@@ -1,11 +1,15 @@
 // Starts the engine of an `Everview`: in a worker, or where there is none, beside the page.
 
+import { Host, loadOnce } from "./beside.js";
 import { coded } from "./border.js";
-import { Host, type News } from "./host.js";
-import { compileOnce, loadOnce } from "./load.js";
+import { Compiled, whole } from "./compile.js";
+import type { News } from "./host.js";
 import { type Port, type Remote, connected, remote, serve } from "./port.js";
 import { script } from "./script.js";
 import { unpack } from "./unpack.js";
+
+const common = new Compiled();
+const compiled = () => whole.module ?? common.compile(unpack);
 
 /** A running engine. */
 export interface Running {
@@ -18,7 +22,7 @@ export interface Running {
 export async function start(inWorker: boolean | Worker, take: (news: News) => void): Promise<Running> {
   const worker = typeof inWorker === "object" ? await prepared(inWorker) : inWorker && (await startWorker());
   if (!worker) {
-    await loadOnce(unpack);
+    await loadOnce(compiled);
     const [port, other] = connected();
     const close = serve(other, (changed) => new Host(changed), queueMicrotask);
     return running(port, take, close);
@@ -56,7 +60,7 @@ async function prepared(worker: Worker): Promise<Worker> {
     worker.onmessage = resolve;
     worker.onerror = ({ message }) => reject(coded("worker-failed", `the worker of everview cannot start: ${message}`));
   });
-  const module = compileOnce(unpack).then((compiled) => worker.postMessage(compiled));
+  const module = compiled().then((ready) => worker.postMessage(ready));
   await Promise.all([ready, module]);
   return worker;
 }

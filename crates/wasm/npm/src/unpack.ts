@@ -1,12 +1,38 @@
-// Returns the WebAssembly that `wasm.js` carries as text. `build.mjs` writes that file.
+// Returns the WebAssembly that `wasm.js` and `seldom.js` carry as text. `build.mjs` writes these files.
 //
 // Each frequent byte is one letter, and each other byte is two. Unlike base64, this leaves a text that
 // gzip and Brotli make as small as the module itself.
 
-import { bytes, letters, size, text } from "./wasm.js";
+import { gaps, part } from "./wasm.js";
 
-/** Returns the bytes of the module. */
-export function unpack(): Uint8Array<ArrayBuffer> {
+/** Bytes as text. */
+export interface Part {
+  size: number;
+  /** The values of bytes, the most frequent one first. */
+  bytes: readonly number[];
+  letters: string;
+  text: string;
+}
+
+/** The last instruction of a function. After zeros, it ends one that traps. */
+const END = 0x0b;
+
+/** Returns the bytes of the module. Without the second part, it serves only an `Everview`. */
+export function unpack(seldom?: Part): Uint8Array<ArrayBuffer> {
+  const [common, functions] = [bytesOf(part), seldom && bytesOf(seldom)];
+  const module = new Uint8Array(gaps.reduce((size, [start, end]) => size + end - start, common.length));
+  let [at, missing] = [0, 0];
+  for (const [start, end] of gaps) {
+    module.set(common.subarray(at - missing, start - missing), at);
+    module[end - 1] = END;
+    if (functions) module.set(functions.subarray(missing, missing + end - start), start);
+    [at, missing] = [end, missing + end - start];
+  }
+  module.set(common.subarray(at - missing), at);
+  return module;
+}
+
+function bytesOf({ size, bytes, letters, text }: Part): Uint8Array {
   const numbers = new Uint8Array(128);
   Array.from(letters, (letter, number) => (numbers[letter.charCodeAt(0)] = number));
   // The last two letters begin pairs.

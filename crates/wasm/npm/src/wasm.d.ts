@@ -1,8 +1,6 @@
-/** The length of the WebAssembly module. */
-export const size: number;
-/** All bytes, the most frequent first. */
-export const bytes: readonly number[];
-/** The letters of the text. */
-export const letters: string;
-/** The module as letters. */
-export const text: string;
+import type { Part } from "./unpack.js";
+
+/** The module without the functions that `Everview` never runs. */
+export const part: Part;
+/** The start and end of each of these functions in the whole module. */
+export const gaps: readonly [number, number][];

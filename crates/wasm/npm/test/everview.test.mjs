@@ -277,6 +277,7 @@ test("a server with keys is followed with a token, and not without", async (cont
   await shop.send("PlaceOrder", "mine", { customer: "ann", region: "north" });
 
   await until(live, () => "mine" in cents(live));
+  await init();
   const engine = await connect(server.url, { token: async () => token });
   context.after(() => engine.free());
   assert.ok(engine.row("orders", ["mine"]).includes("ann"));

@@ -49,7 +49,11 @@ fn how(Size { events, rounds }: Size) -> Result<String> {
     )?;
     let cores = thread::available_parallelism().map_or(1, Into::into);
     let (today, events) = (today.trim(), grouped(events));
-    Ok(format!("{today}, {cores} cores, {events} events, medians of {rounds} rounds in turns."))
+    let processor = shell::output(shell::command("node").args(["-p", "os.cpus()[0].model"]))?;
+    let processor = processor.trim();
+    Ok(format!(
+        "{today}, {cores} cores of {processor}, {events} events, medians of {rounds} rounds in turns."
+    ))
 }
 
 /// Returns the section with this title as it was written before, or nothing.
@@ -149,6 +153,7 @@ fn sizes(report: &Report) -> String {
     let mut out = String::new();
     for (what, name) in [
         ("package", "npm package"),
+        ("page", "without the part for `init` and `Engine`"),
         ("simulator", "its module `everview/simulator`"),
         ("dashboard", "dashboard, page and worker"),
     ] {

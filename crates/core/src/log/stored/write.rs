@@ -106,7 +106,7 @@ impl Log {
     fn store_shapes(&self, out: &mut Vec<u8>) {
         // A log has a kind for each input that it ever read, and most kinds have no shapes.
         let mut kinds: Vec<usize> = self.shapes.iter().map(|(kind, _)| kind).collect();
-        kinds.sort_unstable();
+        crate::order::sort(&mut kinds, Ord::cmp);
         kinds.dedup();
         list(out, kinds.iter(), |out, kind| {
             let (paths, input) = self.shapes.kind_of(*kind);

@@ -126,6 +126,19 @@ test("esbuild", async () => {
   assert.deepEqual(await resultOf(join(folder, "dist")), expected);
 });
 
+test("bundlers leave out the second part of the module unless `init` is used", async () => {
+  const { part } = await import(join(here, "node_modules/everview/seldom.js"));
+  for (const name of ["Everview", "init"]) {
+    const root = project(`only-${name}`, "app");
+    writeFileSync(join(root, "main.js"), `import { ${name} } from "everview"; globalThis.used = ${name};`);
+    const [esbuild, vite] = [await import("esbuild"), await import("vite8")];
+    const { outputFiles } = await esbuild.build({ entryPoints: [join(root, "main.js")], bundle: true, write: false });
+    const { output } = await vite.build({ root, logLevel: "error", build: { write: false } });
+    const found = [outputFiles[0].text, output[0].code].map((code) => code.includes(part.text));
+    assert.deepEqual(found, [name === "init", name === "init"], name);
+  }
+});
+
 test("React in strict mode, Vue and Svelte show the rows of live queries", async () => {
   const { build } = await import("esbuild");
   const folder = project("frameworks", "frameworks");

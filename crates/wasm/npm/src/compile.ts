@@ -1,0 +1,42 @@
+// Compiles a WebAssembly module once.
+
+import { coded } from "./border.js";
+import type { Module } from "./platform.js";
+
+/** The sources of the module: its address, a response, its bytes, or the compiled module. */
+export type Input = string | URL | Request | Response | ArrayBuffer | ArrayBufferView | Module;
+
+type Find = () => Promise<Input> | Input;
+
+export class Compiled {
+  module: Promise<Module> | undefined;
+
+  /** Compiles the module that `find` returns, unless one is compiled or compiling already. */
+  compile(find: Find): Promise<Module> {
+    return (this.module ??= compile(find).catch((cause) => {
+      this.module = undefined;
+      throw notLoaded(cause);
+    }));
+  }
+}
+
+/** The module of `init`. */
+export const whole = new Compiled();
+
+export function notLoaded(cause: unknown): Error {
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  return coded("not-loaded", `everview's WebAssembly cannot be loaded: ${reason}`, cause);
+}
+
+async function compile(find: Find): Promise<Module> {
+  const input = await find();
+  if (input instanceof WebAssembly.Module) return input;
+  if (ArrayBuffer.isView(input) || input instanceof ArrayBuffer) return WebAssembly.compile(input as BufferSource);
+  const response = input instanceof Response ? input : await fetch(input);
+  if (!response.ok) {
+    throw new Error(`${response.url} answered ${response.status}`);
+  }
+  // Compiling during the download is faster, but fails if the server sends another content type.
+  const isWasm = response.headers.get("Content-Type")?.startsWith("application/wasm");
+  return isWasm ? WebAssembly.compileStreaming(response) : WebAssembly.compile(await response.arrayBuffer());
+}

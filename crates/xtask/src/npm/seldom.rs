@@ -1,0 +1,67 @@
+//! Finds the code that `Everview` never runs. The package has it in a second part, which only
+//! `init` imports, so bundlers leave it out for programs without an `Engine` of their own.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+use wasmparser::{ElementItems, ExternalKind, Operator, Parser, Payload, TypeRef};
+
+use crate::project;
+
+/// The scripts that hold the engine of an `Everview`, below `crates/wasm`.
+const CALLERS: [&str; 4] =
+    ["npm/src/host.ts", "npm/src/ahead.ts", "npm/src/watched.ts", "src/live.js"];
+
+/// Returns the start and end of each function that is reached only by methods of `Engine` whose
+/// names are not in these scripts.
+pub(super) fn functions(module: &[u8]) -> Result<Vec<(usize, usize)>> {
+    let scripts: Result<String> =
+        CALLERS.iter().map(|file| project::read(&format!("crates/wasm/{file}"))).collect();
+    let scripts = scripts?;
+    let code = scripts.lines().filter(|line| !line.trim_start().starts_with(['/', '*']));
+    let words: BTreeSet<&str> =
+        code.flat_map(|line| line.split(|letter: char| !letter.is_alphanumeric())).collect();
+    let (mut reached, mut bodies) = (Vec::new(), Vec::new());
+    for payload in Parser::new(0).parse_all(module) {
+        match payload? {
+            Payload::ImportSection(imports) => {
+                for import in imports.into_imports() {
+                    bodies.extend(matches!(import?.ty, TypeRef::Func(_)).then_some(None));
+                }
+            }
+            Payload::ExportSection(exports) => {
+                for export in exports {
+                    let export = export?;
+                    let is_used = export
+                        .name
+                        .strip_prefix("engine_")
+                        .is_none_or(|method| words.contains(method));
+                    reached.extend(
+                        (is_used && export.kind == ExternalKind::Func).then_some(export.index),
+                    );
+                }
+            }
+            // Any function in the table may be called through a pointer.
+            Payload::ElementSection(elements) => {
+                for element in elements {
+                    if let ElementItems::Functions(functions) = element?.items {
+                        reached.extend(functions.into_iter().collect::<Result<Vec<_>, _>>()?);
+                    }
+                }
+            }
+            Payload::CodeSectionEntry(body) => bodies.push(Some(body)),
+            _ => {}
+        }
+    }
+    while let Some(function) = reached.pop() {
+        let Some(body) = bodies[function as usize].take() else { continue };
+        for operator in body.get_operators_reader()? {
+            if let Operator::Call { function_index } | Operator::ReturnCall { function_index } =
+                operator?
+            {
+                reached.push(function_index);
+            }
+        }
+    }
+    Ok(bodies.iter().flatten().map(|body| (body.range().start, body.range().end)).collect())
+}
