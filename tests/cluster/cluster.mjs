@@ -42,10 +42,12 @@ class Node extends Machine {
 export class Cluster {
   folder = mkdtempSync(join(root, "of-"));
   nodes = [];
+  /** The ports for the next nodes, if they must be known beforehand. */
+  ports = [];
 
   /**
    * Starts a store and nodes. With `hasLinks`, nodes can be cut off, and `change` rewrites what they send. `rate` is
-   * that of the shop on each node, which brings its commands and views.
+   * that of the shop on each node, which brings its commands and views; 0 is none.
    */
   async start(store, { count = 3, options = [], rate = 0.01, hasLinks = false, change } = {}) {
     chmodSync(this.folder, 0o711);
@@ -57,12 +59,13 @@ export class Cluster {
   }
 
   async add(...options) {
-    const [name, listen] = [String.fromCharCode(65 + this.nodes.length), `127.0.0.1:${await freePort()}`];
+    const [name, listen] = [String.fromCharCode(65 + this.nodes.length), `127.0.0.1:${this.ports.shift() ?? (await freePort())}`];
     // Each node begins with another server.
     const ports = this.store.ports.map((_, index, all) => all[(index + this.nodes.length) % all.length]);
     const links = this.hasLinks ? await Promise.all(ports.map((port) => new Link().open(port, this.change))) : [];
     const log = this.store.url(this.hasLinks ? links.map(({ port }) => port) : ports);
-    const own = ["--log", log, "--name", name, "--listen", listen, "--data", join(this.folder, name), "--example", this.rate];
+    const own = ["--log", log, "--name", name, "--listen", listen, "--data", join(this.folder, name)];
+    if (this.rate) own.push("--example", this.rate);
     const node = new Node([process.env.EVERVIEW, "serve", ...own, ...options], /everview: https?:/);
     await Object.assign(node, { name, links, url: `http://${listen}` }).start();
     this.nodes.push(node);

@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { Cluster, everview } from "./cluster.mjs";
 import { violations } from "./history.mjs";
 import { until } from "./machine.mjs";
+import { Regions } from "./regions.mjs";
 import { Clients, FAULTS, connect } from "./rounds.mjs";
 import { JetStream, Postgres } from "./stores.mjs";
 
@@ -169,6 +170,36 @@ test("clients give back what an older disk of JetStream lacks, and no node gives
   await assert.rejects(node.start(), /is a copy of another log/);
 });
 
+test("regions take writes while they are apart, then agree and name their conflicts", async (context) => {
+  const regions = await owned(context, new Regions()).start(2);
+  const [one, , two] = regions.nodes;
+  const followers = [await followed(context, one.url), await followed(context, two.url)];
+  const agreeAt = (count) => until(`all have ${count} events`, async () => (await regions.agree(followers)).position === count);
+  await one.append("known", "1", { city: "Bern" });
+  await agreeAt(1);
+  await regions.apart(async () => {
+    await two.append("known", "2", { city: "Chur" });
+    await two.append("both", "3", { city: "Bern" });
+    await one.append("both", "4", { city: "Basel" });
+  });
+  await agreeAt(4);
+
+  assert.deepEqual(followers[0].rows("orders").rows, [["both", "Basel", 2], ["known", "Chur", 2]]);
+  for (const node of regions.nodes) {
+    const told = ({ row, field, rule, versions }) => [row, field, rule, ...versions.map((of) => [of.region, of.value, of.is_overruled])];
+    const expected = ["orders: both", "city", "last writer wins", [2, "Bern", true], [1, "Basel", false]];
+    assert.deepEqual((await node.ask("/conflicts")).conflicts.map(told), [expected]);
+  }
+  await one.kill().then(() => one.start());
+  const writing = regions.nodes.map(async (node) => {
+    for (let id = 0; id < 100; id += 1) await node.append(`s${id % 7}`, `${node.url}/${id}`, { city: node.url });
+  });
+  await Promise.all(writing);
+  await agreeAt(404);
+  const [body] = (await two.ask("/events")).text.split("\n");
+  assert.equal((await one.ask("/events", { body, headers: { "content-type": "application/json" } })).code, "name-reserved");
+});
+
 test("a request that is too large for the store is refused alone", async (context) => {
   const [node] = (await started(context, new JetStream({ servers: 1, settings: "max_payload: 100000" }), { count: 1 })).nodes;
   const sent = [60, 60, 60, 120, 60].map((size, id) => node.append("s", `${id}`, { text: "x".repeat(size * 1_000) }));
@@ -177,14 +208,17 @@ test("a request that is too large for the store is refused alone", async (contex
   assert.match(node.said, /fewer than 3 replicas/);
 });
 
-test("a node and its store show each other their certificates", async (context) => {
+test("a node shows its certificate to its store and to the other region", async (context) => {
   const cluster = owned(context, new Cluster());
   const [certificate, key] = ["own.crt", "own.key"].map((name) => join(cluster.folder, name));
   everview("certificate", "--out", certificate);
   const settings = `tls { cert_file: "${certificate}", key_file: "${key}", ca_file: "${certificate}", verify: true }`;
-  await cluster.start(new JetStream({ servers: 1, settings }), { count: 0 });
+  await cluster.start(new JetStream({ servers: 1, settings }), { count: 0, rate: 0 });
 
-  await cluster.add("--log-trust", certificate, "--tls", certificate, key);
+  const guarded = ["--log-trust", certificate, "--tls", certificate, key];
+  const peer = (await cluster.add(...guarded, "--tls-clients", certificate)).url.replace("http", "https");
+  const other = await cluster.add(...guarded, "--region", 1, "--peer", peer, "--peer-trust", certificate);
+  await until("the peer has answered", () => other.said.includes("expected a node with another --region"));
   await assert.rejects(cluster.add("--log-trust", certificate), /unavailable/);
 });
 

@@ -25,3 +25,23 @@ test("the page outlives the node that served it, and tells the failover", async 
     await lab.end();
   }
 });
+
+test("a conflict between real regions shows both versions and the rule", async ({ page }) => {
+  const { Regions } = await import("../cluster/regions.mjs");
+  const regions = new Regions();
+  try {
+    const [one, two] = (await regions.start(1)).nodes;
+    await page.goto(`${one.url}/#/cluster/conflicts`);
+    await expect(page.getByText("among the latest events of region 1")).toBeVisible();
+    await regions.apart(async () => {
+      await two.append("o-1", "1", { city: "Bern" });
+      await one.append("o-1", "2", { city: "Basel" });
+    });
+
+    await expect(page.locator("#conflicts")).toContainText(/Region 2 wrote Bern; region 1 wrote Basel later and won\.\s*last writer wins/);
+    await page.getByRole("link", { name: "Map", exact: true }).click();
+    await expect(page.locator("#server-check")).toHaveText(/Views are right/);
+  } finally {
+    await regions.end();
+  }
+});

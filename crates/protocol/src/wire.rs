@@ -8,6 +8,7 @@
 mod cluster;
 mod decode;
 mod link;
+mod merge;
 mod mirror;
 mod resume;
 
@@ -18,9 +19,10 @@ use everview_cluster::{History, Lineage, Role};
 use everview_core::json::quote;
 use everview_core::{Digest, Epoch, Position};
 
-pub use cluster::{ClusterReport, IncidentReport, MemberReport, MemberRole};
+pub use cluster::{ClusterReport, IncidentReport, MemberReport, MemberRole, RegionReport};
 pub use decode::{Decoder, FrameError};
 pub use link::{Link, LinkInput, LinkOutput};
+pub use merge::{EventStamp, Merger};
 pub use mirror::{Mirror, MirrorError, Mirrored, Request, Wanted};
 pub use resume::{Resume, ResumeError};
 

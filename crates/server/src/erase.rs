@@ -1,17 +1,14 @@
 //! `everview erase`: asks a running node to destroy the key of a subject.
 
-use std::path::{Path, PathBuf};
-use std::time::Duration;
-use std::{env, fs};
+use std::env;
+use std::path::PathBuf;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
-use ureq::Agent;
-use ureq::tls::{Certificate, ClientCert, PrivateKey, RootCerts, TlsConfig};
 
 use crate::command_line::eprint_line;
 use crate::output::printable;
-use crate::tls::{self, CertificateError};
+use crate::tls::{CertificateError, client};
 
 /// Destroy the key of a subject, so that nobody can read its events again. This cannot be undone
 #[derive(Debug, clap::Args)]
@@ -40,8 +37,6 @@ pub(crate) struct EraseOptions {
 pub(crate) enum EraseError {
     #[error(transparent)]
     Certificate(#[from] CertificateError),
-    #[error("{file}: {error}")]
-    PrivateKey { file: PathBuf, error: ureq::Error },
     #[error(
         "{node} did not answer: {error}. Name the running node with --node, and its certificate with --trust"
     )]
@@ -57,7 +52,8 @@ impl EraseOptions {
     pub(crate) fn run(&self) -> Result<(), EraseError> {
         let subject = utf8_percent_encode(&self.subject, NON_ALPHANUMERIC);
         let address = format!("{}/streams/{subject}", self.node.trim_end_matches('/'));
-        let mut request = self.agent()?.delete(address);
+        let mut request =
+            client::agent(self.trust.as_deref(), self.tls.as_deref())?.delete(address);
         if let Ok(key) = env::var("EVERVIEW_KEY") {
             request = request.header("authorization", ["Bearer ", key.trim()].concat());
         }
@@ -78,25 +74,4 @@ impl EraseOptions {
         eprint_line(&format!("everview: {done}"));
         Ok(())
     }
-
-    fn agent(&self) -> Result<Agent, EraseError> {
-        let mut tls = TlsConfig::builder();
-        if let Some(file) = &self.trust {
-            tls = tls.root_certs(RootCerts::new_with_certs(&certificates(file)?));
-        }
-        if let Some([certificate, file]) = self.tls.as_deref() {
-            let key = fs::read(file)
-                .map_err(ureq::Error::from)
-                .and_then(|pem| PrivateKey::from_pem(&pem));
-            let key = key.map_err(|error| EraseError::PrivateKey { file: file.clone(), error })?;
-            tls =
-                tls.client_cert(Some(ClientCert::new_with_certs(&certificates(certificate)?, key)));
-        }
-        let config = Agent::config_builder().http_status_as_error(false).tls_config(tls.build());
-        Ok(config.max_redirects(0).timeout_connect(Some(Duration::from_secs(10))).build().into())
-    }
-}
-
-fn certificates(file: &Path) -> Result<Vec<Certificate<'static>>, CertificateError> {
-    Ok(tls::certificates(file)?.iter().map(|der| Certificate::from_der(der).to_owned()).collect())
 }

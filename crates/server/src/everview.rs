@@ -44,7 +44,8 @@ impl Everview {
         let log = open_log(folder, None)?;
         // With the last definitions, the views start from their snapshot. Those that read a view in
         // Rust do not fit yet, and the program defines them again.
-        let last = DefinitionsText::read(folder, None, Some(String::new()), None);
+        let last = DefinitionsText::read(folder, None, Some(String::new()), None).ok();
+        let last = last.filter(|(_, last)| Engine::default().define(last).is_ok());
         Self::embedded(Some(folder.into()), Box::new(log), last.unwrap_or_default())
     }
 
@@ -73,10 +74,11 @@ impl Everview {
     ) -> Result<Self> {
         let setup = NodeSetup {
             register_commands: Box::new(|_| {}),
-            make_engine: new_engine(Box::new(|_| {}), definitions, false),
+            make_engine: new_engine(Box::new(|_| {}), definitions, false, None),
             definitions: text,
             keys: None,
             is_audited: false,
+            region: None,
         };
         Ok(Self::start(folder, NodeLog::Own(log), setup)?)
     }

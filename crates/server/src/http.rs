@@ -48,6 +48,7 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(definitions::definitions, definitions::define))
         .routes(routes!(state::cluster))
         .routes(routes!(state::lead))
+        .routes(routes!(state::conflicts))
         .routes(routes!(state::health))
         .routes(routes!(state::readiness))
         .routes(routes!(state::metrics))

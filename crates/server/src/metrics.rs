@@ -19,7 +19,9 @@ pub(crate) struct Metrics {
     commits: Histogram,
     pub(crate) events: Counter,
     /// The groups that were decided again, because another node wrote first.
-    pub(crate) conflicts: Counter,
+    pub(crate) retries: Counter,
+    /// The events of another region that the log could not take.
+    pub(crate) left_out: Counter,
     pub(crate) followers: Gauge,
     /// 1 if rates are counted in Redis.
     pub(crate) shared_rates: Gauge,
@@ -32,7 +34,8 @@ impl Default for Metrics {
         Self {
             commits,
             events: Counter::default(),
-            conflicts: Counter::default(),
+            retries: Counter::default(),
+            left_out: Counter::default(),
             followers,
             shared_rates,
         }
@@ -71,7 +74,8 @@ pub(crate) async fn text(node: &Arc<Node>) -> String {
     });
     let (position, quarantined) = latest.await.unwrap_or_default();
     let head = node.feed.head().get();
-    let Metrics { commits, events, conflicts, followers, shared_rates } = node.metrics.clone();
+    let Metrics { commits, events, retries, left_out, followers, shared_rates } =
+        node.metrics.clone();
     let mut registry = Registry::with_prefix("everview");
     registry.register_with_unit(
         "commit",
@@ -80,11 +84,8 @@ pub(crate) async fn text(node: &Arc<Node>) -> String {
         commits,
     );
     registry.register("events", "Events written since the start", events);
-    registry.register(
-        "conflicts",
-        "Groups decided again after another node wrote first",
-        conflicts,
-    );
+    registry.register("retries", "Groups decided again after another node wrote first", retries);
+    registry.register("left_out", "Events of the other region that the log refused", left_out);
     registry.register("followers", "Clients that follow the log", followers);
     let help = "1 if the requests to several nodes are counted together";
     registry.register("shared_rates", help, shared_rates);
@@ -98,6 +99,11 @@ pub(crate) async fn text(node: &Arc<Node>) -> String {
             "leader",
             "1 if this node takes writes",
             u64::from(node.pulse().role == everview_cluster::Role::Leader),
+        ),
+        (
+            "region_apart",
+            "1 while events of the other region do not arrive",
+            node.exchange_problem.borrow().is_some().into(),
         ),
         ("quarantined_events", "Events in quarantine", quarantined),
         ("ready", "1 if the log accepts events and the views are current", is_ready),

@@ -17,7 +17,7 @@ use tokio::sync::watch;
 
 use crate::cluster::Cluster;
 use crate::feed::Feed;
-use crate::log::{Erasure, EventLog, LogKeys};
+use crate::log::{Erasure, LogKeys};
 use crate::metrics::Metrics;
 use crate::server::{NodeSetup, ServeError};
 use crate::views::{SnapshotFile, Views, ViewsState};
@@ -33,6 +33,9 @@ const VIEWS: &str = "views.snapshot";
 pub(crate) struct Node {
     /// None for a node on its own.
     pub(crate) cluster: Option<Arc<Cluster>>,
+    /// The number of its region, if there are two, and why events of the other one do not arrive.
+    pub(crate) region: Option<u8>,
+    pub(crate) exchange_problem: watch::Sender<Option<String>>,
     pub(crate) audit: Audit,
     pub(crate) feed: Arc<Feed>,
     pub(crate) writer: Writer,
@@ -69,20 +72,19 @@ impl Node {
         mut node_log: NodeLog,
         setup: NodeSetup,
     ) -> Result<(Arc<Self>, Threads), ServeError> {
-        let (log, cluster): (&dyn EventLog, _) = match &mut node_log {
-            NodeLog::Own(log) => {
-                log.lead()?;
-                (&**log, None)
-            }
-            NodeLog::Shared(replica) => (&replica.copy, Some(Arc::clone(&replica.cluster))),
+        let cluster = match &mut node_log {
+            NodeLog::Own(log) => log.lead().map(|_| None)?,
+            NodeLog::Shared(replica) => Some(Arc::clone(&replica.cluster)),
         };
+        let log = node_log.local();
         let (history, head) = (log.history().clone(), log.head());
         let feed = Arc::new(Feed::new(history.clone(), head));
         let readers = Readers::new([log.reader()?, log.reader()?]);
-        let NodeSetup { register_commands, make_engine, definitions, keys, is_audited } = setup;
-        let kept =
-            SnapshotFile::new(folder.as_ref().map(|folder| folder.join(VIEWS)), history, head)
-                .with_keys(keys.clone());
+        let NodeSetup { register_commands, make_engine, definitions, keys, is_audited, region } =
+            setup;
+        // A late event of another region may belong before the snapshot.
+        let file = folder.as_ref().filter(|_| region.is_none()).map(|folder| folder.join(VIEWS));
+        let kept = SnapshotFile::new(file, history, head).with_keys(keys.clone());
         let (views, folding) = Views::start((log.reader()?, kept), make_engine)?;
         let metrics = Metrics::default();
         let publish = {
@@ -103,11 +105,13 @@ impl Node {
             })
         };
         let (writer, writing) =
-            Writer::start((node_log, metrics.clone()), register_commands, publish)?;
+            Writer::start((node_log, metrics.clone(), region), register_commands, publish)?;
         let (stopping, _) = watch::channel(false);
         let heartbeat = Mutex::default();
         let node = Self {
             cluster,
+            region,
+            exchange_problem: watch::Sender::new(None),
             audit: Audit::new(is_audited.then(|| writer.clone())),
             feed,
             writer,

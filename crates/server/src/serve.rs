@@ -8,6 +8,7 @@ use everview_core::orders::{self, Orders};
 
 use crate::cluster::SharedLog;
 use crate::command_line::eprint_line;
+use crate::region::Region;
 use crate::server::{ServeError, Server};
 use crate::traces::Export;
 
@@ -60,6 +61,9 @@ pub(crate) struct ServeOptions {
 
     #[command(flatten)]
     shared: Option<SharedLog>,
+
+    #[command(flatten)]
+    region: Option<Region>,
 }
 
 fn rate(text: &str) -> Result<f64, String> {
@@ -92,6 +96,7 @@ pub(crate) fn run(options: ServeOptions) -> Result<(), ServeError> {
     }
     let kept = if options.shared.is_some() { "copy of the shared log" } else { "log" };
     server = options.shared.into_iter().fold(server, Server::shared_log);
+    server = options.region.into_iter().fold(server, Server::region);
     if options.unguarded {
         server = server.unguarded();
     }

@@ -18,6 +18,7 @@ use crate::command_line::eprint_line;
 use crate::http::Allowed;
 use crate::log::{LogError, LogKeys, SqliteLog};
 use crate::node::DefinitionsText;
+use crate::region::{Exchange, Region};
 use crate::tls::{self, Certificate, CertificateError};
 use crate::writer::NodeLog;
 use crate::{Everview, example};
@@ -35,6 +36,7 @@ pub(crate) struct NodeSetup {
     /// The keys of an encrypted log.
     pub(crate) keys: Option<Arc<LogKeys>>,
     pub(crate) is_audited: bool,
+    pub(crate) region: Option<u8>,
 }
 
 /// Why a node did not start.
@@ -134,6 +136,7 @@ pub struct Server {
     is_unguarded: bool,
     log_keys: Option<PathBuf>,
     shared_log: Option<SharedLog>,
+    region: Option<Region>,
 }
 
 impl fmt::Debug for Server {
@@ -165,6 +168,7 @@ impl Server {
             is_unguarded: false,
             log_keys: None,
             shared_log: None,
+            region: None,
         }
     }
 
@@ -237,6 +241,12 @@ impl Server {
         self
     }
 
+    /// Exchanges events with another region. Every node of this region needs the same number.
+    pub fn region(mut self, region: Region) -> Self {
+        self.region = Some(region);
+        self
+    }
+
     /// Listens beyond this machine also without TLS or an access file, as behind a proxy that has
     /// both.
     pub const fn unguarded(mut self) -> Self {
@@ -273,7 +283,9 @@ impl Server {
         let keys = self.log_keys.map(|file| open_keys(&file, &self.folder)).transpose()?;
         let mut first = self.first_definitions;
         let log = if let Some(shared) = self.shared_log {
-            let tls = shared.trusted().map(|file| tls::client(file, entrance.certificate.clone()));
+            let tls = shared
+                .trusted()
+                .map(|file| tls::client::config(file, entrance.certificate.clone()));
             let replica = Replica::open(
                 shared,
                 &self.folder,
@@ -292,10 +304,21 @@ impl Server {
         let has_file = given.is_some();
         let setup = NodeSetup {
             register_commands: self.register_commands,
-            make_engine: new_engine(self.register_views, definitions, are_proposed),
+            make_engine: new_engine(
+                self.register_views,
+                definitions,
+                are_proposed,
+                self.definitions.clone(),
+            ),
             definitions: text,
             is_audited: entrance.access.is_some() || keys.is_some(),
             keys,
+            region: self.region.as_ref().map(|region| region.number),
+        };
+        let own = self.certificate.as_ref().map(|files| &files[..]);
+        let exchange = match self.region {
+            Some(region) => Some(Exchange::new(region, own, log.local().reader()?)?),
+            None => None,
         };
         let running = entrance.open(Everview::start(Some(self.folder), log, setup)?)?;
         let (runtime, node) = (&running.runtime, Arc::clone(running.everview().node()));
@@ -304,6 +327,11 @@ impl Server {
             eprint_line(&format!(
                 "everview: the definitions are not stored for the next start: {error}"
             ));
+        }
+        if let Some(exchange) = exchange {
+            let (thread, node) =
+                (std::thread::Builder::new().name("exchange".into()), Arc::downgrade(&node));
+            thread.spawn(move || exchange.run(&node)).map_err(ServeError::System)?;
         }
         if let Some(rate) = self.example {
             runtime.spawn(example::run(Arc::clone(&node), rate));
@@ -333,6 +361,7 @@ pub(crate) fn new_engine(
     register_views: Box<dyn FnOnce(&mut Engine) + Send>,
     definitions: Definitions,
     are_proposed: bool,
+    given: Option<PathBuf>,
 ) -> MakeEngine {
     Box::new(move || {
         // The log drops repeated events, so the engine need not remember their ids.
@@ -341,7 +370,13 @@ pub(crate) fn new_engine(
         match engine.define(&definitions) {
             // Only chosen definitions must fit the views written in Rust.
             Err(error) if !are_proposed => {
-                let file = "the definitions do not fit the views written in Rust".to_owned();
+                let file = match given {
+                    _ if engine.views().next().is_some() => {
+                        "the definitions do not fit the views written in Rust".into()
+                    }
+                    Some(file) => file.display().to_string(),
+                    None => "the definitions".into(),
+                };
                 Err(ServeError::Define { file, error: Box::new(error) })
             }
             _ => Ok(engine),

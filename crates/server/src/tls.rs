@@ -1,18 +1,19 @@
 //! Encrypts connections with TLS 1.3.
 
+pub(crate) mod client;
+
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::client::ResolvesClientCert;
 use tokio_rustls::rustls::crypto::aws_lc_rs::default_provider;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem};
 use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert, WebPkiClientVerifier};
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::version::TLS13;
-use tokio_rustls::rustls::{self, ClientConfig, RootCertStore, ServerConfig};
+use tokio_rustls::rustls::{self, RootCertStore, ServerConfig};
 
 use crate::log::for_owner;
 use crate::watched::Watched;
@@ -78,30 +79,6 @@ impl ResolvesServerCert for Certificate {
     }
 }
 
-impl ResolvesClientCert for Certificate {
-    fn resolve(&self, _: &[&[u8]], _: &[rustls::SignatureScheme]) -> Option<Arc<CertifiedKey>> {
-        Some(self.0.get())
-    }
-
-    fn has_certs(&self) -> bool {
-        true
-    }
-}
-
-/// Returns the settings for connections to servers that the certificates in a file vouch for.
-pub(crate) fn client(
-    trusted: &Path,
-    own: Option<Arc<Certificate>>,
-) -> Result<ClientConfig, CertificateError> {
-    let builder = ClientConfig::builder_with_provider(default_provider().into());
-    let builder =
-        builder.with_protocol_versions(&[&TLS13])?.with_root_certificates(roots(trusted)?);
-    Ok(match own {
-        Some(own) => builder.with_client_cert_resolver(own),
-        None => builder.with_no_client_auth(),
-    })
-}
-
 fn roots(file: &Path) -> Result<RootCertStore, CertificateError> {
     let mut roots = RootCertStore::empty();
     certificates(file)?.into_iter().try_for_each(|root| roots.add(root))?;
@@ -116,7 +93,7 @@ fn read(files: &[PathBuf]) -> Result<CertifiedKey, CertificateError> {
 }
 
 /// Reads the certificates in a PEM file, of which there must be one at least.
-pub(crate) fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, CertificateError> {
+fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, CertificateError> {
     let found = CertificateDer::pem_file_iter(file).and_then(Iterator::collect);
     let found: Vec<_> = found.map_err(|error| failed(file, error))?;
     if found.is_empty() { Err(failed(file, pem::Error::NoItemsFound)) } else { Ok(found) }

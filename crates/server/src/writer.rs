@@ -17,7 +17,7 @@ use std::thread;
 use everview_cluster::History;
 use everview_core::command::{CommandBus, DispatchError, Envelope, Need, Outcome};
 use everview_core::{Limits, NewEvent, Position, RefuseReason};
-use everview_protocol::wire::AUDIT_STREAM;
+use everview_protocol::wire::{AUDIT_STREAM, EventStamp};
 use opentelemetry::Context;
 use tokio::sync::{oneshot, watch};
 
@@ -139,8 +139,8 @@ pub(crate) fn as_line(event: &NewEvent) -> Result<(NewEvent, String), RefuseReas
 
 /// Returns a line of JSON with its event. An event that engines refuse would stop all views.
 pub(crate) fn with_event(json: String) -> Result<(NewEvent, String), RefuseReason> {
-    // Engines read it with a line end.
-    let limit = Limits::default().record_bytes - 1;
+    // Engines read it with a line end, and maybe a stamp.
+    let limit = Limits::default().record_bytes - 1 - EventStamp::BYTES;
     if limit < json.len() {
         return Err(RefuseReason::TooLong { limit });
     }
@@ -159,11 +159,23 @@ pub(crate) enum NodeLog {
     Shared(Box<Replica>),
 }
 
+impl NodeLog {
+    /// Returns the log on this machine.
+    pub(crate) fn local(&self) -> &dyn EventLog {
+        match self {
+            Self::Own(log) => &**log,
+            Self::Shared(replica) => &replica.copy,
+        }
+    }
+}
+
 /// The state of the thread.
 struct WriterThread<L> {
     log: L,
     reader: Box<dyn LogReader>,
     bus: CommandBus,
+    /// The number of the region, if there are two.
+    region: Option<u8>,
     metrics: Metrics,
     trouble: watch::Sender<Option<String>>,
 }
@@ -180,28 +192,31 @@ pub(crate) struct Writer {
 impl Writer {
     /// Starts the thread. It ends when the last `Writer` is dropped.
     pub(crate) fn start(
-        (log, metrics): (NodeLog, Metrics),
+        (log, metrics, region): (NodeLog, Metrics, Option<u8>),
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
         publish: Publish,
     ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
         match log {
             NodeLog::Own(log) => Self::spawn(
-                (OwnLog { log, publish }, metrics),
+                (OwnLog { log, publish }, metrics, region),
                 register,
                 WriterThread::<OwnLog>::run,
             ),
             NodeLog::Shared(mut replica) => {
                 replica.publish = publish;
                 let cluster = Some(Arc::clone(&replica.cluster));
-                let (writer, thread) =
-                    Self::spawn((*replica, metrics), register, WriterThread::<Replica>::run)?;
+                let (writer, thread) = Self::spawn(
+                    (*replica, metrics, region),
+                    register,
+                    WriterThread::<Replica>::run,
+                )?;
                 Ok((Self { cluster, ..writer }, thread))
             }
         }
     }
 
     fn spawn<L: AsMut<dyn EventLog> + Send + 'static>(
-        (mut log, metrics): (L, Metrics),
+        (mut log, metrics, region): (L, Metrics, Option<u8>),
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
         run: fn(WriterThread<L>, &Receiver<(Context, Job)>),
     ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
@@ -212,7 +227,10 @@ impl Writer {
         let run = move || {
             let mut bus = CommandBus::new();
             register(&mut bus);
-            run(WriterThread { log, reader, bus, metrics, trouble: trouble_sender }, &received);
+            run(
+                WriterThread { log, reader, bus, metrics, region, trouble: trouble_sender },
+                &received,
+            );
         };
         let thread = thread::Builder::new().name("writer".into()).spawn(run);
         let thread = thread.map_err(|error| LogError::Other(error.into()))?;
@@ -221,14 +239,17 @@ impl Writer {
 
     /// Appends events, and returns when they are on disk.
     pub(crate) async fn append(&self, append: Append) -> Result<Appended, WriteError> {
-        for (event, _) in &append.events {
+        for (event, json) in &append.events {
+            if EventStamp::of(json).is_some() {
+                return Err(WriteError::Reserved("everviewstamp".into()));
+            }
             check_unreserved(&event.subject)?;
             check_unreserved(&event.source)?;
         }
         self.append_own(append).await
     }
 
-    /// Appends events that the node made itself.
+    /// Appends events that the node made itself, or fetched from another region.
     pub(crate) async fn append_own(&self, append: Append) -> Result<Appended, WriteError> {
         self.send(|answer| Job::Append(append, answer)).await
     }

@@ -41,7 +41,8 @@ export interface LiveState {
     readonly position: number;
     /**
      * The number of times that events were removed because the server's log no longer has them, as
-     * after a restored backup. Rows that were read before may have changed then.
+     * after a restored backup, or were moved behind earlier ones of another region.
+     * Rows that were read before may have changed then.
      */
     readonly rewinds: number;
     /** The address of the node that is followed, or was followed last. */

@@ -6,6 +6,7 @@ mod real;
 mod scenarios;
 
 use everview_protocol::session::{ClusterState, Leadership};
+use everview_protocol::wire::ClusterReport;
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
@@ -14,7 +15,7 @@ use crate::model::format::duration;
 use crate::model::quorum::sentence;
 use crate::model::regions::{accepting, agreement, conflicts};
 use crate::model::scenario::SCENARIOS;
-use crate::page::cluster::{OfSimulation, Violation, cluster_report};
+use crate::page::cluster::{OfSimulation, Violation, node_report};
 use crate::reactive::{When, part};
 use crate::store::Store;
 use done::Done;
@@ -45,7 +46,7 @@ impl Default for Lab {
 pub(crate) fn ChaosPage() -> impl IntoView {
     let store = expect_context::<Store>();
     let cluster = Memo::new(move |_| store.simulated().cluster.get());
-    let report = cluster_report();
+    let report = node_report::<ClusterReport>("/cluster");
     view! {
         <div class="page chaos">
             <div class="page-head">

@@ -11,6 +11,8 @@ mod node;
 mod nodes;
 mod past;
 pub(crate) mod regions;
+mod report;
+mod server_conflicts;
 mod sla;
 mod study;
 
@@ -31,12 +33,14 @@ use members::ServerCluster;
 use nodes::NodeTable;
 use past::PastBanner;
 use regions::{Knowledge, RegionMap, RegionTable};
+use server_conflicts::ServerConflicts;
 use sla::Sla;
 use study::StudyPart;
 
 pub(crate) use failovers::Failovers;
-pub(crate) use members::{Members, cluster_report};
+pub(crate) use members::Members;
 pub(crate) use node::NodeCard;
+pub(crate) use report::node_report;
 
 /// The reason why a server has no faults to inject.
 const NOT_SIMULATED: &str = "This is a real server. Faults can be injected into the simulation, and into the nodes of `cargo xtask cluster`.";
@@ -61,7 +65,7 @@ pub(crate) fn ClusterPage(
             </div>
             {match section {
                 // These have a simulation of their own, whatever is open.
-                Section::Conflicts => view! { <Conflicts /> }.into_any(),
+                Section::Conflicts => view! { <ServerConflicts><Conflicts /></ServerConflicts> }.into_any(),
                 Section::Study => view! { <StudyPart /> }.into_any(),
                 section => view! { <OfServer section><OfSimulation><Parts section /></OfSimulation></OfServer> }.into_any(),
             }}
@@ -96,7 +100,7 @@ fn OfServer(
     children: ChildrenFn,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
-    let report = cluster_report();
+    let report = node_report("/cluster");
     let children = StoredValue::new(children);
     view! {
         <When

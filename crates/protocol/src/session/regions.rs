@@ -1,8 +1,10 @@
 //! Regions with a log each, as the dashboard shows them.
 
-use alloc::string::String;
+use alloc::format;
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use everview_cluster::conflict::{Conflict, Version};
 use serde::{Deserialize, Serialize};
 
 use super::ObserverCondition;
@@ -151,4 +153,34 @@ pub struct VersionState {
     pub knew: String,
     /// True if it was overruled.
     pub is_overruled: bool,
+}
+
+impl ConflictState {
+    /// Describes a conflict of a row.
+    pub fn new(row: &str, conflict: &Conflict) -> Self {
+        let overruled: Vec<_> = conflict.overruled().map(|version| version.change.stamp).collect();
+        let version = |version: &Version| VersionState {
+            value: version.value.as_ref().map_or_else(|| "the row".into(), ToString::to_string),
+            region: version.change.stamp.region.get(),
+            number: version.change.stamp.number,
+            time: version.change.stamp.time.to_string(),
+            knew: version
+                .change
+                .seen
+                .iter()
+                .map(|(region, number)| format!("{number} of {region}"))
+                .collect::<Vec<_>>()
+                .join(", "),
+            is_overruled: overruled.contains(&version.change.stamp),
+        };
+        Self {
+            row: row.into(),
+            field: conflict.field.as_ref().map(ToString::to_string),
+            versions: conflict.versions.iter().map(version).collect(),
+            rule: conflict.basis.to_string(),
+            reason: conflict.reason(),
+            is_open: conflict.is_open(),
+            settled: conflict.settled.map(|by| format!("{} of {}", by.number, by.region)),
+        }
+    }
 }

@@ -1,11 +1,11 @@
-//! The answer to `GET /cluster`.
+//! The answers to `GET /cluster` and `GET /conflicts`.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use crate::session::{FailoverState, IncidentState};
+use crate::session::{ConflictState, FailoverState, IncidentState};
 
 /// The nodes over one log, as one of them knows them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,4 +82,16 @@ pub struct IncidentReport {
     pub failover: FailoverState,
     /// The moments around it.
     pub course: IncidentState,
+}
+
+/// The exchange with another region, and the conflicts among the latest events.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RegionReport {
+    /// The number of the node's region; none if there are no regions.
+    pub region: Option<u8>,
+    /// Why the events of the other region do not arrive, if so.
+    pub problem: Option<String>,
+    /// The conflicts, the latest first.
+    pub conflicts: Vec<ConflictState>,
 }

@@ -107,9 +107,9 @@ impl Link {
         // A request over a slow network may take a second to be answered.
         let timing = Timing {
             heartbeat_ms: 1_000,
-            suspicion_ms: 3_000,
-            // Leaving a silent node early helps only if there is another one.
-            detection: Detection::Phi(Phi::usual(if addresses.len() == 1 { 1_000 } else { 500 })),
+            // Leaving a node after two missed heartbeats helps only if there is another one.
+            suspicion_ms: if addresses.len() == 1 { 3_000 } else { 1_200 },
+            detection: Detection::Phi(Phi::usual(1_000)),
             ..Timing::default()
         };
         let mut config = FollowerConfig::new(nodes, seed);

@@ -7,7 +7,7 @@ use everview_core::{
     Engine, Epoch, Format, Limits, Mapping, MappingError, Position, Reader, Timestamp,
 };
 
-use super::{Link, LinkInput, LinkOutput};
+use super::{Link, LinkInput, LinkOutput, Merger};
 
 /// Keeps the log of an engine equal to that of a server.
 ///
@@ -31,7 +31,7 @@ pub struct Mirror {
     link: Link,
     /// The changes that are not applied to the engine yet.
     changes: Vec<LinkOutput>,
-    reader: Option<Reader>,
+    merger: Option<Merger>,
 }
 
 /// The next actions for the program that runs a mirror.
@@ -88,7 +88,7 @@ impl Mirror {
     ///
     /// Panics if there are no addresses.
     pub fn new(addresses: Vec<String>, seed: u64, now: Timestamp) -> Self {
-        Self { link: Link::new(addresses, seed, now), changes: Vec::new(), reader: None }
+        Self { link: Link::new(addresses, seed, now), changes: Vec::new(), merger: None }
     }
 
     /// Returns the connection, which knows how current the log is.
@@ -126,13 +126,17 @@ impl Mirror {
     /// Returns [`MirrorError`] if the engine cannot have the same log as the server. The mirror
     /// cannot be used after that.
     pub fn apply(&mut self, engine: &mut Engine) -> Result<Mirrored, MirrorError> {
+        let merger = match &mut self.merger {
+            Some(merger) => merger,
+            none => none.insert(Merger::new(reader(engine.limits())?)),
+        };
         let mut mirrored = Mirrored::default();
         let mut lines = Lines::default();
         for change in core::mem::take(&mut self.changes) {
             match change {
                 LinkOutput::Apply { epoch, position, json } => {
                     if lines.epoch != epoch {
-                        self.take(engine, &mut lines)?;
+                        mirrored.note_rewind(lines.take(engine, merger)?);
                     }
                     (lines.epoch, lines.last) = (epoch, position);
                     lines.text.push_str(&json);
@@ -140,42 +144,49 @@ impl Mirror {
                     mirrored.has_events = true;
                 }
                 LinkOutput::Rewind(_) | LinkOutput::Forget => {
-                    self.take(engine, &mut lines)?;
+                    mirrored.note_rewind(lines.take(engine, merger)?);
                     let position = match change {
                         LinkOutput::Rewind(position) => position,
                         _ => Position::START,
                     };
-                    engine.rewind(position);
+                    mirrored.note_rewind(Some(merger.rewind(engine, position)));
                     check(engine)?;
-                    let before = mirrored.rewound.unwrap_or(position);
-                    mirrored = Mirrored { has_events: false, rewound: Some(before.min(position)) };
+                    mirrored.has_events = mirrored.rewound < Some(engine.head());
                 }
                 LinkOutput::Open { .. } | LinkOutput::WaitUntil(_) => {}
             }
         }
-        self.take(engine, &mut lines)?;
+        mirrored.note_rewind(lines.take(engine, merger)?);
         Ok(mirrored)
     }
+}
 
-    /// Reads lines into the log. All must be accepted, as they were by the server.
-    fn take(&mut self, engine: &mut Engine, lines: &mut Lines) -> Result<(), MirrorError> {
-        if lines.text.is_empty() {
-            return Ok(());
+impl Mirrored {
+    fn note_rewind(&mut self, position: Option<Position>) {
+        self.rewound = self.rewound.into_iter().chain(position).min();
+    }
+}
+
+impl Lines {
+    /// Reads the lines into the log. All must be accepted, as they were by the server. If the engine
+    /// was rewound for them, returns to where.
+    fn take(
+        &mut self,
+        engine: &mut Engine,
+        merger: &mut Merger,
+    ) -> Result<Option<Position>, MirrorError> {
+        if self.text.is_empty() {
+            return Ok(None);
         }
-        let mut reader = match self.reader.take() {
-            Some(reader) => reader,
-            None => reader(engine.limits())?,
-        };
-        engine.receive_in(lines.epoch, &mut reader, lines.text.as_bytes());
-        self.reader = Some(reader);
-        lines.text.clear();
+        let rewound = merger.receive(engine, self.epoch, &self.text);
+        self.text.clear();
         check(engine)?;
-        if engine.head() == lines.last {
-            return Ok(());
+        if engine.head() == self.last {
+            return Ok(rewound);
         }
         let refused = engine.intake().refusals.last().map(|refused| refused.reason.to_string());
         let reason = refused.unwrap_or_else(|| "it was taken for a repeated one".into());
-        Err(MirrorError::Refused { position: lines.last, reason })
+        Err(MirrorError::Refused { position: self.last, reason })
     }
 }
 

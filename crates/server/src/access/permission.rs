@@ -99,8 +99,8 @@ impl Need {
             ("GET", "/views/{view}" | "/views/{view}/changes") => (Read, Target::View(name())),
             (
                 "GET",
-                "/events" | "/views" | "/definitions" | "/commands" | "/cluster" | "/snapshot"
-                | "/openapi.json",
+                "/events" | "/views" | "/definitions" | "/commands" | "/cluster" | "/conflicts"
+                | "/snapshot" | "/openapi.json",
             ) => (Read, Target::Everything),
             ("POST", "/events") => (Write, Target::Everything),
             ("POST", "/commands/{type}") => match Query::try_from_uri(address) {

@@ -1,7 +1,7 @@
 //! Measures the times in which a cluster takes no writes.
 
 use std::collections::VecDeque;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use everview_protocol::session::{FailoverState, IncidentMoment, IncidentState, Phase};
 use everview_protocol::wire::{IncidentReport, MemberRole};
@@ -82,24 +82,17 @@ impl Recorder {
 
     fn begin(
         &self,
-        members: &Members,
+        members: &mut Members,
         from: String,
         (now, at_ms): (Instant, u64),
     ) -> (FailoverState, String) {
         let is_replaced =
             members.role() != MemberRole::Active && members.leader.as_ref() != Some(&from);
-        let heard = members.heard(&from).unwrap_or(members.listening);
-        let waited = members
-            .claimed
-            .map(|claimed| claimed - heard)
-            .filter(|waited| timing(|of| of.lease_ms) <= *waited);
-        let (since, detected, cause) = match (is_replaced, waited) {
-            (true, Some(waited)) => {
-                (now - heard, Some(millis(waited)), format!("{from} fell silent"))
+        let (since, detected, cause) = match (is_replaced, members.claimed.take()) {
+            (true, Some((heard, claimed))) => {
+                (now - heard, Some(millis(claimed - heard)), format!("{from} fell silent"))
             }
-            (true, None) => {
-                (std::time::Duration::ZERO, Some(0), format!("{from} handed over, as planned"))
-            }
+            (true, None) => (Duration::ZERO, Some(0), format!("{from} handed over, as planned")),
             (false, _) => (
                 members.staleness(now),
                 None,

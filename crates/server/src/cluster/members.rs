@@ -48,8 +48,8 @@ pub(crate) struct Members {
     pub(super) announced: u64,
     /// The last time at which this node had the whole log.
     pub(super) touched: Option<Instant>,
-    /// The last time at which this node set out to lead.
-    pub(super) claimed: Option<Instant>,
+    /// The last renewal of a lease that expired, and when this node set out to replace it.
+    pub(super) claimed: Option<(Instant, Instant)>,
     /// Since when this node could have heard the leader.
     pub(super) listening: Instant,
     others: BTreeMap<String, (MemberReport, Instant)>,
@@ -138,7 +138,7 @@ impl Members {
     }
 
     /// Returns the time of a node's last heartbeat.
-    pub(super) fn heard(&self, node: &str) -> Option<Instant> {
+    fn heard(&self, node: &str) -> Option<Instant> {
         self.others.get(node).map(|(_, heard)| *heard)
     }
 
@@ -149,6 +149,12 @@ impl Members {
             timing(|of| of.lease_ms) <= now - renewed
         };
         self.role() == MemberRole::Standby && self.leader.as_ref().is_none_or(has_expired)
+    }
+
+    /// Records that this node sets out to lead.
+    pub(super) fn claim(&mut self, now: Instant) {
+        let renewed = |leader: &String| self.heard(leader).unwrap_or(self.listening);
+        self.claimed = self.leader.as_ref().map(|leader| (renewed(leader), now));
     }
 
     /// Returns the other nodes that have missed no heartbeat, by name.

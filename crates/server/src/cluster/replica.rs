@@ -155,7 +155,7 @@ impl Replica {
             self.store.announce(&Notice::Heartbeat(members.own.clone()));
         }
         let leader = if members.may_take_over(now) {
-            members.claimed = Some(now);
+            members.claim(now);
             Some(members.own.node.clone())
         } else if self.copy.history().epoch() < self.highest {
             members.leader.clone()

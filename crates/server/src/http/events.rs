@@ -153,7 +153,7 @@ fn listing(
     (after, head): (Position, Position),
     wanted: EventFilter,
 ) -> Response {
-    let cursor = cursor_at(history, head);
+    let (cursor, region) = (cursor_at(history, head), node.region);
     let pages = stream::unfold(after, move |after| {
         let (node, wanted) = (Arc::clone(&node), wanted.clone());
         async move {
@@ -181,6 +181,9 @@ fn listing(
     let mut response = (kind, Body::new(StreamBody::new(pages))).into_response();
     if let Ok(cursor) = HeaderValue::from_str(&cursor) {
         response.headers_mut().insert("everview-cursor", cursor);
+    }
+    if let Some(region) = region {
+        response.headers_mut().insert("everview-region", u16::from(region).into());
     }
     response
 }

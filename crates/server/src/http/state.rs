@@ -6,14 +6,14 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use everview_protocol::wire::{ClusterReport, MemberRole};
+use everview_protocol::wire::{ClusterReport, MemberRole, RegionReport};
 
 use super::Problem;
 use super::guard::Caller;
 use crate::feed::cursor_at;
-use crate::metrics;
 use crate::node::{Action, Node};
 use crate::writer::ClusterJob;
+use crate::{metrics, region};
 
 /// Returns 200 while the process answers.
 #[utoipa::path(get, path = "/healthz", responses((status = 200, description = "The process answers", body = String)))]
@@ -42,6 +42,23 @@ pub(super) async fn readiness(State(node): State<Arc<Node>>) -> Result<&'static 
 )]
 pub(super) async fn cluster(State(node): State<Arc<Node>>) -> Json<ClusterReport> {
     Json(node.report())
+}
+
+/// Returns the cells that two regions have set without knowing of each other.
+#[utoipa::path(
+    get,
+    path = "/conflicts",
+    responses((status = 200, description = "The latest conflicts, with their versions", body = serde_json::Value))
+)]
+pub(super) async fn conflicts(
+    State(node): State<Arc<Node>>,
+) -> Result<Json<RegionReport>, Problem> {
+    let mut report = RegionReport::default();
+    if node.region.is_some() {
+        report.conflicts = node.views.run(region::conflicts).await?;
+        (report.region, report.problem) = (node.region, node.exchange_problem.borrow().clone());
+    }
+    Ok(Json(report))
 }
 
 /// Makes this node the leader. The writes that the old one has not answered are sent here.

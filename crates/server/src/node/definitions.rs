@@ -6,14 +6,14 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-use everview_core::{DefineError, Definitions, Engine, Position, Progress, text_of};
+use everview_core::{DefineError, Definitions, Position, Progress, text_of};
 use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError};
 use everview_protocol::proposal::propose;
 
 use super::{Action, Node};
 use crate::cluster::Cluster;
 use crate::command_line::eprint_line;
-use crate::log::LogKeys;
+use crate::log::{LogError, LogKeys};
 use crate::server::ServeError;
 use crate::views::Stopped;
 use crate::writer::{ClusterJob, WriteError};
@@ -67,9 +67,6 @@ impl DefinitionsText {
             };
         let definitions = definitions::parse(&text)
             .map_err(|error| ServeError::Definitions { file: name.clone(), error })?;
-        Engine::default()
-            .define(&definitions)
-            .map_err(|error| ServeError::Define { file: name, error: Box::new(error) })?;
         Ok((Self { text, are_proposed }, definitions))
     }
 
@@ -130,9 +127,16 @@ impl Node {
         let own = self.definitions.lock().await;
         let is_new = |known: &String| has_file && *known != own.text;
         while !own.are_proposed && shared.borrow().as_ref().is_none_or(is_new) {
-            if self.writer.in_cluster(ClusterJob::Define(own.text.clone())).await.is_ok() {
-                break;
+            match self.writer.in_cluster(ClusterJob::Define(own.text.clone())).await {
+                Err(WriteError::Log(error)) if matches!(*error, LogError::Unavailable(_)) => {
+                    continue;
+                }
+                Err(error) => {
+                    eprint_line(&format!("everview: the definitions are not shared: {error}"));
+                }
+                Ok(()) => {}
             }
+            break;
         }
         drop(own);
         shared.mark_changed();

@@ -1,14 +1,15 @@
 //! An engine that folds the events of a log.
 
 use everview_core::{Engine, Epoch, Format, Limits, Mapping, Position, Reader};
+use everview_protocol::wire::Merger;
 
 use crate::feed::Commit;
 use crate::log::LogReader;
 
-/// An engine, and the reader that parses events for it.
+/// An engine, and the merger that reads events into it.
 pub(crate) struct LogEngine {
     pub(crate) engine: Engine,
-    reader: Reader,
+    merger: Merger,
 }
 
 impl LogEngine {
@@ -19,7 +20,7 @@ impl LogEngine {
         let limits = Limits { input_bytes: u64::MAX, ..engine.limits() };
         let reader = Reader::new(Format::Ndjson, &mapping, "log", limits);
         let reader = reader.unwrap_or_else(|error| unreachable!("the mapping is ours: {error}"));
-        Self { engine, reader }
+        Self { engine, merger: Merger::new(reader) }
     }
 
     /// Folds up to `most` of the next events in the log. Returns false if there were none.
@@ -34,7 +35,7 @@ impl LogEngine {
         let Some(last) = records.last().map(|record| record.position) else { return Ok(false) };
         for stretch in records.chunk_by(|a, b| a.epoch == b.epoch) {
             let lines = stretch.iter().flat_map(|record| [record.json.as_str(), "\n"]);
-            self.receive(stretch[0].epoch, lines.collect::<String>().as_bytes());
+            self.receive(stretch[0].epoch, &lines.collect::<String>());
         }
         self.arrive(last).map(|()| true)
     }
@@ -45,12 +46,15 @@ impl LogEngine {
     ///
     /// As those of [`LogEngine::read`].
     pub(super) fn take(&mut self, commit: &Commit) -> Result<(), String> {
-        self.receive(commit.epoch(), &commit.lines_after(self.engine.head()));
+        self.receive(
+            commit.epoch(),
+            &String::from_utf8_lossy(&commit.lines_after(self.engine.head())),
+        );
         self.arrive(commit.last().max(self.engine.head()))
     }
 
-    fn receive(&mut self, epoch: Epoch, lines: &[u8]) {
-        self.engine.receive_in(epoch, &mut self.reader, lines);
+    fn receive(&mut self, epoch: Epoch, lines: &str) {
+        self.merger.receive(&mut self.engine, epoch, lines);
     }
 
     /// Moves the playhead to the last event. It must be at `last`, since the engine may not refuse

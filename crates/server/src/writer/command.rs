@@ -9,6 +9,7 @@ use std::cell::{OnceCell, RefCell};
 use everview_core::command::{Envelope, EventStore, Outcome, Receipt, StoreError};
 use everview_core::json::Json;
 use everview_core::{AppendError, Epoch, Event, NewEvent, Position};
+use everview_protocol::wire::EventStamp;
 use serde::{Deserialize, Serialize};
 
 use super::group::Group;
@@ -31,7 +32,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let (start, epoch) = (group.savepoint(), log.as_mut().history().epoch());
         let log_and_group =
             LogAndGroup { log: log.as_mut(), reader: reader.as_mut(), group: &mut *group };
-        let mut store = Store {
+        let mut store = DecisionLog {
             log_and_group: log_and_group.into(),
             streams: ReadStreams::default(),
             failure: RefCell::default(),
@@ -76,6 +77,13 @@ impl LogAndGroup<'_> {
             let (event, json) = (draft.event.clone(), draft.json.clone());
             StreamEvent { position, epoch, version: draft.version, event, json }
         }));
+        // A decider sees the order that the views show. Own events of this group have no stamp yet.
+        let mut latest = None;
+        known.sort_by_cached_key(|event| {
+            let stamp = EventStamp::of(&event.json).or(latest);
+            latest = latest.max(stamp);
+            stamp
+        });
         Ok(known)
     }
 }
@@ -122,14 +130,14 @@ impl ReadStreams {
 }
 
 /// The log as the command bus reads and writes it.
-struct Store<'a> {
+struct DecisionLog<'a> {
     log_and_group: RefCell<LogAndGroup<'a>>,
     streams: ReadStreams,
     /// An error that the bus is not told. Nothing that was decided after it may be written.
     failure: RefCell<Option<WriteError>>,
 }
 
-impl Store<'_> {
+impl DecisionLog<'_> {
     fn read<T>(&self, read: impl FnOnce(&mut LogAndGroup<'_>) -> Result<T, LogError>) -> Option<T> {
         read(&mut self.log_and_group.borrow_mut())
             .map_err(|error| {
@@ -148,7 +156,7 @@ impl Store<'_> {
     }
 }
 
-impl EventStore for Store<'_> {
+impl EventStore for DecisionLog<'_> {
     fn version(&self, stream: &str) -> u64 {
         let version = self.read(|LogAndGroup { log, group, .. }| group.version(stream, &mut **log));
         version.unwrap_or_default()

@@ -11,8 +11,8 @@ use crate::traces::Spans;
 /// The events and answers to write, and the requests that wait for them.
 pub(super) struct Group {
     /// The last event of the log.
-    after: Position,
-    drafts: Vec<Draft>,
+    pub(super) after: Position,
+    pub(super) drafts: Vec<Draft>,
     answers: Vec<Remembered>,
     /// The index of each draft by its source and id.
     names: HashMap<(String, String), usize>,

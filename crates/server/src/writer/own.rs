@@ -91,7 +91,10 @@ impl WriterThread<OwnLog> {
         }
     }
 
-    fn commit(&mut self, group: Group) {
+    fn commit(&mut self, mut group: Group) {
+        if let Err(error) = self.stamp(&mut group) {
+            return group.into_parts().replies.answer(&Err(error.into()));
+        }
         let (events, answers) = group.content();
         let (has_events, after) = (!events.is_empty(), self.log.as_mut().head());
         if !has_events && answers.is_empty() {

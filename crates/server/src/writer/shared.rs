@@ -170,6 +170,7 @@ impl WriterThread<Replica> {
             });
             group.spans.begin("append", trace);
         }
+        self.stamp(&mut group)?;
         let (start, events) = (Instant::now(), group.len());
         let change = self.log.group(group.content())?;
         let written = self.log.append(change, group.spans, jobs[0].deadline);
@@ -178,7 +179,7 @@ impl WriterThread<Replica> {
                 return self.write_group(&jobs[..results.len() / 2]);
             }
             Ok(true) => self.metrics.committed(events, start.elapsed()),
-            Ok(false) => drop(self.metrics.conflicts.inc()),
+            Ok(false) => drop(self.metrics.retries.inc()),
             Err(_) => {}
         }
         Ok(settle(written, results))

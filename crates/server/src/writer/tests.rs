@@ -104,7 +104,7 @@ fn start(folder: &Path) -> TestWriter {
     });
     let register = |bus: &mut CommandBus| bus.register(Orders).unwrap();
     let (writer, thread) =
-        Writer::start((NodeLog::Own(log), Metrics::default()), register, publish).unwrap();
+        Writer::start((NodeLog::Own(log), Metrics::default(), None), register, publish).unwrap();
     TestWriter { writer, disk, published, thread }
 }
 

@@ -172,3 +172,19 @@ fn events_are_compressed_for_clients_that_accept_gzip() {
     assert_eq!(unpacked.lines().count(), 200);
     assert_eq!(unpacked.lines().last(), Some(&*events[199]));
 }
+
+#[test]
+fn definitions_may_read_a_view_that_is_written_in_rust() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = || {
+        Server::new(folder.path())
+            .listen(([127, 0, 0, 1], 0).into())
+            .first_definitions("views.all.sql = 'SELECT COUNT(*) AS orders FROM orders'")
+    };
+    assert!(server().start().is_err());
+
+    let running =
+        server().views(|engine| engine.register("orders", OrderRows).unwrap()).start().unwrap();
+
+    assert!(running.everview().view("all").is_ok());
+}

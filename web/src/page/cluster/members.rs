@@ -1,48 +1,17 @@
 //! The real nodes of the followed server's cluster.
 
 use everview_protocol::wire::{AUDIT_STREAM, ClusterReport, MemberReport, MemberRole};
-use gloo::timers::future::TimeoutFuture;
 use leptos::prelude::*;
-use wasm_bindgen_futures::spawn_local;
 
 use super::NodeCard;
 use crate::component::badge::{Badge, Tone};
 use crate::component::sentence::sentence;
-use crate::dom::request;
 use crate::model::format::{duration, grouped};
-use crate::reactive::{part, react};
+use crate::reactive::part;
 use crate::store::Store;
-
-/// The time between two reports, in milliseconds.
-const PAUSE_MS: u32 = 400;
 
 const COLUMNS: [&str; 6] =
     ["epoch", "events", "views lag", "last heartbeat", "followers", "writes a second"];
-
-/// Returns the report of the followed node, and keeps it current until the owner is gone.
-pub(crate) fn cluster_report() -> RwSignal<ClusterReport> {
-    let (store, report) = (expect_context::<Store>(), RwSignal::new(ClusterReport::default()));
-    let node =
-        Memo::new(move |_| store.connection().with(|now| now.as_ref().map(|now| now.url.clone())));
-    react(move || {
-        let Some(url) = node.get() else { return report.set(ClusterReport::default()) };
-        // It is disposed of when the page moves to another node.
-        let asking = StoredValue::new(());
-        spawn_local(async move {
-            while !asking.is_disposed() {
-                let text = request("GET", &format!("{url}/cluster")).await.unwrap_or_default();
-                if let Ok(Ok(found)) =
-                    js_sys::JSON::parse(&text).map(serde_wasm_bindgen::from_value)
-                    && !asking.is_disposed()
-                {
-                    report.set(found);
-                }
-                TimeoutFuture::new(PAUSE_MS).await;
-            }
-        });
-    });
-    report
-}
 
 /// The nodes, the followed one in detail, and the store of their log.
 #[component]

@@ -1,11 +1,11 @@
 //! Regions with a log each: their state, and the conflicts between their writes.
 
 use everview_cluster::clock::VersionVector;
-use everview_cluster::conflict::{Conflict, Version};
+use everview_cluster::conflict::Conflict;
 use everview_cluster::sim::regions::RegionStatus;
 use everview_cluster::sim::{LinkStatus, MachineState, Script};
 use everview_protocol::session::{
-    ConflictState, ConflictsState, LinkState, RegionRow, RegionState, RegionsState, VersionState,
+    ConflictState, ConflictsState, LinkState, RegionRow, RegionState, RegionsState,
 };
 
 use super::Cluster;
@@ -84,7 +84,7 @@ impl Cluster {
             conflicts: conflicts
                 .iter()
                 .take(MOST_CONFLICTS)
-                .map(|(key, one)| conflict_state(key, one))
+                .map(|(key, one)| ConflictState::new(key, one))
                 .collect(),
             violation: self.violation.clone(),
         }
@@ -131,31 +131,4 @@ fn region(seen: &RegionsSeen, one: &RegionStatus) -> RegionState {
 /// Returns the number of changes that one region has and another lacks.
 fn lacking(one: &VersionVector, other: &VersionVector) -> u64 {
     one.iter().map(|(region, number)| number.saturating_sub(other.get(region))).sum()
-}
-
-fn conflict_state(row: &str, conflict: &Conflict) -> ConflictState {
-    let overruled: Vec<_> = conflict.overruled().map(|version| version.change.stamp).collect();
-    let version = |version: &Version| VersionState {
-        value: version.value.as_ref().map_or_else(|| "the row".to_owned(), ToString::to_string),
-        region: version.change.stamp.region.get(),
-        number: version.change.stamp.number,
-        time: version.change.stamp.time.to_string(),
-        knew: version
-            .change
-            .seen
-            .iter()
-            .map(|(region, number)| format!("{number} of {region}"))
-            .collect::<Vec<_>>()
-            .join(", "),
-        is_overruled: overruled.contains(&version.change.stamp),
-    };
-    ConflictState {
-        row: row.to_owned(),
-        field: conflict.field.as_ref().map(ToString::to_string),
-        versions: conflict.versions.iter().map(version).collect(),
-        rule: conflict.basis.to_string(),
-        reason: conflict.reason(),
-        is_open: conflict.is_open(),
-        settled: conflict.settled.map(|by| format!("{} of {}", by.number, by.region)),
-    }
 }

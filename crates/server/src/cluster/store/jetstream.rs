@@ -11,6 +11,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use futures_util::StreamExt as _;
+use futures_util::future::select_all;
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
@@ -22,6 +23,9 @@ use crate::log::LogError;
 const NO_STREAM: &[u64] = &[10_059];
 const NO_MESSAGE: &[u64] = &[10_037];
 const OTHER_SEQUENCE: &[u64] = &[10_071, 10_164];
+
+/// The time after which the head is asked for once more.
+const ASK_AGAIN: Duration = Duration::from_millis(100);
 
 pub(super) struct JetStream {
     client: Client,
@@ -184,10 +188,18 @@ impl Store for JetStream {
     }
 
     async fn head(&self) -> Result<u64, LogError> {
-        let info = self.call(format!("STREAM.INFO.{}", self.name), json!({}), &[]).await?;
-        let is_led = |info: &Value| info.get("cluster").is_none_or(|of| of["leader"].is_string());
-        let head = info.filter(is_led).and_then(|info| info["state"]["last_seq"].as_u64());
-        head.ok_or_else(|| LogError::Unavailable("JetStream has no leader".into()))
+        // A request during an election gets no answer, also not from the winner.
+        let ask = async |turn: u32| {
+            if 0 < turn {
+                tokio::time::sleep(turn * ASK_AGAIN).await;
+            }
+            let info = self.call(format!("STREAM.INFO.{}", self.name), json!({}), &[]).await?;
+            let is_led =
+                |info: &Value| info.get("cluster").is_none_or(|of| of["leader"].is_string());
+            let head = info.filter(is_led).and_then(|info| info["state"]["last_seq"].as_u64());
+            head.ok_or_else(|| LogError::Unavailable("JetStream has no leader".into()))
+        };
+        select_all((0..10).map(|turn| Box::pin(ask(turn)))).await.0
     }
 
     async fn read(&self, after: u64) -> Result<Vec<(u64, Bytes)>, LogError> {

@@ -21,7 +21,7 @@ use super::fingerprint::Fingerprint;
 use super::terms::End;
 
 /// Half of a fingerprint, and the position of an event that has it.
-type Entry = (i64, i64);
+type IndexEntry = (i64, i64);
 
 /// The fewest events whose entries stay in memory: this many, or the length of the log divided by
 /// the second number if that is more. The more pages there are, the more entries must be written
@@ -36,9 +36,9 @@ pub(super) struct RecentEntries(RwLock<EntrySets>);
 #[derive(Debug, Default)]
 struct EntrySets {
     /// Entries of the latest events.
-    latest: BTreeSet<Entry>,
+    latest: BTreeSet<IndexEntry>,
     /// Earlier entries, which are being written to the file.
-    leaving: BTreeSet<Entry>,
+    leaving: BTreeSet<IndexEntry>,
 }
 
 /// The columns by which events are found.
@@ -173,7 +173,7 @@ pub(super) struct Indexer {
     /// The fewest events whose entries stay in memory.
     pub(super) fewest: u64,
     /// The last entry that was written of the current batch. None if no batch is being written.
-    last: Option<Entry>,
+    last: Option<IndexEntry>,
     /// The end of the log up to which the file has all entries when the current batch is written.
     end: End,
 }
@@ -192,7 +192,7 @@ impl Indexer {
         connection: &Connection,
         recent: &RecentEntries,
         most: usize,
-    ) -> rusqlite::Result<Option<Entry>> {
+    ) -> rusqlite::Result<Option<IndexEntry>> {
         let Some(mut last) = self.last else { return Ok(None) };
         // The file may have some of them since an earlier start.
         let mut insert =
@@ -215,7 +215,7 @@ impl Indexer {
     /// Records the result of [`Self::write`] after the transaction. When a batch is complete and
     /// enough entries are in memory, the next batch begins. Memory must have the entries of all
     /// events up to `end`.
-    pub(super) fn wrote(&mut self, last: Option<Entry>, recent: &RecentEntries, end: End) {
+    pub(super) fn wrote(&mut self, last: Option<IndexEntry>, recent: &RecentEntries, end: End) {
         if last.is_some() {
             self.last = last;
         } else {

@@ -1,0 +1,182 @@
+//! Fetches the events of the other region, and appends them to the log.
+
+use std::error::Error;
+use std::io::{BufRead as _, BufReader, Read as _};
+use std::path::PathBuf;
+use std::sync::Weak;
+use std::time::Duration;
+use std::{env, thread};
+
+use everview_cluster::{Lineage, Role};
+use everview_core::{Limits, NewEvent};
+use everview_protocol::wire::EventStamp;
+use futures_executor::block_on;
+use ureq::Agent;
+
+use super::{Region, latest};
+use crate::clock;
+use crate::command_line::eprint_line;
+use crate::log::{LogError, LogReader};
+use crate::node::Node;
+use crate::output::printable;
+use crate::tls::{CertificateError, client};
+use crate::writer::{Append, WriteError};
+
+/// The time between two requests, as in the simulation.
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// How long a peer may take to begin its answer, and to end it.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+const BODY_TIMEOUT: Duration = Duration::from_mins(10);
+
+/// The most microseconds by which an event may be ahead of this machine's clock.
+const MOST_AHEAD: u64 = 300_000_000;
+
+/// The bytes of JSON after which events are appended.
+const BATCH_BYTES: usize = 256 << 10;
+
+/// The state of the exchange.
+pub(crate) struct Exchange {
+    settings: Region,
+    agent: Agent,
+    log: Box<dyn LogReader>,
+    /// The lineage of the own log, and the latest events that it is known to have.
+    known: (Lineage, EventStamp),
+    /// The cursor in the other log up to which there is nothing to fetch.
+    cursor: String,
+}
+
+impl Exchange {
+    /// `own` are the files of the node's certificate and key.
+    pub(crate) fn new(
+        settings: Region,
+        own: Option<&[PathBuf]>,
+        log: Box<dyn LogReader>,
+    ) -> Result<Self, CertificateError> {
+        let agent = client::agent(settings.peer_trust.as_deref(), own)?;
+        Ok(Self { settings, agent, log, known: Default::default(), cursor: String::new() })
+    }
+
+    /// Runs until the node is dropped, which it does not hold while it waits for a peer.
+    pub(crate) fn run(mut self, node: &Weak<Node>) {
+        loop {
+            let fetched = self.fetch(node);
+            let problem = fetched.err().map(|error| format!("{}: {error}", self.settings.peers[0]));
+            if problem.is_some() {
+                self.settings.peers.rotate_left(1);
+            }
+            let Some(before) =
+                node.upgrade().map(|node| node.exchange_problem.send_replace(problem.clone()))
+            else {
+                return;
+            };
+            if let (None, Some(problem)) = (before, problem) {
+                eprint_line(&printable(&format!(
+                    "everview: no events of the other region from {problem}"
+                )));
+            }
+            thread::sleep(PAUSE);
+        }
+    }
+
+    fn fetch(&mut self, node: &Weak<Node>) -> Result<(), Box<dyn Error>> {
+        let held = || node.upgrade().ok_or(WriteError::Stopped);
+        let pulse = held()?.pulse();
+        if pulse.role != Role::Leader {
+            return Ok(());
+        }
+        if pulse.lineage != self.known.0 {
+            let found = latest(&mut *self.log, pulse.head, self.settings.number)?;
+            if found.seen < self.known.1.seen {
+                self.cursor.clear();
+            }
+            self.known = (pulse.lineage, found);
+        }
+        let mut request =
+            self.agent.get(format!("{}/events", self.settings.peers[0].trim_end_matches('/')));
+        if let Ok(key) = env::var("EVERVIEW_KEY") {
+            request = request.header("authorization", ["Bearer ", key.trim()].concat());
+        }
+        let request = request
+            .query("after", &self.cursor)
+            .config()
+            .timeout_recv_response(Some(ANSWER_TIMEOUT));
+        let answer = request.timeout_recv_body(Some(BODY_TIMEOUT)).build().call()?;
+        if answer.status() == 410 {
+            self.cursor.clear();
+            return Ok(());
+        }
+        let cursor = answer
+            .headers()
+            .get("everview-cursor")
+            .ok_or_else(|| format!("it answers {}", answer.status()))?
+            .to_str()?
+            .to_owned();
+        let region = answer
+            .headers()
+            .get("everview-region")
+            .and_then(|text| text.to_str().ok()?.parse().ok());
+        if region.is_none_or(|region: u8| region == self.settings.number) {
+            return Err("expected a node with another --region".into());
+        }
+        let mut lines = BufReader::new(answer.into_body().into_reader());
+        let (mut events, mut bytes, mut known) = (Vec::new(), 0, self.known.1);
+        loop {
+            let mut line = String::new();
+            let is_end =
+                lines.by_ref().take(Limits::default().record_bytes as u64).read_line(&mut line)?
+                    == 0;
+            if is_new(&line, &mut known)? {
+                bytes += line.len();
+                events.push((NewEvent::from_json(&line)?, line.trim_end().to_owned()));
+            }
+            if is_end || BATCH_BYTES < bytes {
+                append(&*held()?, &std::mem::take(&mut events))?;
+                (self.known.1, bytes) = (known, 0);
+            }
+            if is_end {
+                self.cursor = cursor;
+                return Ok(());
+            }
+        }
+    }
+}
+
+/// Returns true for an event of the other region that is later than those known, and notes it.
+fn is_new(json: &str, known: &mut EventStamp) -> Result<bool, &'static str> {
+    let stamp = EventStamp::of(json)
+        .filter(|stamp| stamp.region != known.region && known.seen < stamp.time);
+    let Some(stamp) = stamp else { return Ok(false) };
+    if clock::now().micros().unsigned_abs() + MOST_AHEAD < stamp.time {
+        return Err("an event is more than 5 minutes ahead: correct the clocks");
+    }
+    known.seen = stamp.time;
+    Ok(true)
+}
+
+/// Appends events, except those that the log can never take.
+fn append(node: &Node, events: &[(NewEvent, String)]) -> Result<(), WriteError> {
+    if events.is_empty() {
+        return Ok(());
+    }
+    let Err(error) =
+        block_on(node.writer.append_own(Append { events: events.into(), expected: None }))
+    else {
+        return Ok(());
+    };
+    let is_final = match &error {
+        WriteError::Log(error) => matches!(**error, LogError::Erased | LogError::TooLarge { .. }),
+        other => matches!(other, WriteError::OtherEvent { .. }),
+    };
+    match events.len() {
+        _ if !is_final => Err(error),
+        1 => {
+            node.metrics.left_out.inc();
+            eprint_line(&printable(&format!(
+                "everview: left out an event of the other region: {error}"
+            )));
+            Ok(())
+        }
+        count => events.chunks(count.div_ceil(2)).try_for_each(|half| append(node, half)),
+    }
+}

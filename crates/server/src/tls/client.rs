@@ -1,0 +1,65 @@
+//! TLS for the connections that a node makes: to its store, and to other nodes.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+use std::{fs, io};
+
+use tokio_rustls::rustls::client::ResolvesClientCert;
+use tokio_rustls::rustls::crypto::aws_lc_rs::default_provider;
+use tokio_rustls::rustls::pki_types::pem;
+use tokio_rustls::rustls::sign::CertifiedKey;
+use tokio_rustls::rustls::version::TLS13;
+use tokio_rustls::rustls::{self, ClientConfig};
+use ureq::Agent;
+use ureq::tls::{self, ClientCert, PrivateKey, RootCerts, TlsConfig};
+
+use super::{Certificate, CertificateError, certificates, failed, roots};
+
+impl ResolvesClientCert for Certificate {
+    fn resolve(&self, _: &[&[u8]], _: &[rustls::SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        Some(self.0.get())
+    }
+
+    fn has_certs(&self) -> bool {
+        true
+    }
+}
+
+/// Returns the settings for connections to servers that the certificates in a file vouch for.
+pub(crate) fn config(
+    trusted: &Path,
+    own: Option<Arc<Certificate>>,
+) -> Result<ClientConfig, CertificateError> {
+    let builder = ClientConfig::builder_with_provider(default_provider().into());
+    let builder =
+        builder.with_protocol_versions(&[&TLS13])?.with_root_certificates(roots(trusted)?);
+    Ok(match own {
+        Some(own) => builder.with_client_cert_resolver(own),
+        None => builder.with_no_client_auth(),
+    })
+}
+
+/// Returns an HTTP client. It trusts the certificates in a file, or else the public authorities.
+/// `own` are the files of its certificate and its private key.
+pub(crate) fn agent(
+    trusted: Option<&Path>,
+    own: Option<&[PathBuf]>,
+) -> Result<Agent, CertificateError> {
+    let mut tls = TlsConfig::builder();
+    if let Some(file) = trusted {
+        tls = tls.root_certs(RootCerts::new_with_certs(&chain(file)?));
+    }
+    if let Some([certificate, file]) = own {
+        let key =
+            fs::read(file).and_then(|pem| PrivateKey::from_pem(&pem).map_err(io::Error::other));
+        let key = key.map_err(|error| failed(file, pem::Error::Io(error)))?;
+        tls = tls.client_cert(Some(ClientCert::new_with_certs(&chain(certificate)?, key)));
+    }
+    let config = Agent::config_builder().http_status_as_error(false).tls_config(tls.build());
+    Ok(config.max_redirects(0).timeout_connect(Some(Duration::from_secs(10))).build().into())
+}
+
+fn chain(file: &Path) -> Result<Vec<tls::Certificate<'static>>, CertificateError> {
+    Ok(certificates(file)?.iter().map(|der| tls::Certificate::from_der(der).to_owned()).collect())
+}
