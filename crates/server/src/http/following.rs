@@ -1,6 +1,7 @@
 //! The server-sent events of one follower, sent as fast as its connection takes them.
 
 use std::convert::Infallible;
+use std::iter;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -81,11 +82,18 @@ impl FollowerStream {
     /// Returns the body of the response.
     pub(super) fn body(self) -> Body {
         let ended = self.node.feed.until_other_than(&self.history);
+        // A heartbeat of the next history makes a follower ask this node again, instead of another one.
+        let (node, lineage) = (Arc::clone(&self.node), self.history.lineage());
+        let last = move || {
+            (node.feed.history().lineage() != lineage).then(|| Ok(Piece::data(node.heartbeat())))
+        };
         let pieces = stream::unfold(self, |mut following| async {
             let bytes = following.next().await?;
             Some((Ok::<_, Infallible>(Piece::data(bytes)), following))
         });
-        Body::new(StreamBody::new(pieces.take_until(ended)))
+        Body::new(StreamBody::new(
+            pieces.take_until(ended).chain(stream::iter(iter::once_with(last).flatten())),
+        ))
     }
 
     /// Returns the next bytes to send, or None to end the connection.

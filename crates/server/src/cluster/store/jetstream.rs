@@ -166,7 +166,7 @@ impl Store for JetStream {
         });
         self.stream(&format!("{name}_secrets"), secrets).await?;
         let mut caveats = vec![
-            "A power cut loses answered writes unless NATS has `sync_interval: always`, which a \
+            "A power cut loses answered writes unless NATS has sync_interval: always, which a \
              node cannot see"
                 .to_owned(),
         ];

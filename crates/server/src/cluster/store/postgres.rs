@@ -127,7 +127,7 @@ impl Store for Postgres {
         }
         self.client.batch_execute(TABLES).await.map_err(unavailable)?;
         let caveats = [
-            (2, "A crash loses answered writes, since `fsync` or `synchronous_commit` is off"),
+            (2, "A crash loses answered writes, since fsync or synchronous_commit is off"),
             (3, "No replica is synchronous: promoting one may lose answered writes"),
         ];
         let caveats = caveats.into_iter().filter(|(column, _)| settings.get::<usize, _>(*column));
