@@ -20,7 +20,7 @@ const AVERAGED: usize = 7;
 const LINE: usize = 30;
 
 /// The fewest places of a chart, so that few bars are not broad.
-const FEWEST: usize = 12;
+const FEWEST: usize = 5;
 
 /// The least distance between two texts below the chart.
 const APART: f64 = 8.0;

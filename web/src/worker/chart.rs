@@ -34,7 +34,14 @@ pub(super) fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
         known.is_some_and(|cell| number(cell).is_some())
     };
     let wanted = columns.iter().position(|name| Some(name) == query.column.as_ref());
-    let column = wanted.into_iter().chain(names..columns.len()).find(has_numbers)?;
+    // `revenue_by_region` is about `revenue_cents`.
+    let is_named =
+        |column: &usize| columns[*column].split('_').next() == query.view.split('_').next();
+    let column = wanted
+        .into_iter()
+        .chain((names..columns.len()).filter(is_named))
+        .chain(names..columns.len())
+        .find(has_numbers)?;
     let bar = |(key, row): &(Key, Row)| {
         let value = row.get(column)?;
         let label = row.iter().take(names).map(text).collect::<Vec<_>>().join(", ");

@@ -100,7 +100,7 @@ fn row(
                     <span style:width=format!("{:.1}%", float(noticed) / float(total.unwrap_or(longest).max(1)) * 100.0)></span>
                 </span>
                 <small>{cause.clone()}</small>
-                <small class="number">{zone.map_or_else(|| duration(at), |zone| zone.moment(at.cast_signed()))}</small>
+                <small class=if zone.is_some() { "incident-date" } else { "number" }>{zone.map_or_else(|| duration(at), |zone| zone.moment(at.cast_signed()))}</small>
             </button>
         </li>
     }

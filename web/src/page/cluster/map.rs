@@ -33,9 +33,10 @@ pub(super) fn ClusterMap(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
     view! {
         <p class="answer" role="status">{part(says)}</p>
         <div class="map-page">
-            <div class="map">{part(map)} <Servers cluster /> <p class="hint">{MODEL}</p></div>
+            <div class="map">{part(map)} <Servers cluster /></div>
             <Beside cluster />
         </div>
+        <p class="hint">{MODEL}</p>
     }
 }
 

@@ -28,7 +28,7 @@ pub(super) fn ServerCluster(report: RwSignal<ClusterReport>) -> impl IntoView {
     };
     view! {
         <Members report />
-        <div class="stops">
+        <div class="stops server-parts">
             <section class="stop node" aria-label="Node">
                 <h2>"This page follows"</h2>
                 <NodeCard connection=store.connection() has_facts=true />
@@ -96,9 +96,10 @@ fn summary(report: &ClusterReport) -> Vec<(String, bool)> {
 }
 
 fn row(node: &MemberReport, has_peers: bool) -> AnyView {
+    let is_silent = node.is_down && 0 < node.silent_ms;
     let (tone, does) = match node.role {
-        _ if node.is_down && node.silent_ms == 0 => (Tone::Warn, "waits for the log"),
-        _ if node.is_down => (Tone::Crit, "is silent"),
+        _ if is_silent => (Tone::Crit, "is silent"),
+        _ if node.is_down => (Tone::Warn, "waits for the log"),
         MemberRole::Leader => (Tone::Info, "leads"),
         MemberRole::Active => (Tone::Ok, "takes writes"),
         MemberRole::Standby => (Tone::Ok, "stands by"),
@@ -113,8 +114,8 @@ fn row(node: &MemberReport, has_peers: bool) -> AnyView {
         } else {
             format!("{} ago", duration(node.silent_ms))
         },
-        grouped(node.followers),
-        if has_peers { grouped(node.written) } else { "–".into() },
+        if is_silent { "–".into() } else { grouped(node.followers) },
+        if has_peers && !is_silent { grouped(node.written) } else { "–".into() },
     ];
     view! {
         <tr>

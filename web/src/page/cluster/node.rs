@@ -37,6 +37,9 @@ pub(crate) fn NodeCard(
 
 fn lines(connection: &ConnectionState, node: &NodeReport) -> AnyView {
     let (tone, word) = match connection.condition {
+        Condition::Live if node.role != "leader" => {
+            (Tone::Ok, format!("{} has a copy of the log", node.name))
+        }
         Condition::Live => (Tone::Info, format!("{} is the {}", node.name, node.role)),
         _ => (Tone::Warn, format!("{} was the {} when last heard", node.name, node.role)),
     };
