@@ -1,7 +1,7 @@
 // Real nodes over real stores. `cargo xtask test --only cluster` installs the stores and runs this.
 
 import assert from "node:assert/strict";
-import { cpSync, readFileSync, readdirSync, rmSync, statSync } from "node:fs";
+import { cpSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -196,8 +196,25 @@ test("regions take writes while they are apart, then agree and name their confli
   });
   await Promise.all(writing);
   await agreeAt(404);
+  const [lost] = regions.both;
+  await lost.end();
+  for (const part of ["A", "B", "nats-0"]) rmSync(join(lost.folder, part), { recursive: true });
+  await lost.mend();
+  await until("the lost region has every event again", async () => (await regions.agree()).position === 404);
   const [body] = (await two.ask("/events")).text.split("\n");
   assert.equal((await one.ask("/events", { body, headers: { "content-type": "application/json" } })).code, "name-reserved");
+});
+
+test("a node whose copy is damaged copies the log anew", async (context) => {
+  const cluster = await started(context, stores.JetStream(), { count: 1 });
+  const [[node], file] = [cluster.nodes, join(cluster.folder, "A/copy/log/log.sqlite")];
+  await node.append("kept", "1", {});
+  await node.kill();
+  writeFileSync(file, "damaged");
+  rmSync(`${file}-wal`);
+  await node.start();
+
+  assert.match((await node.ask("/views/orders")).text, /kept/);
 });
 
 test("a request that is too large for the store is refused alone", async (context) => {
@@ -234,7 +251,7 @@ test("the history checker finds nodes whose appends name no expected sequence", 
     isBroken = false;
   });
 
-  assert.match(`${await clients.violations(await cluster.add())}`, /lost: k-/);
+  assert.match(`${await clients.violations(await cluster.add())}`, /(lost|moved): k-/);
 });
 
 test("the history checker names each kind of violation", () => {

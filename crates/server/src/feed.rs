@@ -6,6 +6,7 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use bytes::Bytes;
@@ -144,6 +145,8 @@ pub(crate) enum Next {
 pub(crate) struct Feed {
     recent: RwLock<RecentCommits>,
     head: watch::Sender<Position>,
+    /// The number of times that events of the past have changed.
+    rewrites: AtomicU64,
     history: watch::Sender<History>,
     /// Wakes only the followers of a stream when it changes, since there may be thousands of
     /// others.
@@ -163,6 +166,7 @@ impl Feed {
         Self {
             recent: RwLock::default(),
             head,
+            rewrites: AtomicU64::new(0),
             history: watch::Sender::new(history),
             streams: Mutex::default(),
         }
@@ -183,8 +187,14 @@ impl Feed {
     /// Drops all commits, since they may have erased events, and begins another history.
     pub(crate) fn rewrite(&self, history: History, head: Position) {
         *self.recent.write().unwrap_or_else(PoisonError::into_inner) = RecentCommits::default();
+        self.rewrites.fetch_add(1, Ordering::Relaxed);
         self.head.send_replace(head);
         self.begin(history);
+    }
+
+    /// Returns the number of calls of [`Feed::rewrite`].
+    pub(crate) fn rewrites(&self) -> u64 {
+        self.rewrites.load(Ordering::Relaxed)
     }
 
     /// Replaces the history, which ends the connections of followers.

@@ -17,7 +17,7 @@ use tokio::sync::watch;
 
 use crate::cluster::Cluster;
 use crate::feed::Feed;
-use crate::log::{Erasure, LogKeys};
+use crate::log::{Erasure, EventLog, LogKeys};
 use crate::metrics::Metrics;
 use crate::server::{NodeSetup, ServeError};
 use crate::views::{SnapshotFile, Views, ViewsState};
@@ -72,11 +72,13 @@ impl Node {
         mut node_log: NodeLog,
         setup: NodeSetup,
     ) -> Result<(Arc<Self>, Threads), ServeError> {
-        let cluster = match &mut node_log {
-            NodeLog::Own(log) => log.lead().map(|_| None)?,
-            NodeLog::Shared(replica) => Some(Arc::clone(&replica.cluster)),
+        let (log, cluster): (&dyn EventLog, _) = match &mut node_log {
+            NodeLog::Own(log) => {
+                log.lead()?;
+                (&**log, None)
+            }
+            NodeLog::Shared(replica) => (&replica.copy, Some(Arc::clone(&replica.cluster))),
         };
-        let log = node_log.local();
         let (history, head) = (log.history().clone(), log.head());
         let feed = Arc::new(Feed::new(history.clone(), head));
         let readers = Readers::new([log.reader()?, log.reader()?]);

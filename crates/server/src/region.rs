@@ -12,7 +12,7 @@ use everview_core::Position;
 use everview_protocol::wire::EventStamp;
 
 use crate::clock;
-use crate::log::{LogError, LogReader};
+use crate::log::{Draft, LogError, LogReader};
 pub(crate) use conflicts::conflicts;
 pub(crate) use exchange::Exchange;
 
@@ -54,29 +54,52 @@ impl Region {
     }
 }
 
-/// Returns the times of the latest events of both regions in a log, as a stamp of `region`. They
-/// are read from the log, since any node of the region may have written them.
-pub(crate) fn latest(
-    log: &mut dyn LogReader,
-    head: Position,
-    region: u8,
-) -> Result<EventStamp, LogError> {
-    let mut seen = 0;
-    for before in (0..head.get()).rev() {
-        let found = log.read(Position::new(before), 1)?.pop();
-        match found.and_then(|record| EventStamp::of(&record.json)) {
-            Some(own) if own.region == region => {
-                return Ok(EventStamp { seen: seen.max(own.seen), ..own });
-            }
-            Some(other) => seen = seen.max(other.time),
-            None => {}
-        }
-    }
-    Ok(EventStamp { time: 0, region, seen })
+/// The hybrid clock of a region. It follows the log, since any node of the region may write.
+pub(crate) struct RegionClock {
+    /// The latest time of all, and that of the other region.
+    latest: EventStamp,
+    /// The position up to which it knows the log.
+    known: Position,
 }
 
-/// Returns the stamp of the event after the latest ones.
-pub(crate) fn next(latest: EventStamp) -> EventStamp {
-    let time = (latest.time.max(latest.seen) + 1).max(clock::now().micros().unsigned_abs());
-    EventStamp { time, ..latest }
+impl RegionClock {
+    pub(crate) fn new(region: u8) -> Self {
+        Self { latest: EventStamp { region, ..EventStamp::default() }, known: Position::START }
+    }
+
+    /// Stamps the drafts that have no stamp. They follow the event at `head`.
+    pub(crate) fn stamp(
+        &mut self,
+        log: &mut dyn LogReader,
+        head: Position,
+        drafts: &mut [Draft],
+    ) -> Result<(), LogError> {
+        for before in (self.known.get()..head.get()).rev() {
+            let found = log.read(Position::new(before), 1)?.pop();
+            let stamp = found.and_then(|record| EventStamp::of(&record.json));
+            // An own event sums up all before it.
+            if stamp
+                .inspect(|stamp| self.hear(*stamp))
+                .is_some_and(|stamp| stamp.region == self.latest.region)
+            {
+                break;
+            }
+        }
+        self.known = head;
+        for Draft { json, .. } in drafts {
+            if let Some(stamp) = EventStamp::of(json) {
+                self.hear(stamp);
+            } else {
+                self.latest.time = clock::now().micros().unsigned_abs().max(self.latest.time + 1);
+                *json = self.latest.on(json);
+            }
+        }
+        Ok(())
+    }
+
+    fn hear(&mut self, stamp: EventStamp) {
+        let EventStamp { time, region, seen } = &mut self.latest;
+        *time = stamp.time.max(*time);
+        *seen = if stamp.region == *region { stamp.seen } else { stamp.time }.max(*seen);
+    }
 }

@@ -316,10 +316,7 @@ impl Server {
             region: self.region.as_ref().map(|region| region.number),
         };
         let own = self.certificate.as_ref().map(|files| &files[..]);
-        let exchange = match self.region {
-            Some(region) => Some(Exchange::new(region, own, log.local().reader()?)?),
-            None => None,
-        };
+        let exchange = self.region.map(|region| Exchange::new(region, own)).transpose()?;
         let running = entrance.open(Everview::start(Some(self.folder), log, setup)?)?;
         let (runtime, node) = (&running.runtime, Arc::clone(running.everview().node()));
         if has_file && let Err(error) = runtime.block_on(node.store_definitions()) {

@@ -25,6 +25,7 @@ use crate::cluster::{Cluster, Replica};
 use crate::feed::Commit;
 use crate::log::{ERASED_STREAM, Erasure, EventLog, LogError, LogReader, OWN_SOURCE};
 use crate::metrics::Metrics;
+use crate::region::RegionClock;
 use group::Group;
 use own::OwnLog;
 pub(crate) use shared::ClusterJob;
@@ -159,23 +160,13 @@ pub(crate) enum NodeLog {
     Shared(Box<Replica>),
 }
 
-impl NodeLog {
-    /// Returns the log on this machine.
-    pub(crate) fn local(&self) -> &dyn EventLog {
-        match self {
-            Self::Own(log) => &**log,
-            Self::Shared(replica) => &replica.copy,
-        }
-    }
-}
-
 /// The state of the thread.
 struct WriterThread<L> {
     log: L,
     reader: Box<dyn LogReader>,
     bus: CommandBus,
-    /// The number of the region, if there are two.
-    region: Option<u8>,
+    /// None unless there are regions.
+    clock: Option<RegionClock>,
     metrics: Metrics,
     trouble: watch::Sender<Option<String>>,
 }
@@ -227,8 +218,9 @@ impl Writer {
         let run = move || {
             let mut bus = CommandBus::new();
             register(&mut bus);
+            let clock = region.map(RegionClock::new);
             run(
-                WriterThread { log, reader, bus, metrics, region, trouble: trouble_sender },
+                WriterThread { log, reader, bus, metrics, clock, trouble: trouble_sender },
                 &received,
             );
         };

@@ -137,9 +137,12 @@ impl Members {
         }
     }
 
-    /// Returns the time of a node's last heartbeat.
+    /// Returns the time of a node's last heartbeat, unless it has come back as one that cannot lead.
     fn heard(&self, node: &str) -> Option<Instant> {
-        self.others.get(node).map(|(_, heard)| *heard)
+        self.others
+            .get(node)
+            .filter(|(node, _)| node.role != MemberRole::Reader)
+            .map(|(_, heard)| *heard)
     }
 
     /// Returns true if this node is a standby, and no leader has renewed its lease.
@@ -168,7 +171,7 @@ impl Members {
         let writes = |node: &&MemberReport| {
             node.role == MemberRole::Active || self.leader.as_ref() == Some(&node.node)
         };
-        self.alive(now).find(writes)?.address.clone()
+        self.alive(now).filter(|node| node.role != MemberRole::Reader).find(writes)?.address.clone()
     }
 
     /// Returns true if a node has this address.
@@ -212,6 +215,16 @@ mod tests {
 
         members.touch(at(5_000));
         assert!(!members.may_take_over(at(6_499)) && members.may_take_over(at(6_500)));
+    }
+
+    #[test]
+    fn a_leader_that_comes_back_as_a_reader_renews_nothing() {
+        let (mut members, at) = standby();
+        let mut reader = members.others["A"].0.clone();
+        reader.role = MemberRole::Reader;
+        members.hear(Notice::Heartbeat(reader), at(1_400));
+
+        assert!(members.may_take_over(at(1_500)));
     }
 
     #[test]

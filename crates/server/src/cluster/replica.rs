@@ -6,8 +6,8 @@ mod secrets;
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fs, thread};
 
 use bytes::Bytes;
 use everview_core::Epoch;
@@ -18,6 +18,7 @@ use super::entry::{Change, Entry, EntryHash, Wrapping, hash};
 use super::members::{Members, Notice, timing};
 use super::store::StoreAddress;
 use super::{Cluster, SharedLog};
+use crate::clock;
 use crate::command_line::eprint_line;
 use crate::log::{Draft, EventLog, LogError, LogKeys, Remembered, SqliteLog, new_term};
 use crate::traces::Spans;
@@ -49,11 +50,19 @@ pub(crate) struct Replica {
     highest: Epoch,
     /// Since when the store has had fewer entries than the copy.
     ahead_since: Option<Instant>,
-    /// The entry that this node has sent and not yet read back, with the spans of its requests.
-    sent: Option<(EntryHash, Spans)>,
+    sent: SentEntry,
     /// The number of the entry since which this node has been waiting for its turn.
     waiting_since: Option<u64>,
     next_heartbeat: Instant,
+}
+
+/// The entry that a node has sent last.
+#[derive(Default)]
+struct SentEntry {
+    hash: EntryHash,
+    /// The spans of its requests.
+    spans: Spans,
+    is_copied: bool,
 }
 
 impl AsMut<dyn EventLog> for Replica {
@@ -88,6 +97,10 @@ impl Replica {
         let (name, caveats) = patiently(|| {
             store.connect()?;
             let facts = store.call(async |store| store.set_up().await)?;
+            // Wrong keys must be noticed here, or the copy would be taken for damaged.
+            if let Some((number, bytes)) = store.call(async |store| store.read(0).await)?.first() {
+                Entry::read(*number, bytes, &store.wrapping)?;
+            }
             store.load_secrets(0).map(|()| facts)
         })?;
         for caveat in &caveats {
@@ -95,7 +108,7 @@ impl Replica {
         }
         cluster.members().facts.store = Some(name);
         cluster.members().facts.caveats = caveats;
-        let copy = SqliteLog::open_copy(&folder.join("copy"), keys)?;
+        let copy = open_copy(folder, keys)?;
         let mut replica = Self {
             highest: copy.history().epoch(),
             cluster,
@@ -107,7 +120,7 @@ impl Replica {
             is_verified: false,
             needs_term: true,
             ahead_since: None,
-            sent: None,
+            sent: SentEntry::default(),
             waiting_since: None,
             next_heartbeat: Instant::now(),
         };
@@ -213,8 +226,8 @@ impl Replica {
         spans: Spans,
         deadline: Instant,
     ) -> Result<bool, LogError> {
-        let (after, entry) = (self.mark.number, self.entry(change)?);
-        self.sent = Some((hash(&entry), spans));
+        let entry = self.entry(change)?;
+        self.sent = SentEntry { hash: hash(&entry), spans, is_copied: false };
         let mut result = self.send(&entry).map(drop);
         while let Err(error) = result {
             if deadline <= Instant::now() || !matches!(error, LogError::Unavailable(_)) {
@@ -227,13 +240,15 @@ impl Replica {
                 )));
             }
             thread::sleep(RETRY_PAUSE);
-            // The entry may still be on its way. Once its place is taken, it cannot arrive.
+            // A new term settles it: the entry cannot arrive after that, and if it is in the log, it is
+            // on as many replicas as the term.
+            self.needs_term = true;
             result = self.catch_up().and_then(|()| {
-                while self.mark.number == after && !self.begin_term(self.mark.leader.clone())? {}
+                while !self.take_turn()? {}
                 Ok(())
             });
         }
-        Ok(self.sent.take().is_none())
+        Ok(self.sent.is_copied)
     }
 
     fn entry(&self, change: Change) -> Result<Bytes, LogError> {
@@ -253,6 +268,23 @@ impl Replica {
         self.waiting_since = None;
         self.store.announce(&Notice::Appended(self.name(), after + 1));
         self.apply(after + 1, entry).map(|()| true)
+    }
+}
+
+/// Opens the copy in a data folder. One that cannot be read is put aside.
+fn open_copy(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<SqliteLog, LogError> {
+    let copy = folder.join("copy");
+    match SqliteLog::open_copy(&copy, keys.clone()) {
+        Err(LogError::Corrupt { .. } | LogError::Foreign { .. } | LogError::Keys { .. }) => {
+            let aside = folder.join(format!("unreadable-{}", clock::now().millis()));
+            fs::rename(&copy, &aside)?;
+            eprint_line(&format!(
+                "everview: the log is copied anew; the old copy is in {}",
+                aside.display()
+            ));
+            SqliteLog::open_copy(&copy, keys)
+        }
+        opened => opened,
     }
 }
 

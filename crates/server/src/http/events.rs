@@ -108,6 +108,9 @@ async fn answer(
     }
     let (history, head) = (node.feed.history(), node.feed.head());
     let shared = resume.shared(&history, head);
+    if shared == head && !node.is_in_touch() {
+        return Err(LogError::Unavailable("follow another node".into()).into());
+    }
     let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
     if !accept.is_some_and(|accept| accept.contains("text/event-stream")) {
         if shared < resume.position() {
@@ -120,9 +123,6 @@ async fn answer(
             );
         }
         return Ok(listing(node, &history, (shared, head), wanted));
-    }
-    if shared == head && !node.is_in_touch() {
-        return Err(LogError::Unavailable("follow another node".into()).into());
     }
     let epoch = history.epoch();
     let answer = if shared < resume.position() {

@@ -1,4 +1,6 @@
 //! Fetches the events of the other region, and appends them to the log.
+//!
+//! The log drops those that it has. So whenever either log may have lost events, all are fetched.
 
 use std::error::Error;
 use std::io::{BufRead as _, BufReader, Read as _};
@@ -7,16 +9,16 @@ use std::sync::Weak;
 use std::time::Duration;
 use std::{env, thread};
 
-use everview_cluster::{Lineage, Role};
+use everview_cluster::Role;
 use everview_core::{Limits, NewEvent};
 use everview_protocol::wire::EventStamp;
 use futures_executor::block_on;
 use ureq::Agent;
 
-use super::{Region, latest};
+use super::Region;
 use crate::clock;
 use crate::command_line::eprint_line;
-use crate::log::{LogError, LogReader};
+use crate::log::LogError;
 use crate::node::Node;
 use crate::output::printable;
 use crate::tls::{CertificateError, client};
@@ -39,22 +41,17 @@ const BATCH_BYTES: usize = 256 << 10;
 pub(crate) struct Exchange {
     settings: Region,
     agent: Agent,
-    log: Box<dyn LogReader>,
-    /// The lineage of the own log, and the latest events that it is known to have.
-    known: (Lineage, EventStamp),
+    /// The number of rewrites of the own log before the cursor was reached.
+    rewrites: u64,
     /// The cursor in the other log up to which there is nothing to fetch.
     cursor: String,
 }
 
 impl Exchange {
     /// `own` are the files of the node's certificate and key.
-    pub(crate) fn new(
-        settings: Region,
-        own: Option<&[PathBuf]>,
-        log: Box<dyn LogReader>,
-    ) -> Result<Self, CertificateError> {
+    pub(crate) fn new(settings: Region, own: Option<&[PathBuf]>) -> Result<Self, CertificateError> {
         let agent = client::agent(settings.peer_trust.as_deref(), own)?;
-        Ok(Self { settings, agent, log, known: Default::default(), cursor: String::new() })
+        Ok(Self { settings, agent, rewrites: 0, cursor: String::new() })
     }
 
     /// Runs until the node is dropped, which it does not hold while it waits for a peer.
@@ -81,16 +78,11 @@ impl Exchange {
 
     fn fetch(&mut self, node: &Weak<Node>) -> Result<(), Box<dyn Error>> {
         let held = || node.upgrade().ok_or(WriteError::Stopped);
-        let pulse = held()?.pulse();
-        if pulse.role != Role::Leader {
+        if held()?.pulse().role != Role::Leader {
             return Ok(());
         }
-        if pulse.lineage != self.known.0 {
-            let found = latest(&mut *self.log, pulse.head, self.settings.number)?;
-            if found.seen < self.known.1.seen {
-                self.cursor.clear();
-            }
-            self.known = (pulse.lineage, found);
+        if std::mem::replace(&mut self.rewrites, held()?.feed.rewrites()) != self.rewrites {
+            self.cursor.clear();
         }
         let mut request =
             self.agent.get(format!("{}/events", self.settings.peers[0].trim_end_matches('/')));
@@ -120,19 +112,19 @@ impl Exchange {
             return Err("expected a node with another --region".into());
         }
         let mut lines = BufReader::new(answer.into_body().into_reader());
-        let (mut events, mut bytes, mut known) = (Vec::new(), 0, self.known.1);
+        let (mut events, mut bytes) = (Vec::new(), 0);
         loop {
             let mut line = String::new();
             let is_end =
                 lines.by_ref().take(Limits::default().record_bytes as u64).read_line(&mut line)?
                     == 0;
-            if is_new(&line, &mut known)? {
+            if self.may_be_new(&line)? {
                 bytes += line.len();
                 events.push((NewEvent::from_json(&line)?, line.trim_end().to_owned()));
             }
             if is_end || BATCH_BYTES < bytes {
                 append(&*held()?, &std::mem::take(&mut events))?;
-                (self.known.1, bytes) = (known, 0);
+                bytes = 0;
             }
             if is_end {
                 self.cursor = cursor;
@@ -140,18 +132,17 @@ impl Exchange {
             }
         }
     }
-}
 
-/// Returns true for an event of the other region that is later than those known, and notes it.
-fn is_new(json: &str, known: &mut EventStamp) -> Result<bool, &'static str> {
-    let stamp = EventStamp::of(json)
-        .filter(|stamp| stamp.region != known.region && known.seen < stamp.time);
-    let Some(stamp) = stamp else { return Ok(false) };
-    if clock::now().micros().unsigned_abs() + MOST_AHEAD < stamp.time {
-        return Err("an event is more than 5 minutes ahead: correct the clocks");
+    /// Returns true for the events of the other region, and the first time for own ones too.
+    fn may_be_new(&self, json: &str) -> Result<bool, &'static str> {
+        let stamp = EventStamp::of(json)
+            .filter(|stamp| stamp.region != self.settings.number || self.cursor.is_empty());
+        let Some(stamp) = stamp else { return Ok(false) };
+        if clock::now().micros().unsigned_abs() + MOST_AHEAD < stamp.time {
+            return Err("an event is more than 5 minutes ahead: correct the clocks");
+        }
+        Ok(true)
     }
-    known.seen = stamp.time;
-    Ok(true)
 }
 
 /// Appends events, except those that the log can never take.

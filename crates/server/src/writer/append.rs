@@ -1,11 +1,9 @@
 //! Checks the versions and ids of events, and adds them to a group.
 
 use everview_core::{NewEvent, Position};
-use everview_protocol::wire::EventStamp;
 
 use super::{Append, Appended, Group, WriteError, WriterThread};
 use crate::log::{EventLog, LogError};
-use crate::region;
 
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Adds events to a group, except those that the log already has.
@@ -24,18 +22,8 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
 
     /// Stamps the events of a group that are this region's own, if there are regions.
     pub(super) fn stamp(&mut self, group: &mut Group) -> Result<(), LogError> {
-        let has_own = || group.drafts.iter().any(|draft| EventStamp::of(&draft.json).is_none());
-        let Some(own) = self.region.filter(|_| has_own()) else { return Ok(()) };
-        let mut latest = region::latest(&mut *self.reader, group.after, own)?;
-        for draft in &mut group.drafts {
-            if let Some(other) = EventStamp::of(&draft.json) {
-                latest.seen = latest.seen.max(other.time);
-            } else {
-                latest = region::next(latest);
-                draft.json = latest.on(&draft.json);
-            }
-        }
-        Ok(())
+        let Some(clock) = &mut self.clock else { return Ok(()) };
+        clock.stamp(&mut *self.reader, group.after, &mut group.drafts)
     }
 
     fn add(&mut self, group: &mut Group, append: Append) -> Result<Appended, WriteError> {

@@ -16,6 +16,7 @@ use crate::cluster::entry::{Change, Entry, EntryHash, encode, hash};
 use crate::command_line::eprint_line;
 use crate::feed::Commit;
 use crate::log::{EventLog as _, GroupRows, LogError};
+use crate::traces::Spans;
 use crate::writer::LogChange;
 
 /// The names of the notes in the copy.
@@ -85,8 +86,8 @@ impl Replica {
             eprint_line("everview: this node's copy of the log is damaged, and is made anew");
             self.start_over()?;
         }
-        // Secrets that no event uses yet may have been lost too.
-        self.store.load_secrets(self.mark.slots)?;
+        // After a restore, secrets may be lost or erased without an entry that says so.
+        self.store.load_secrets(0)?;
         self.publish_erasures();
         (self.is_verified, self.ahead_since) = (true, None);
         Ok(())
@@ -96,11 +97,11 @@ impl Replica {
     fn give_back(&mut self, head: u64) -> Result<(), LogError> {
         let (history, end) = (self.copy.history().clone(), self.copy.head());
         let file = self.folder.join(format!("lost-{}.sqlite", clock::now().millis()));
-        let kept = match self.copy.reader()?.back_up(&file) {
-            Ok(()) => format!("{} is a backup with them", file.display()),
-            Err(error) => format!("They could not be backed up: {error}"),
-        };
-        eprint_line(&format!("everview: the shared log has lost its latest entries. {kept}"));
+        self.copy.reader()?.back_up(&file)?;
+        eprint_line(&format!(
+            "everview: the shared log has lost its latest entries. {} is a backup with them",
+            file.display()
+        ));
         self.start_over()?;
         self.read_to(head)?;
         let shared = history.parting(end, self.copy.history()).min(self.copy.head());
@@ -110,6 +111,7 @@ impl Replica {
 
     fn start_over(&mut self) -> Result<(), LogError> {
         self.copy.clear()?;
+        self.sent.is_copied = false;
         (self.mark, self.needs_term, self.waiting_since) = (Mark::default(), true, None);
         (self.publish)(LogChange::Rewritten(self.copy.history().clone(), self.copy.head()));
         self.store.load_secrets(0)
@@ -185,7 +187,7 @@ impl Replica {
             Change::Incident(json) => self.list_incident(serde_json::from_str(&json).ok())?,
         }
         self.copy.set_note((MARK, &encode(&mark)?))?;
-        self.sent.take_if(|(sent, _)| !is_void && *sent == mark.last);
+        self.sent.is_copied |= !is_void && self.sent.hash == mark.last;
         self.mark = mark;
         Ok(())
     }
@@ -198,7 +200,9 @@ impl Replica {
         let (after, events) = (self.copy.head(), self.copy.drafts(&rows)?);
         mark.head += events.len() as u64;
         self.copy.insert(rows, (MARK, &encode(&mark)?))?;
-        let (_, spans) = self.sent.take_if(|(sent, _)| *sent == mark.last).unwrap_or_default();
+        let is_own = self.sent.hash == mark.last;
+        self.sent.is_copied |= is_own;
+        let spans = if is_own { std::mem::take(&mut self.sent.spans) } else { Spans::default() };
         spans.end();
         self.mark = mark;
         if let Some(term) = self.copy.history().last().filter(|_| !events.is_empty()) {
