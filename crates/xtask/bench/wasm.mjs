@@ -58,7 +58,7 @@ function rememberMemory() {
   let instance;
   WebAssembly.instantiate = async (...input) => {
     const result = await instantiate(...input);
-    instance = result.instance;
+    instance = result;
     return result;
   };
   return () => instance.exports.memory.buffer;
