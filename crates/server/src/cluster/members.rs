@@ -149,7 +149,8 @@ impl Members {
     pub(super) fn may_take_over(&self, now: Instant) -> bool {
         let has_expired = |leader: &String| {
             let renewed = self.heard(leader).unwrap_or(self.listening).max(self.listening);
-            timing(|of| of.lease_ms) <= now - renewed
+            // The store fences the old leader, so no margin for the drift of its clock is needed.
+            timing(|of| of.lease_ms - of.drift_ms) <= now - renewed
         };
         self.role() == MemberRole::Standby && self.leader.as_ref().is_none_or(has_expired)
     }
@@ -211,10 +212,10 @@ mod tests {
     #[test]
     fn a_lease_expires_only_while_the_standby_listens() {
         let (mut members, at) = standby();
-        assert!(!members.may_take_over(at(1_499)) && members.may_take_over(at(1_500)));
+        assert!(!members.may_take_over(at(1_349)) && members.may_take_over(at(1_350)));
 
         members.touch(at(5_000));
-        assert!(!members.may_take_over(at(6_499)) && members.may_take_over(at(6_500)));
+        assert!(!members.may_take_over(at(6_349)) && members.may_take_over(at(6_350)));
     }
 
     #[test]
