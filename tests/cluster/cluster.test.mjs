@@ -170,6 +170,19 @@ test("clients give back what an older disk of JetStream lacks, and no node gives
   await assert.rejects(node.start(), /is a copy of another log/);
 });
 
+test("no node gives up an encrypted copy for an empty store", async (context) => {
+  const cluster = owned(context, new Cluster());
+  const keys = join(cluster.folder, "keys");
+  everview("log-key", keys);
+  const [node] = (await cluster.start(stores.JetStream(), { count: 1, options: ["--log-keys", keys] })).nodes;
+  await node.append("kept", "1", {});
+  await Promise.all([node.kill(), cluster.store.end()]);
+  rmSync(join(cluster.folder, "nats-0"), { recursive: true });
+  await cluster.store.mend();
+
+  await assert.rejects(node.start(), /is a copy of another log/);
+});
+
 test("regions take writes while they are apart, then agree and name their conflicts", async (context) => {
   const regions = await owned(context, new Regions()).start(2);
   const [one, , two] = regions.nodes;

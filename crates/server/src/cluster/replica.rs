@@ -97,7 +97,7 @@ impl Replica {
         let (name, caveats) = patiently(|| {
             store.connect()?;
             let facts = store.call(async |store| store.set_up().await)?;
-            // Wrong keys must be noticed here, or the copy would be taken for damaged.
+            // Wrong keys must be noticed here, or the copy would be taken for that of another log.
             if let Some((number, bytes)) = store.call(async |store| store.read(0).await)?.first() {
                 Entry::read(*number, bytes, &store.wrapping)?;
             }
@@ -181,7 +181,6 @@ impl Replica {
 
     /// Waits for this node's turn. Returns false if another node was faster all the same.
     pub(crate) fn take_turn(&mut self) -> Result<bool, LogError> {
-        self.keep_up()?;
         let since = self.waiting_since.unwrap_or(self.mark.number);
         while !self.cluster.members().is_own_turn(since, Instant::now()) {
             if self.waiting_since.is_none() {
@@ -190,6 +189,7 @@ impl Replica {
             thread::park_timeout(RETRY_PAUSE);
             self.keep_up()?;
         }
+        // The notice that gave this node its turn may have announced an entry.
         self.keep_up()?;
         Ok(!self.needs_term || self.begin_term(self.mark.leader.clone())?)
     }
@@ -275,7 +275,9 @@ impl Replica {
 fn open_copy(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<SqliteLog, LogError> {
     let copy = folder.join("copy");
     match SqliteLog::open_copy(&copy, keys.clone()) {
-        Err(LogError::Corrupt { .. } | LogError::Foreign { .. } | LogError::Keys { .. }) => {
+        // The keys fit the store, and the secrets come from there.
+        Err(LogError::Keys { .. }) => Err(of_other_log(folder)),
+        Err(LogError::Corrupt { .. } | LogError::Foreign { .. }) => {
             let aside = folder.join(format!("unreadable-{}", clock::now().millis()));
             fs::rename(&copy, &aside)?;
             eprint_line(&format!(
@@ -286,6 +288,14 @@ fn open_copy(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<SqliteLog, Log
         }
         opened => opened,
     }
+}
+
+/// Returns the error for a copy that is not replaced, since it may be all that is left of its log.
+fn of_other_log(folder: &Path) -> LogError {
+    LogError::Unsuitable(format!(
+        "{} is a copy of another log: check --log, or choose an empty folder with --data",
+        folder.display()
+    ))
 }
 
 fn patiently<T>(mut attempt: impl FnMut() -> Result<T, LogError>) -> Result<T, LogError> {

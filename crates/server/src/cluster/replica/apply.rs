@@ -10,7 +10,7 @@ use everview_core::Epoch;
 use everview_protocol::wire::IncidentReport;
 use serde::{Deserialize, Serialize};
 
-use super::Replica;
+use super::{Replica, of_other_log};
 use crate::clock;
 use crate::cluster::entry::{Change, Entry, EntryHash, encode, hash};
 use crate::command_line::eprint_line;
@@ -74,12 +74,8 @@ impl Replica {
             return Err(self.store.give_up(format!("expected {number} entries, found {head}")));
         }
         if head < number || (0 < number && self.hash_of(number)? != last) {
-            // The copy may be all that is left of its log.
             if head == 0 || self.hash_of(1)? != first {
-                return Err(LogError::Unsuitable(format!(
-                    "{} is a copy of another log: check --log, or choose an empty folder with --data",
-                    self.folder.display()
-                )));
+                return Err(of_other_log(&self.folder));
             }
             self.give_back(head)?;
         } else if self.copy.is_damaged() {
