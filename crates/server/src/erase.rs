@@ -1,6 +1,5 @@
 //! `everview erase`: asks a running node to destroy the key of a subject.
 
-use std::env;
 use std::path::PathBuf;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -52,13 +51,9 @@ impl EraseOptions {
     pub(crate) fn run(&self) -> Result<(), EraseError> {
         let subject = utf8_percent_encode(&self.subject, NON_ALPHANUMERIC);
         let address = format!("{}/streams/{subject}", self.node.trim_end_matches('/'));
-        let mut request =
-            client::agent(self.trust.as_deref(), self.tls.as_deref())?.delete(address);
-        if let Ok(key) = env::var("EVERVIEW_KEY") {
-            request = request.header("authorization", ["Bearer ", key.trim()].concat());
-        }
+        let request = client::agent(self.trust.as_deref(), self.tls.as_deref())?.delete(address);
         let unreachable = |error| EraseError::Unreachable { node: self.node.clone(), error };
-        let mut response = request.call().map_err(unreachable)?;
+        let mut response = client::with_key(request).call().map_err(unreachable)?;
         let body = response.body_mut().read_to_vec().map_err(unreachable)?;
         let answer: Value = serde_json::from_slice(&body).unwrap_or_default();
         let done = match (response.status().as_u16(), answer["events"].as_u64()) {

@@ -7,7 +7,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use everview_core::{Engine, Epoch, Position, Reader};
+use everview_core::{Engine, Epoch, Format, Limits, Mapping, Position, Reader};
 
 /// The beginning of the JSON of a stamped event.
 const BEGINNING: &str = "{\"everviewstamp\":\"";
@@ -53,8 +53,13 @@ pub struct Merger {
 type MergeKey = ((u64, u8), u64);
 
 impl Merger {
-    /// Creates a merger that reads lines with this reader.
-    pub const fn new(reader: Reader) -> Self {
+    /// Creates a merger for an engine with these limits.
+    pub fn new(limits: Limits) -> Self {
+        // The log already dropped repeated events, and it has no sequence numbers.
+        let mapping = Mapping { sequence: None, ..Mapping::cloud_events() };
+        let limits = Limits { input_bytes: u64::MAX, ..limits };
+        let reader = Reader::new(Format::Ndjson, &mapping, "log", limits);
+        let reader = reader.unwrap_or_else(|error| unreachable!("the mapping is ours: {error}"));
         Self { reader, order: Vec::new() }
     }
 
@@ -116,7 +121,7 @@ impl Merger {
 
 #[cfg(test)]
 mod tests {
-    use everview_core::{Format, Limits, Mapping, Rng};
+    use everview_core::Rng;
 
     use super::*;
 
@@ -131,9 +136,7 @@ mod tests {
     }
 
     fn merged(log: &[u64], together: usize) -> (Engine, Merger) {
-        let reader =
-            Reader::new(Format::Ndjson, &Mapping::cloud_events(), "log", Limits::default());
-        let (mut engine, mut merger) = (Engine::default(), Merger::new(reader.unwrap()));
+        let (mut engine, mut merger) = (Engine::default(), Merger::new(Limits::default()));
         for some in log.chunks(together) {
             merger.receive(
                 &mut engine,

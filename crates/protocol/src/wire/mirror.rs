@@ -3,9 +3,7 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use everview_core::{
-    Engine, Epoch, Format, Limits, Mapping, MappingError, Position, Reader, Timestamp,
-};
+use everview_core::{Engine, Epoch, Position, Timestamp};
 
 use super::{Link, LinkInput, LinkOutput, Merger};
 
@@ -75,9 +73,6 @@ pub enum MirrorError {
     /// Spilled data cannot be read back.
     #[error("{0}")]
     Storage(String),
-    /// The events cannot be read.
-    #[error(transparent)]
-    Mapping(#[from] MappingError),
 }
 
 impl Mirror {
@@ -126,10 +121,7 @@ impl Mirror {
     /// Returns [`MirrorError`] if the engine cannot have the same log as the server. The mirror
     /// cannot be used after that.
     pub fn apply(&mut self, engine: &mut Engine) -> Result<Mirrored, MirrorError> {
-        let merger = match &mut self.merger {
-            Some(merger) => merger,
-            none => none.insert(Merger::new(reader(engine.limits())?)),
-        };
+        let merger = self.merger.get_or_insert_with(|| Merger::new(engine.limits()));
         let mut mirrored = Mirrored::default();
         let mut lines = Lines::default();
         for change in core::mem::take(&mut self.changes) {
@@ -196,14 +188,6 @@ struct Lines {
     text: String,
     epoch: Epoch,
     last: Position,
-}
-
-/// Returns a reader for the server's events. It ignores sequence numbers, which the server has
-/// checked.
-fn reader(limits: Limits) -> Result<Reader, MappingError> {
-    let mapping = Mapping { sequence: None, ..Mapping::cloud_events() };
-    let limits = Limits { input_bytes: u64::MAX, ..limits };
-    Reader::new(Format::Ndjson, &mapping, "log", limits)
 }
 
 fn check(engine: &Engine) -> Result<(), MirrorError> {

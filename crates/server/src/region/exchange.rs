@@ -6,8 +6,8 @@ use std::error::Error;
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::PathBuf;
 use std::sync::Weak;
+use std::thread;
 use std::time::Duration;
-use std::{env, thread};
 
 use everview_cluster::Role;
 use everview_core::{Limits, NewEvent};
@@ -21,6 +21,7 @@ use crate::command_line::eprint_line;
 use crate::log::LogError;
 use crate::node::Node;
 use crate::output::printable;
+use crate::tls::client::with_key;
 use crate::tls::{CertificateError, client};
 use crate::writer::{Append, WriteError};
 
@@ -84,12 +85,9 @@ impl Exchange {
         if std::mem::replace(&mut self.rewrites, held()?.feed.rewrites()) != self.rewrites {
             self.cursor.clear();
         }
-        let mut request =
+        let request =
             self.agent.get(format!("{}/events", self.settings.peers[0].trim_end_matches('/')));
-        if let Ok(key) = env::var("EVERVIEW_KEY") {
-            request = request.header("authorization", ["Bearer ", key.trim()].concat());
-        }
-        let request = request
+        let request = with_key(request)
             .query("after", &self.cursor)
             .config()
             .timeout_recv_response(Some(ANSWER_TIMEOUT));

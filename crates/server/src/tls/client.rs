@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
-use std::{fs, io};
+use std::{env, fs, io};
 
 use tokio_rustls::rustls::client::ResolvesClientCert;
 use tokio_rustls::rustls::crypto::aws_lc_rs::default_provider;
@@ -11,8 +11,8 @@ use tokio_rustls::rustls::pki_types::pem;
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::version::TLS13;
 use tokio_rustls::rustls::{self, ClientConfig};
-use ureq::Agent;
 use ureq::tls::{self, ClientCert, PrivateKey, RootCerts, TlsConfig};
+use ureq::{Agent, RequestBuilder};
 
 use super::{Certificate, CertificateError, certificates, failed, roots};
 
@@ -62,4 +62,12 @@ pub(crate) fn agent(
 
 fn chain(file: &Path) -> Result<Vec<tls::Certificate<'static>>, CertificateError> {
     Ok(certificates(file)?.iter().map(|der| tls::Certificate::from_der(der).to_owned()).collect())
+}
+
+/// Adds the key in `EVERVIEW_KEY` to a request, if there is one.
+pub(crate) fn with_key<B>(request: RequestBuilder<B>) -> RequestBuilder<B> {
+    match env::var("EVERVIEW_KEY") {
+        Ok(key) => request.header("authorization", ["Bearer ", key.trim()].concat()),
+        Err(_) => request,
+    }
 }

@@ -1,6 +1,6 @@
 //! An engine that folds the events of a log.
 
-use everview_core::{Engine, Epoch, Format, Limits, Mapping, Position, Reader};
+use everview_core::{Engine, Position};
 use everview_protocol::wire::Merger;
 
 use crate::feed::Commit;
@@ -15,12 +15,7 @@ pub(crate) struct LogEngine {
 impl LogEngine {
     /// Creates a wrapper around an engine.
     pub(crate) fn new(engine: Engine) -> Self {
-        // The log already dropped repeated events, and it has no sequence numbers.
-        let mapping = Mapping { sequence: None, ..Mapping::cloud_events() };
-        let limits = Limits { input_bytes: u64::MAX, ..engine.limits() };
-        let reader = Reader::new(Format::Ndjson, &mapping, "log", limits);
-        let reader = reader.unwrap_or_else(|error| unreachable!("the mapping is ours: {error}"));
-        Self { engine, merger: Merger::new(reader) }
+        Self { merger: Merger::new(engine.limits()), engine }
     }
 
     /// Folds up to `most` of the next events in the log. Returns false if there were none.
@@ -35,7 +30,7 @@ impl LogEngine {
         let Some(last) = records.last().map(|record| record.position) else { return Ok(false) };
         for stretch in records.chunk_by(|a, b| a.epoch == b.epoch) {
             let lines = stretch.iter().flat_map(|record| [record.json.as_str(), "\n"]);
-            self.receive(stretch[0].epoch, &lines.collect::<String>());
+            self.merger.receive(&mut self.engine, stretch[0].epoch, &lines.collect::<String>());
         }
         self.arrive(last).map(|()| true)
     }
@@ -46,15 +41,9 @@ impl LogEngine {
     ///
     /// As those of [`LogEngine::read`].
     pub(super) fn take(&mut self, commit: &Commit) -> Result<(), String> {
-        self.receive(
-            commit.epoch(),
-            &String::from_utf8_lossy(&commit.lines_after(self.engine.head())),
-        );
+        let lines = commit.lines_after(self.engine.head());
+        self.merger.receive(&mut self.engine, commit.epoch(), &String::from_utf8_lossy(&lines));
         self.arrive(commit.last().max(self.engine.head()))
-    }
-
-    fn receive(&mut self, epoch: Epoch, lines: &str) {
-        self.merger.receive(&mut self.engine, epoch, lines);
     }
 
     /// Moves the playhead to the last event. It must be at `last`, since the engine may not refuse
