@@ -26,9 +26,11 @@ async function faults(rounds) {
     const clients = await new Clients().start(cluster);
     do {
       const [fault, start] = [FAULTS[round % FAULTS.length], Date.now()];
-      const { views, commands } = await clients.round(...fault);
+      const { views, election, commands } = await clients.round(...fault);
       note(`${fault.join(" ")}: views`, views);
       note(`${fault.join(" ")}: commands`, commands);
+      note(`${fault.join(" ")}: JetStream's election`, election);
+      note(`${fault.join(" ")}: commands after it`, election && commands - election);
       if (fault[1] === "node") {
         const isNew = ({ failover }) => start < failover.at_ms + failover.total_ms;
         const { failover } = await until("it is reported", async () => (await cluster.nodes[0].ask("/cluster")).incidents.find(isNew));

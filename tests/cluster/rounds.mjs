@@ -56,7 +56,7 @@ export class Clients {
     return until("every client is answered", () => this.followers.every(has));
   }
 
-  /** Plays a round. Returns the milliseconds until all followers were live elsewhere, and all clients were answered. */
+  /** Plays a round. Returns the milliseconds until followers had moved, the log had a leader, and all were answered. */
   async round(fault, whom) {
     const { cluster, followers } = this;
     const times = await this.during(async () => {
@@ -74,10 +74,11 @@ export class Clients {
       const reading = async () => {
         for (; !commands; await pause(100)) assert.equal((await reader.ask("/views/orders?limit=1")).status, 200);
       };
-      const [views] = await Promise.all([moved, this.answered().finally(() => (commands = since())), reading()]);
+      const elected = log && cluster.store.leader(log).then(since);
+      const [views, election] = await Promise.all([moved, elected, this.answered().finally(() => (commands = since())), reading()]);
       probe?.free();
       await cluster.mend();
-      return { views, commands };
+      return { views, election, commands };
     });
     await cluster.agree(followers);
     return times;

@@ -42,14 +42,14 @@ export class JetStream {
     return fetch(`http://127.0.0.1:${this.monitors[index]}${path}`, { signal: AbortSignal.timeout(1_000) });
   }
 
-  /** Returns the server that leads the stream of the log. */
-  leader() {
+  /** Returns the server that leads the stream of the log. The `lost` one is not asked, since it would not answer. */
+  leader(lost) {
     const own = async (machine, index) => {
       const { account_details } = await (await this.#ask(index, "/jsz?streams=true")).json();
       const { cluster } = account_details[0].stream_detail.find(({ name }) => name === "everview");
       return cluster.leader === `s${index}` ? machine : Promise.reject();
     };
-    return until("JetStream has a leader", () => Promise.any(this.machines.map(own)));
+    return until("JetStream has a leader", () => Promise.any(this.machines.flatMap((one, index) => (one === lost ? [] : own(one, index)))));
   }
 
   async mend() {
