@@ -238,11 +238,12 @@ impl SqliteLog {
         stream: Fingerprint,
     ) -> Result<StreamEnd, LogError> {
         let last = self.shared.recent.last(connection, Column::Stream, stream)?;
-        let Some((position, version)) = last else { return Ok(StreamEnd::default()) };
-        let Some(keys) = &self.shared.keys else { return Ok(StreamEnd { version, slot: None }) };
-        let slot = event::slot_at(connection, position)?;
-        keys.subjects.get(slot)?.ok_or(LogError::Erased)?;
-        Ok(StreamEnd { version, slot: Some(slot) })
+        let Some((position, end)) = last else { return Ok(StreamEnd::default()) };
+        if let Some(keys) = &self.shared.keys {
+            let damaged = || LogError::Damaged { position, detail: "it is not encrypted".into() };
+            keys.subjects.get(end.slot.ok_or_else(damaged)?)?.ok_or(LogError::Erased)?;
+        }
+        Ok(end)
     }
 
     fn end_of(&mut self, stream: &str) -> Result<StreamEnd, LogError> {

@@ -59,7 +59,7 @@ export async function startEverview(folder, { isEncrypted = false } = {}) {
     return () => client.destroy();
   }
 
-  return { connect, follow, stop, pid };
+  return { connect, follow, stop, pid, url };
 }
 
 function cloudEvent({ id, stream, type, data }) {

@@ -1,6 +1,4 @@
--- Single writes for wrk, whose TLS takes less of the cores than that of Node.js. With an empty log:
---
---   wrk -t1 -c64 -d5s -s crates/xtask/bench/servers/writes.lua https://127.0.0.1:4300
+-- Single writes for wrk, whose TLS takes less of the cores than that of Node.js.
 
 local events = 0
 local event = '{"specversion":"1.0","id":"%d","source":"/bench","type":"ItemAdded","subject":"order-%d",'

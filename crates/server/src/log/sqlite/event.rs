@@ -34,12 +34,6 @@ pub(super) fn identity_of(source: &str, id: &str) -> Fingerprint {
     Fingerprint::of(Kind::Identity, &[source.as_bytes(), id.as_bytes()])
 }
 
-/// Returns the slot of the subject of an encrypted event.
-pub(super) fn slot_at(connection: &Connection, position: Position) -> rusqlite::Result<u32> {
-    let mut select = connection.prepare_cached("SELECT slot FROM events WHERE position = ?1")?;
-    select.query_row([position.get().cast_signed()], |row| row.get(0))
-}
-
 impl StoredEvent {
     /// Creates the row of an event. `previous` is the checksum of the event before.
     pub(super) fn new(

@@ -16,6 +16,7 @@ use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use everview_core::Position;
 use rusqlite::{Connection, OptionalExtension as _, params};
 
+use super::StreamEnd;
 use super::event::StoredEvent;
 use super::fingerprint::Fingerprint;
 use super::terms::End;
@@ -91,24 +92,29 @@ impl RecentEntries {
         Ok(true)
     }
 
-    /// Returns the position and version of the last event with this fingerprint.
+    /// Returns the position of the last event with this fingerprint, and its stream as of then.
     pub(super) fn last(
         &self,
         connection: &Connection,
         column: Column,
         name: Fingerprint,
-    ) -> rusqlite::Result<Option<(Position, u64)>> {
+    ) -> rusqlite::Result<Option<(Position, StreamEnd)>> {
         let select = match column {
-            Column::Stream => "SELECT version FROM events WHERE position = ?1 AND stream = ?2",
-            Column::Identity => "SELECT version FROM events WHERE position = ?1 AND identity = ?2",
+            Column::Stream => {
+                "SELECT version, slot FROM events WHERE position = ?1 AND stream = ?2"
+            }
+            Column::Identity => {
+                "SELECT version, slot FROM events WHERE position = ?1 AND identity = ?2"
+            }
         };
         let mut before = i64::MAX;
         while let Some(position) = self.last_entry(connection, name.half(), before)? {
             let mut statement = connection.prepare_cached(select)?;
-            let version = statement.query_row(params![position, name], |row| row.get(0));
-            if let Some(version) = version.optional()? {
-                let position = Position::new(position.cast_unsigned());
-                return Ok(Some((position, i64::cast_unsigned(version))));
+            let end = statement.query_row(params![position, name], |row| {
+                Ok(StreamEnd { version: row.get(0).map(i64::cast_unsigned)?, slot: row.get(1)? })
+            });
+            if let Some(end) = end.optional()? {
+                return Ok(Some((Position::new(position.cast_unsigned()), end)));
             }
             // Only the half in the index matches. The search goes on before this event.
             before = position;
