@@ -56,6 +56,11 @@ impl Cell {
         Self::of_code(INT, count)
     }
 
+    /// Returns the cell of an integer, if it needs no dictionary.
+    pub(crate) fn of_small_integer(number: i64) -> Option<Self> {
+        Self::new(INT, number)
+    }
+
     const fn kind(self) -> u64 {
         self.0 & ((1 << KIND_BITS) - 1)
     }
@@ -135,6 +140,8 @@ impl From<bool> for Cell {
 pub(crate) struct Dictionary {
     texts: Texts,
     numbers: Vec<Value>,
+    /// The last text that looked like a moment. Reading one takes long, and it often comes again.
+    last_moment: Cell,
     number_codes: HashMap<NumberName, usize, FixedState>,
 }
 
@@ -154,6 +161,11 @@ pub(crate) struct DictionaryMark {
 }
 
 impl Dictionary {
+    /// Prepares for texts that are soon added, see [`Texts::touch_all`].
+    pub(crate) fn expect<'a>(&self, texts: impl Iterator<Item = &'a str>) {
+        self.texts.touch_all(texts);
+    }
+
     /// Lets copies share the current texts.
     pub(crate) fn share(&mut self) {
         self.texts.share();
@@ -167,6 +179,7 @@ impl Dictionary {
     /// Removes the entries after a mark. No table may have a cell of them.
     pub(crate) fn forget_since(&mut self, mark: DictionaryMark) {
         self.texts.truncate(mark.texts);
+        self.last_moment = Cell::NULL;
         for number in self.numbers.drain(mark.numbers..) {
             self.number_codes.remove(&number_name(&number));
         }
@@ -191,7 +204,10 @@ impl Dictionary {
     #[inline]
     pub(crate) fn text_bytes(&mut self, text: &[u8]) -> Cell {
         if moment::may_be(text) {
-            return self.text(core::str::from_utf8(text).unwrap_or_default());
+            if !self.last_moment.text_code().is_some_and(|code| self.texts.is(code, text)) {
+                self.last_moment = self.text(core::str::from_utf8(text).unwrap_or_default());
+            }
+            return self.last_moment;
         }
         Cell::of_code(TEXT, self.texts.add_bytes(text))
     }
@@ -332,12 +348,22 @@ impl Dictionary {
     }
 
     /// Returns the order of two values.
+    #[inline]
     pub(crate) fn compare(&self, a: Cell, b: Cell) -> Ordering {
+        if a.kind() == INT && b.kind() == INT {
+            a.content().cmp(&b.content())
+        } else {
+            self.compare_any(a, b)
+        }
+    }
+
+    #[inline(never)]
+    fn compare_any(&self, a: Cell, b: Cell) -> Ordering {
         match (a.kind(), b.kind()) {
             _ if a == b => Ordering::Equal,
-            (INT, INT) | (MOMENT, MOMENT) => a.content().cmp(&b.content()),
+            (MOMENT, MOMENT) => a.content().cmp(&b.content()),
             (TEXT, TEXT) if !a.names_moment() && !b.names_moment() => {
-                self.texts.get(a.code()).cmp(self.texts.get(b.code()))
+                self.texts.bytes(a.code()).cmp(self.texts.bytes(b.code()))
             }
             (TEXT | MOMENT, TEXT | MOMENT) => self.with_texts(a, b, moment::compare),
             _ => self.value(a).cmp(&self.value(b)),
@@ -347,8 +373,8 @@ impl Dictionary {
     /// Appends what [`Value::encode`] appends for the cell's value.
     pub(crate) fn encode(&self, cell: Cell, out: &mut Vec<u8>) {
         match cell.kind() {
-            TEXT => Value::encode_text(self.texts.get(cell.code()), out),
-            MOMENT => Value::encode_text(moment_of(cell).write(&mut [0; TEXT_BYTES]), out),
+            TEXT => Value::encode_text(self.texts.bytes(cell.code()), out),
+            MOMENT => Value::encode_text(moment_of(cell).write_bytes(&mut [0; TEXT_BYTES]), out),
             INT => Value::encode_integer(cell.content(), out),
             _ => self.value(cell).encode(out),
         }

@@ -2,6 +2,7 @@
 
 use alloc::vec;
 use alloc::vec::Vec;
+use core::hint::black_box;
 
 /// The numbers of items by their hashes, in slots of four bytes.
 ///
@@ -15,6 +16,9 @@ pub(crate) struct Hashed {
     slots: Vec<u32>,
     len: usize,
 }
+
+/// The number of slots that are fetched at once, see [`Hashed::touch`].
+pub(crate) const TOUCHED_TOGETHER: usize = 64;
 
 const FEWEST_SLOTS: usize = 8;
 
@@ -93,10 +97,15 @@ impl Hashed {
             return;
         }
         self.slots = vec![0; slots];
-        for number in 0..narrow(self.len) {
-            let hash = hash_of(number);
-            let (at, _) = self.seek(hash, |_| false);
-            self.put(at, (hash, number));
+        let mut hashes = Vec::new();
+        for first in (0..narrow(self.len)).step_by(TOUCHED_TOGETHER) {
+            hashes.clear();
+            hashes.extend((first..narrow(self.len)).take(TOUCHED_TOGETHER).map(&hash_of));
+            black_box(hashes.iter().fold(0, |touched, hash| touched ^ self.touch(*hash)));
+            for (number, hash) in (first..).zip(&hashes) {
+                let (at, _) = self.seek(*hash, |_| false);
+                self.put(at, (*hash, number));
+            }
         }
     }
 

@@ -469,6 +469,12 @@ pub(crate) trait Sink {
         end: impl FnOnce(&[u8]) -> Option<usize>,
     ) -> Option<usize>;
 
+    /// Takes lines at the start of `bytes` about which there is nothing to report. Returns their
+    /// number and their bytes.
+    fn usual_lines(&mut self, _bytes: &[u8], _longest: usize) -> (u64, usize) {
+        (0, 0)
+    }
+
     /// Takes a record.
     fn record(&mut self, place: InputPlace, record: &Record<'_>);
 
@@ -486,7 +492,7 @@ struct ReaderAndSink<'a, S> {
 }
 
 impl<S: Sink> PieceSink for ReaderAndSink<'_, S> {
-    fn known_line(&mut self, place: InputPlace, rest: &[u8]) -> Option<usize> {
+    fn known_lines(&mut self, place: InputPlace, rest: &[u8]) -> Option<(u64, usize)> {
         let end_of_line = |rest: &[u8]| match rest {
             [b'\n', ..] => Some(1),
             [b'\r', b'\n', ..] => Some(2),
@@ -494,9 +500,12 @@ impl<S: Sink> PieceSink for ReaderAndSink<'_, S> {
         };
         let longest = self.reader.limits.record_bytes;
         let number = self.reader.records + 1;
-        let taken = self.sink.known(place, rest, (number, Some(longest)), end_of_line)?;
-        self.reader.records = number;
-        Some(taken)
+        let (lines, taken) = match self.sink.usual_lines(rest, longest) {
+            (0, _) => (1, self.sink.known(place, rest, (number, Some(longest)), end_of_line)?),
+            several => several,
+        };
+        self.reader.records += lines;
+        Some((lines, taken))
     }
 
     fn piece(&mut self, place: InputPlace, piece: InputPiece<'_>) {

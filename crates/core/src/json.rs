@@ -11,7 +11,9 @@ use alloc::string::String;
 use core::fmt::Write as _;
 
 pub use scan::{JsonError, JsonProblem};
-pub(crate) use scan::{Scanned, Scanner, is_inside_of_string, plain_text, starts_with};
+pub(crate) use scan::{
+    Scanned, Scanner, is_inside_of_string, plain_ascii, plain_bytes, starts_with,
+};
 use walk::Walker;
 
 /// The greatest depth of nested objects and arrays that is read.

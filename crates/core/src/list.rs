@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::iter;
 use core::ops::{Index, IndexMut};
 
-use crate::pages;
+use crate::pages::{self, own};
 
 /// The number of items in a page. The reference count lies at the start of a page, and those of all
 /// pages of a long list should stay in the processor's cache.
@@ -40,9 +40,14 @@ impl<T: Copy + Default> List<T> {
 
     #[inline]
     pub(crate) fn push(&mut self, thing: T) {
-        let index = self.len;
+        *self.covered(self.len) = thing;
+    }
+
+    /// Returns an item for writing. The list grows if it is too short.
+    #[inline]
+    pub(crate) fn covered(&mut self, index: usize) -> &mut T {
         self.cover(index + 1);
-        self[index] = thing;
+        &mut self[index]
     }
 
     pub(crate) fn pop(&mut self) -> Option<T> {
@@ -67,6 +72,7 @@ impl<T: Copy + Default> List<T> {
         }
     }
 
+    #[cold]
     fn grow(&mut self, len: usize) {
         let first = self.len;
         if let [page] = &mut self.pages[..]
@@ -112,22 +118,11 @@ impl<T: Copy> IndexMut<usize> for List<T> {
     }
 }
 
-/// Returns a page for writing. Copies it first if it is shared.
-#[inline]
-fn own<T: Copy>(page: &mut Rc<[T]>) -> &mut [T] {
-    #[cold]
-    fn copy<T: Copy>(page: &mut Rc<[T]>) {
-        *page = Rc::from(&page[..]);
-    }
-    if Rc::get_mut(page).is_none() {
-        copy(page);
-    }
-    Rc::get_mut(page).unwrap_or_default()
-}
-
 /// Returns a page that begins with `known` and is blank from there on.
 fn blank<T: Copy + Default>(known: &[T], len: usize) -> Rc<[T]> {
-    known.iter().copied().chain(iter::repeat(T::default())).take(len).collect()
+    let mut page: Rc<[T]> = iter::repeat_n(T::default(), len).collect();
+    own(&mut page)[..known.len()].copy_from_slice(known);
+    page
 }
 
 #[cfg(test)]

@@ -18,17 +18,16 @@ pub(crate) fn put(out: &mut Vec<u8>, mut number: u64) {
 }
 
 /// Appends a part of some bytes. Most parts are so short that a call to a function that copies
-/// memory would take longer than this: copy eight bytes at a time, and cut off the surplus.
+/// memory would take longer than this: copy a fixed number of bytes, and cut off the surplus.
 #[inline]
 pub(crate) fn put_part(out: &mut Vec<u8>, bytes: &[u8], part: Range<usize>) {
-    let words = bytes.get(part.start..part.start + part.len().next_multiple_of(8));
-    let Some(words) = words.filter(|words| words.len() <= 64) else {
+    let Some(more) =
+        bytes[part.start..].first_chunk::<40>().filter(|more| part.len() <= more.len())
+    else {
         return out.extend_from_slice(&bytes[part]);
     };
     let end = out.len() + part.len();
-    for eight in words.as_chunks::<8>().0 {
-        out.extend_from_slice(eight);
-    }
+    out.extend_from_slice(more);
     out.truncate(end);
 }
 
@@ -69,6 +68,10 @@ impl<'a> Unpacker<'a> {
 
     #[inline]
     pub(crate) fn number(&mut self) -> u64 {
+        if let Some(byte @ 0..0x80) = self.bytes.get(self.at) {
+            self.at += 1;
+            return (*byte).into();
+        }
         let mut number = 0;
         let mut shift = 0;
         while let Some(byte) = self.bytes.get(self.at) {

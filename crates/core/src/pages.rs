@@ -39,7 +39,7 @@ impl<T: Copy + Default> Pages<T> {
             self.cover(row + 1);
         }
         let start = row % ROWS * self.width;
-        &mut Rc::make_mut(&mut self.all[row / ROWS])[start..start + self.width]
+        &mut own(&mut self.all[row / ROWS])[start..start + self.width]
     }
 
     /// Adds the pages for the first `rows` rows.
@@ -87,6 +87,17 @@ impl<T: Copy + Default> Pages<T> {
         let page = ROWS * self.width * size_of::<T>();
         self.all.len() * page + self.all.capacity() * size_of::<Rc<[T]>>()
     }
+}
+
+/// Returns a page for writing. Copies it first if it is shared.
+#[inline]
+pub(crate) fn own<T: Copy>(page: &mut Rc<[T]>) -> &mut [T] {
+    #[cold]
+    #[inline(never)]
+    fn copy<T: Copy>(page: &mut Rc<[T]>) -> &mut [T] {
+        Rc::make_mut(page)
+    }
+    if Rc::get_mut(page).is_none() { copy(page) } else { Rc::get_mut(page).unwrap_or_default() }
 }
 
 /// Makes both share the parts that are equal and in the same place.

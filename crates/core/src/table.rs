@@ -1,4 +1,4 @@
-//! Tables: rows by key. All their changes go through one function.
+//! Tables: rows by key.
 
 mod aside;
 mod away;
@@ -63,8 +63,9 @@ impl Delta {
 /// The number of a row in its table. A key keeps its slot while it has no row.
 pub(crate) type Slot = u32;
 
-/// The rows of a view. Every change goes through [`Table::put`] or, to undo events and do them
-/// again, through [`Table::cross`]. Both note the rows before, for the next [`Table::settle`].
+/// The rows of a view. Every change goes through [`Table::put`] or [`Table::apply`] or, to undo
+/// events and do them again, through [`Table::cross`]. They note the rows before, for the next
+/// [`Table::settle`].
 #[derive(Debug, Clone)]
 pub(crate) struct Table {
     pub(crate) columns: Arc<[String]>,
@@ -158,11 +159,13 @@ impl Changes {
     /// Adds a row as it is now, unless it was already added.
     #[inline]
     fn note(&mut self, slot: Slot, is_there: &mut List<bool>, cells: &Pages<Cell>) {
-        if !core::mem::replace(&mut is_there[slot as usize], true) {
+        if !is_there[slot as usize] {
+            is_there[slot as usize] = true;
             self.add(slot, cells.get(slot as usize).unwrap_or_default());
         }
     }
 
+    #[inline(never)]
     fn add(&mut self, slot: Slot, before: &[Cell]) {
         self.slots.push(slot);
         self.before.extend_from_slice(before);
@@ -236,6 +239,7 @@ impl Table {
         self.keys.get(slot as usize).unwrap_or_default()
     }
 
+    #[inline]
     pub(crate) fn find(&self, key_cells: &[Cell]) -> Option<Slot> {
         self.slots.find(key_cells, |slot| self.key(slot))
     }
@@ -306,6 +310,17 @@ impl Table {
                     set(index + 1, at, Cell::NULL);
                 }
             }
+        }
+    }
+
+    /// Writes changes of cells, which are all in one row.
+    #[inline]
+    pub(crate) fn apply(&mut self, changes: &[CellChange]) {
+        let Some(first) = changes.first() else { return };
+        self.touch(first.slot);
+        let cells = self.cells.get_mut(first.slot as usize);
+        for change in changes {
+            cells[change.index] = change.after;
         }
     }
 
@@ -380,6 +395,7 @@ impl Table {
         }
     }
 
+    #[inline]
     fn touch(&mut self, slot: Slot) {
         self.touched.note(slot, &mut self.is_touched, &self.cells);
     }
@@ -390,6 +406,11 @@ impl Table {
         let stride = self.stride();
         let Self { touched, settled, is_touched, cells, len, .. } = self;
         settled.clear();
+        if touched.slots.is_empty()
+            && self.every.get().is_none_or(|every| every.len() == is_touched.len())
+        {
+            return;
+        }
         let mut moved = 0;
         for (slot, before) in touched.iter(stride) {
             is_touched[slot as usize] = false;

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use twox_hash::XxHash64;
 
-use crate::hashed::Hashed;
+use crate::hashed::{Hashed, TOUCHED_TOGETHER};
 use crate::json::starts_with;
 use crate::list::List;
 
@@ -59,6 +59,20 @@ impl Texts {
         }
     }
 
+    /// Returns a text without the checks for the borders of characters.
+    #[inline]
+    pub(crate) fn bytes(&self, code: usize) -> &[u8] {
+        let own = code.checked_sub(self.shared.len());
+        let layer = if own.is_some() { &self.own } else { &*self.shared };
+        bytes_at(&layer.chunks, layer.places[own.unwrap_or(code)])
+    }
+
+    /// Returns true if a code stands for this text.
+    #[inline]
+    pub(crate) fn is(&self, code: usize, text: &[u8]) -> bool {
+        code < self.len() && is_same(self.bytes(code), text)
+    }
+
     pub(crate) fn find(&self, text: &str) -> Option<usize> {
         self.find_hashed(hash(text.as_bytes()), text.as_bytes())
     }
@@ -76,17 +90,27 @@ impl Texts {
         self.shared.codes.touch(hash) ^ self.own.codes.touch(hash)
     }
 
+    /// Fetches the entries of texts that are soon added.
+    pub(crate) fn touch_all<'a>(&self, texts: impl Iterator<Item = &'a str>) {
+        let mut hashes = [0; TOUCHED_TOGETHER];
+        hashes.iter_mut().zip(texts).for_each(|(place, text)| *place = hash(text.as_bytes()));
+        core::hint::black_box(hashes.iter().fold(0, |touched, hash| touched ^ self.touch(*hash)));
+    }
+
     /// Returns the code of a text, which gets one if it has none.
     pub(crate) fn add(&mut self, text: &str) -> usize {
-        self.add_bytes(text.as_bytes())
+        let hash = hash(text.as_bytes());
+        self.find_hashed(hash, text.as_bytes())
+            .unwrap_or_else(|| self.shared.len() + self.own.add(hash, text))
     }
 
     /// Does the same for a text in bytes. Bytes that are not UTF-8 count as an empty text.
     #[inline]
     pub(crate) fn add_bytes(&mut self, text: &[u8]) -> usize {
         let hash = hash(text);
-        let Self { shared, own } = self;
-        shared.find(hash, text).unwrap_or_else(|| shared.len() + own.add(hash, text))
+        self.find_hashed(hash, text).unwrap_or_else(|| {
+            self.shared.len() + self.own.add(hash, core::str::from_utf8(text).unwrap_or_default())
+        })
     }
 
     pub(crate) fn truncate(&mut self, len: usize) {
@@ -107,8 +131,8 @@ impl Texts {
             }
             let shared = Rc::make_mut(&mut self.shared);
             for code in 0..own.len() {
-                let text = own.get(code).as_bytes();
-                shared.add(hash(text), text);
+                let text = own.get(code);
+                shared.add(hash(text.as_bytes()), text);
             }
         }
     }
@@ -134,20 +158,16 @@ impl Layer {
 
     #[inline]
     fn find(&self, hash: u32, text: &[u8]) -> Option<usize> {
-        let is_it = |code: u32| is_at(&self.chunks, self.places[code as usize], text);
+        let is_it = |code: u32| is_same(bytes_at(&self.chunks, self.places[code as usize]), text);
         Some(self.codes.find(hash, is_it)? as usize)
     }
 
-    #[inline]
-    fn add(&mut self, hash: u32, text: &[u8]) -> usize {
+    /// Adds a text that is not there.
+    fn add(&mut self, hash: u32, text: &str) -> usize {
         let Self { chunks, places, codes } = self;
         let next = places.len();
-        let is_it = |code: u32| is_at(chunks, places[code as usize], text);
-        let hash_of = |code: u32| hash_at(chunks, places[code as usize]);
-        if let Some(known) = codes.add((hash, code(next)), is_it, hash_of) {
-            return known as usize;
-        }
-        places.push(store(chunks, core::str::from_utf8(text).unwrap_or_default()));
+        codes.add((hash, code(next)), |_| false, |code| hash_at(chunks, places[code as usize]));
+        places.push(store(chunks, text));
         next
     }
 
@@ -186,21 +206,18 @@ fn text_at(chunks: &[String], TextSpan { chunk, start, len }: TextSpan) -> &str 
 }
 
 fn hash_at(chunks: &[String], place: TextSpan) -> u32 {
-    hash(text_at(chunks, place).as_bytes())
+    hash(bytes_at(chunks, place))
 }
 
 #[inline]
-fn is_at(chunks: &[String], place: TextSpan, text: &[u8]) -> bool {
-    let chunk = chunks[place.chunk as usize].as_bytes();
-    match place.len {
-        WHOLE => chunk == text,
-        len => {
-            usize::from(len) == text.len() && {
-                let start = usize::from(place.start);
-                starts_with(&chunk[start..], text)
-            }
-        }
-    }
+fn bytes_at(chunks: &[String], TextSpan { chunk, start, len }: TextSpan) -> &[u8] {
+    let chunk = chunks[chunk as usize].as_bytes();
+    if len == WHOLE { chunk } else { &chunk[start.into()..usize::from(start) + usize::from(len)] }
+}
+
+#[inline]
+fn is_same(a: &[u8], b: &[u8]) -> bool {
+    a.len() == b.len() && starts_with(a, b)
 }
 
 /// Puts a text at the end of the chunks.
@@ -229,6 +246,11 @@ fn code(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
+#[inline(never)]
+fn hash_any(text: &[u8]) -> u64 {
+    XxHash64::oneshot(0, text)
+}
+
 #[inline]
 #[expect(clippy::cast_possible_truncation, reason = "half of the bits are enough")]
 pub(crate) fn hash(text: &[u8]) -> u32 {
@@ -241,7 +263,7 @@ pub(crate) fn hash(text: &[u8]) -> u32 {
             (None, _, Some(first), Some(last)) => {
                 (u32::from_le_bytes(*first).into(), u32::from_le_bytes(*last).into())
             }
-            _ => return XxHash64::oneshot(0, text) as u32,
+            _ => return hash_any(text) as u32,
         };
     let mix = |word: u64| (word ^ word >> 32).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     (mix(mix(mix(first).wrapping_add(last).wrapping_add(text.len() as u64))) >> 32) as u32

@@ -125,31 +125,30 @@ impl Timestamp {
 /// [`parse`] may still read.
 #[inline]
 fn parse_usual(text: &[u8; 24]) -> Option<Timestamp> {
-    let [y1, y2, y3, y4, b'-', m1, m2, b'-', d1, d2, b'T', rest @ ..] = *text else { return None };
-    let [h1, h2, b':', n1, n2, b':', s1, s2, b'.', f1, f2, f3, b'Z'] = rest else { return None };
-    let digits = [y1, y2, y3, y4, m1, m2, d1, d2, h1, h2, n1, n2, s1, s2, f1, f2, f3];
-    let digits = digits.map(|digit| digit.wrapping_sub(b'0'));
-    if digits.iter().fold(0, |highest, digit| highest.max(*digit)) > 9 {
-        return None;
-    }
-    let [y1, y2, y3, y4, m1, m2, d1, d2, h1, h2, n1, n2, s1, s2, f1, f2, f3] =
-        digits.map(i32::from);
-    let (year, month) = (((y1 * 10 + y2) * 10 + y3) * 10 + y4, m1 * 10 + m2);
-    let (day, hour) = (d1 * 10 + d2, h1 * 10 + h2);
-    let (minute, second) = (n1 * 10 + n2, s1 * 10 + s2);
-    let millis = (f1 * 10 + f2) * 10 + f3;
-    // [`parse`] checks the last days of months and leap seconds.
+    // Each byte of a result is its digit times ten, plus the next digit.
+    let pairs = |at: usize, pattern: &[u8; 8], room: u64| {
+        let digits = u64::from_le_bytes(text.as_chunks().0[at]) ^ u64::from_le_bytes(*pattern);
+        let is_right = (digits.wrapping_add(room) | digits) & 0x8080_8080_8080_8080 == 0;
+        is_right.then(|| (digits * 10 + (digits >> 8)).to_le_bytes())
+    };
+    // Up to 9 may be added to 0x76, and nothing to 0x7f, without setting the highest bit.
+    let [century, _, year, _, _, month, ..] = pairs(0, b"0000-00-", 0x7f76_767f_7676_7676)?;
+    let [day, _, _, hour, _, _, minute, _] = pairs(1, b"00T00:00", 0x7676_7f76_767f_7676)?;
+    let [_, second, _, tenths, _, millis, ..] = pairs(2, b":00.000Z", 0x7f76_7676_7f76_767f)?;
+    let (year, month, day) = (i64::from(century) * 100 + i64::from(year), month.into(), day.into());
+    // [`parse`] reads leap seconds.
     if !(1..=12).contains(&month)
-        || !(1..=28).contains(&day)
+        || day == 0
+        || 28 < day && days_in_month(year, month) < day
         || hour > 23
         || minute > 59
         || second > 59
     {
         return None;
     }
-    let days = days_from_civil(year.into(), month.into(), day.into());
-    let seconds = i64::from((hour * 60 + minute) * 60 + second);
-    Some(Timestamp(days * MICROS_PER_DAY + seconds * 1_000_000 + i64::from(millis) * 1_000))
+    let seconds = (i64::from(hour) * 60 + i64::from(minute)) * 60 + i64::from(second);
+    let millis = seconds * 1_000 + i64::from(tenths) * 100 + i64::from(millis);
+    Some(Timestamp(days_from_civil(year, month, day) * MICROS_PER_DAY + millis * 1_000))
 }
 
 fn parse(text: &[u8]) -> Option<Timestamp> {
@@ -248,11 +247,11 @@ fn days_in_month(year: i64, month: i64) -> i64 {
 /// Returns the days since 1970-01-01 in the proleptic Gregorian calendar. Years are counted from
 /// March, so the leap day comes last.
 fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let era = year.div_euclid(400);
-    let year_of_era = year.rem_euclid(400);
-    let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    era * 146_097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year - 719_468
+    let (year, month) = if month <= 2 { (year - 1, month + 9) } else { (year, month - 3) };
+    let centuries = year.div_euclid(100);
+    // Months have 30.6 days on average.
+    let day_of_year = ((979 * month + 18) >> 5) + day - 1;
+    year * 365 + (year >> 2) - centuries + (centuries >> 2) + day_of_year - 719_468
 }
 
 /// Returns the year, month and day of a number of days since 1970-01-01, which a timestamp in
@@ -314,34 +313,40 @@ pub(crate) const TEXT_BYTES: usize = 27;
 impl Timestamp {
     /// Writes the moment into `text` and returns the part that is used.
     pub(crate) fn write(self, text: &mut [u8; TEXT_BYTES]) -> &str {
+        core::str::from_utf8(self.write_bytes(text)).unwrap_or_default()
+    }
+
+    /// Does the same, and returns bytes.
+    pub(crate) fn write_bytes(self, text: &mut [u8; TEXT_BYTES]) -> &[u8] {
         let days = self.0.div_euclid(MICROS_PER_DAY);
         let (year, month, day) = civil_from_days(days);
         let micros = self.0 - days * MICROS_PER_DAY;
         let seconds = micros / 1_000_000;
-        // This writes digit by digit, because views print the times of many events.
-        let [year, month, day, fraction, seconds] =
-            [year, month, day, micros - seconds * 1_000_000, seconds]
-                .map(|number| u32::try_from(number).unwrap_or_default());
+        let short = |number| u32::try_from(number).unwrap_or_default();
+        let (year, fraction, seconds) = (short(year), short(micros % 1_000_000), short(seconds));
         *text = *b"0000-00-00T00:00:00.000000Z";
-        let mut write = |at: usize, digits: usize, mut number: u32| {
-            for place in text[at..at + digits].iter_mut().rev() {
-                *place = b'0' + (number % 10).to_le_bytes()[0];
-                number /= 10;
-            }
+        // This writes two digits at a time, because views print the times of many events.
+        let mut write = |at: usize, number: u32| {
+            let tens = (number * 103) >> 10;
+            let digits = (tens | (number - tens * 10) << 8 | 0x3030).to_le_bytes();
+            [text[at], text[at + 1], ..] = digits;
         };
-        write(0, 4, year);
-        write(5, 2, month);
-        write(8, 2, day);
-        write(11, 2, seconds / 3_600);
-        write(14, 2, seconds / 60 % 60);
-        write(17, 2, seconds % 60);
-        write(20, 6, fraction);
+        write(0, year / 100);
+        write(2, year % 100);
+        write(5, short(month));
+        write(8, short(day));
+        write(11, seconds / 3_600);
+        write(14, seconds / 60 % 60);
+        write(17, seconds % 60);
+        write(20, fraction / 10_000);
+        write(22, fraction / 100 % 100);
+        write(24, fraction % 100);
         let mut length = text.len();
         if fraction % 1_000 == 0 {
             length -= 3;
             text[length - 1] = b'Z';
         }
-        core::str::from_utf8(&text[..length]).unwrap_or_default()
+        &text[..length]
     }
 }
 
@@ -399,6 +404,20 @@ mod tests {
             "２011-10-11",
         ] {
             assert_eq!(text.parse::<Timestamp>().unwrap_err().found, text);
+        }
+    }
+
+    #[test]
+    fn the_usual_form_is_read_like_any_other_whichever_byte_is_changed() {
+        for usual in
+            [b"2024-02-29T23:59:59.999Z", b"0000-01-31T00:00:00.001Z", b"2100-12-29T19:09:10.120Z"]
+        {
+            assert!(super::parse_usual(usual).is_some());
+            for (at, byte) in (0..24).flat_map(|at| (0..=u8::MAX).map(move |byte| (at, byte))) {
+                let mut text = *usual;
+                text[at] = byte;
+                assert_eq!(Timestamp::from_plain(&text), super::parse(&text), "{text:?}");
+            }
         }
     }
 }

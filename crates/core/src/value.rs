@@ -105,7 +105,7 @@ impl Value {
         match self {
             Self::Null => out.push(0),
             Self::Bool(truth) => out.extend_from_slice(&[3, u8::from(*truth)]),
-            Self::Text(text) => Self::encode_text(text, out),
+            Self::Text(text) => Self::encode_text(text.as_bytes(), out),
             Self::Int(_) | Self::Decimal(_) => {
                 let number = self.as_decimal().unwrap_or(Decimal::ZERO);
                 out.push(1);
@@ -116,15 +116,14 @@ impl Value {
     }
 
     pub(crate) fn encode_integer(number: i64, out: &mut Vec<u8>) {
-        out.push(1);
-        out.extend_from_slice(&0_u32.to_le_bytes());
+        out.extend_from_slice(&[1, 0, 0, 0, 0]);
         out.extend_from_slice(&i128::from(number).to_le_bytes());
     }
 
-    pub(crate) fn encode_text(text: &str, out: &mut Vec<u8>) {
+    pub(crate) fn encode_text(text: &[u8], out: &mut Vec<u8>) {
         out.push(2);
         out.extend_from_slice(&(text.len() as u64).to_le_bytes());
-        out.extend_from_slice(text.as_bytes());
+        out.extend_from_slice(text);
     }
 
     /// Returns the value that represents all equal ones: an integer instead of a decimal without a

@@ -19,9 +19,6 @@ use crate::projector::{Definition, Projector};
 use crate::reader::Reader;
 use crate::values::out;
 
-/// The most events that may be read before they are folded, even if nobody uses the views.
-const MOST_BEHIND: u64 = 1 << 15;
-
 /// The bytes of an input that are copied at once.
 const CHUNK_BYTES: u32 = 1 << 20;
 
@@ -319,8 +316,13 @@ impl Engine {
         let received = self.take(receive)?;
         self.came(from, bytes);
         self.is_behind = follows;
-        if self.inner.head().get() - self.inner.position().get() > MOST_BEHIND {
-            self.follow();
+        // Derived views are settled at a checkpoint anyway.
+        let (head, here) = (self.inner.head().get(), self.inner.position());
+        let checkpoint =
+            Position::new(head - head % u64::from(self.inner.limits().checkpoint_events));
+        if follows && here < checkpoint {
+            self.inner.seek(checkpoint);
+            self.came(here, 0);
         }
         Ok(received)
     }

@@ -86,12 +86,22 @@ impl Views {
         let (columns, mut clock) = (batch.columns(), self.retaining.clock());
         let mut text = EventText::default();
         for (number, event) in columns.events.iter().enumerate() {
+            let (clauses, event_number) =
+                (kinds.clauses(event.kind, index), timeline.event(event.position));
+            if let (Fold::Declared(declared), Some(plan)) = (&*fold, clauses)
+                && declared
+                    .fold_flat(plan, (event, columns.values(number, paths)), table, changes)
+                    .is_some()
+            {
+                table.history.push(event_number, changes);
+                continue;
+            }
             if table.retention.is_some() {
                 retaining::begin(table, event, &mut clock);
             }
             changes.clear();
             let mut recorder = Recorder { table, changes };
-            let result = match (&mut *fold, kinds.clauses(event.kind, index)) {
+            let result = match (&mut *fold, clauses) {
                 (Fold::Declared(declared), Some(clauses)) => {
                     let mut scope = EventScope { event, number, columns, paths, log, dictionary };
                     declared.fold(clauses, &mut scope, scratch, &mut recorder)
@@ -107,7 +117,6 @@ impl Views {
                 }
                 _ => Ok(()),
             };
-            let event_number = timeline.event(event.position);
             match result {
                 Ok(()) => table.history.push(event_number, changes),
                 Err(error) => refused.push((event.position, index, error)),

@@ -180,6 +180,12 @@ fn is_same(event: &Event<'_>, record: &Record<'_>) -> bool {
 }
 
 impl Sink for RecordSink<'_> {
+    fn usual_lines(&mut self, bytes: &[u8], longest: usize) -> (u64, usize) {
+        let (lines, taken) = self.log.append_lines((self.kind, self.epoch), bytes, longest);
+        self.intake.accepted += lines;
+        (lines, taken)
+    }
+
     #[inline]
     fn known(
         &mut self,

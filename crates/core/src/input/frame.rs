@@ -17,9 +17,9 @@ pub(super) enum InputPiece<'a> {
 
 /// Receives the pieces of an input.
 pub(super) trait PieceSink {
-    /// Takes the line at the start of `rest` if it is a record of a known shape, without a search
-    /// for its end. Returns the length of the line with its end, or none if the line was not taken.
-    fn known_line(&mut self, place: InputPlace, rest: &[u8]) -> Option<usize>;
+    /// Takes lines at the start of `rest` that are records of known shapes, without a search for their
+    /// ends. Returns their number and their bytes, or none if the first one was not taken.
+    fn known_lines(&mut self, place: InputPlace, rest: &[u8]) -> Option<(u64, usize)>;
 
     /// Takes a piece that begins at `place`.
     fn piece(&mut self, place: InputPlace, piece: InputPiece<'_>);
@@ -133,12 +133,12 @@ impl Framer {
                 while from == at
                     && self.carry.is_empty()
                     && !self.skipping
-                    && let Some(taken) = sink.known_line(self.start, &chunk[at..])
+                    && let Some((lines, taken)) = sink.known_lines(self.start, &chunk[at..])
                 {
                     at += taken;
                     from = at;
                     self.next.offset += taken as u64;
-                    self.next.line += 1;
+                    self.next.line += lines;
                     self.start = self.next;
                 }
                 if at == chunk.len() {

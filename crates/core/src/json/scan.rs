@@ -350,58 +350,53 @@ impl<'a> Scanner<'a> {
 /// that compares memory would take longer.
 #[inline]
 pub(crate) fn starts_with(bytes: &[u8], start: &[u8]) -> bool {
-    let Some(mut bytes) = bytes.get(..start.len()) else { return false };
-    let mut start = start;
-    let same = |a: &[u8; 8], b: &[u8; 8]| u64::from_ne_bytes(*a) == u64::from_ne_bytes(*b);
-    if let (Some(a), Some(b)) = (bytes.last_chunk(), start.last_chunk())
-        && !same(a, b)
-    {
-        return false;
+    fn ends<const N: usize>(bytes: &[u8]) -> Option<([u8; N], [u8; N])> {
+        Some((*bytes.first_chunk()?, *bytes.last_chunk()?))
     }
-    let is_long = start.len() >= 8;
-    while let (Some((a, rest)), Some((b, start_rest))) =
-        (bytes.split_first_chunk(), start.split_first_chunk())
-    {
-        if !same(a, b) {
-            return false;
+    let Some(bytes) = bytes.get(..start.len()) else { return false };
+    match start.len() {
+        0..4 => bytes.iter().eq(start),
+        4..8 => ends::<4>(bytes) == ends(start),
+        8..=16 => ends::<8>(bytes) == ends(start),
+        _ => {
+            bytes.last_chunk::<8>() == start.last_chunk()
+                && bytes.as_chunks::<8>().0.iter().eq(start.as_chunks::<8>().0)
         }
-        (bytes, start) = (rest, start_rest);
     }
-    is_long || bytes.iter().zip(start).all(|(a, b)| a == b)
 }
 
 /// Returns the number of leading bytes that need no escape in a string: no quote, backslash or
 /// control character.
-pub(super) fn plain_bytes(bytes: &[u8]) -> usize {
-    plain_text(bytes).0
+pub(crate) fn plain_bytes(bytes: &[u8]) -> usize {
+    plain_run::<false>(bytes)
 }
 
-/// Returns the same, and whether these bytes are all ASCII. Looks at eight bytes at a time, because
-/// most bytes of a text are plain.
+/// Returns the number of leading bytes that need no escape and are ASCII.
 #[inline]
-pub(crate) fn plain_text(bytes: &[u8]) -> (usize, bool) {
+pub(crate) fn plain_ascii(bytes: &[u8]) -> usize {
+    plain_run::<true>(bytes)
+}
+
+/// Looks at eight bytes at a time, because most bytes of a text are plain.
+#[inline]
+fn plain_run<const ONLY_ASCII: bool>(bytes: &[u8]) -> usize {
     const ONES: u64 = 0x0101_0101_0101_0101;
-    const HIGHS: u64 = 0x8080_8080_8080_8080;
-    // The lowest mark is always right. A higher one may come from a borrow.
-    let marks_below = |word: u64, limit: u64| word.wrapping_sub(ONES * limit) & !word & HIGHS;
+    let (words, rest) = bytes.as_chunks();
     let mut at = 0;
-    let mut seen = 0;
-    while let Some(eight) = bytes.get(at..).and_then(|rest| rest.first_chunk::<8>()) {
-        let word = u64::from_le_bytes(*eight);
-        let marks = marks_below(word, 0x20)
-            | marks_below(word ^ (ONES * u64::from(b'"')), 1)
-            | marks_below(word ^ (ONES * u64::from(b'\\')), 1);
+    for word in words.iter().copied().map(u64::from_le_bytes) {
+        // With its second bit flipped, a quote comes right after the control characters. The lowest
+        // mark is always right. A higher one may come from a borrow.
+        let marks = (word ^ (ONES * 2)).wrapping_sub(ONES * 0x21)
+            | (word ^ (ONES * 0x5c)).wrapping_sub(ONES);
+        let marks = if ONLY_ASCII { marks | word } else { marks & !word } & (ONES * 0x80);
         if marks != 0 {
-            let before = marks.trailing_zeros() / 8;
-            seen |= word & !(u64::MAX << (8 * before));
-            return (at + before as usize, seen & HIGHS == 0);
+            return at + marks.trailing_zeros() as usize / 8;
         }
-        seen |= word;
         at += 8;
     }
-    let rest = bytes[at..].iter().take_while(|byte| !matches!(byte, b'"' | b'\\' | 0..0x20));
-    let count = rest.inspect(|byte| seen |= u64::from(**byte)).count();
-    (at + count, seen & HIGHS == 0)
+    let is_plain =
+        |byte: &&u8| !matches!(byte, b'"' | b'\\' | 0..0x20) && (byte.is_ascii() || !ONLY_ASCII);
+    at + rest.iter().take_while(is_plain).count()
 }
 
 /// Returns true if a text is valid between the quotes of a string.
@@ -409,4 +404,26 @@ pub(crate) fn is_inside_of_string(text: &str) -> bool {
     let quoted = ["\"", text, "\""].concat();
     let mut scanner = Scanner::new(&quoted);
     scanner.string("a string").is_ok() && scanner.at == quoted.len()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{plain_ascii, plain_bytes, starts_with};
+
+    #[test]
+    fn words_are_read_like_single_bytes() {
+        for (len, at) in (0..35).flat_map(|len| (0..len).map(move |at| (len, at))) {
+            for (byte, filler) in
+                (0..=u8::MAX).flat_map(|byte| b" !#]\x7f\xa2".map(|filler| (byte, filler)))
+            {
+                let mut bytes = alloc::vec![filler; len];
+                bytes[at] = byte;
+                let plain =
+                    || bytes.iter().take_while(|byte| !matches!(byte, b'"' | b'\\' | 0..0x20));
+                assert_eq!(plain_bytes(&bytes), plain().count());
+                assert_eq!(plain_ascii(&bytes), plain().take_while(|byte| byte.is_ascii()).count());
+                assert_eq!(starts_with(&[filler; 40], &bytes), byte == filler);
+            }
+        }
+    }
 }

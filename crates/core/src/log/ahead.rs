@@ -10,16 +10,14 @@ use core::hint::black_box;
 use super::append::name;
 use super::shape::{HoleSpan, KindCode};
 use super::{EventKey, Log, Seen};
+use crate::hashed::TOUCHED_TOGETHER;
 use crate::text::hash;
-
-/// The number of records that are looked up together.
-const MOST: usize = 64;
 
 /// The records that were looked up and not yet taken.
 #[derive(Debug, Clone, Default)]
 pub(super) struct LookedAt {
-    records: Vec<Ahead>,
-    taken: usize,
+    pub(super) records: Vec<Ahead>,
+    pub(super) taken: usize,
     /// The values in the holes of all these records.
     pub(super) spans: Vec<HoleSpan>,
 }
@@ -39,6 +37,8 @@ pub(crate) struct Ahead {
     /// The key by which it is recognised when it is repeated, if its id stands in a hole without
     /// escapes.
     pub(super) key: Option<EventKey>,
+    /// The place of its stream's name in the record, and the hash of the name.
+    name: Option<HoleSpan>,
     subject_hash: u32,
     /// The number of its stream, if the log already had it.
     pub(super) subject: Option<u32>,
@@ -70,17 +70,20 @@ impl Log {
     /// rest of the same bytes, unless [`Log::look_elsewhere`] was called in between.
     #[inline]
     pub(crate) fn find(&mut self, kind: KindCode, bytes: &[u8]) -> Option<Ahead> {
-        let LookedAt { records, taken, .. } = &mut self.ahead;
-        if let Some(next) = records.get(*taken)
-            && (next.address, next.rest) == (bytes.as_ptr().addr(), bytes.len())
-        {
-            *taken += 1;
-            return Some(*next);
+        let next = self.peek(kind, bytes).copied();
+        self.ahead.taken += 1;
+        next
+    }
+
+    /// Returns the same record, without taking it.
+    #[inline]
+    pub(super) fn peek(&mut self, kind: KindCode, bytes: &[u8]) -> Option<&Ahead> {
+        let is_next =
+            |next: &Ahead| (next.address, next.rest) == (bytes.as_ptr().addr(), bytes.len());
+        if !self.ahead.records.get(self.ahead.taken).is_some_and(is_next) {
+            self.look(kind, bytes);
         }
-        self.look(kind, bytes);
-        let first = self.ahead.records.first().copied();
-        self.ahead.taken = 1;
-        first
+        self.ahead.records.get(self.ahead.taken)
     }
 
     /// Looks up the records at the start of `bytes`, as long as their shapes are known.
@@ -88,14 +91,18 @@ impl Log {
         let Self { ahead, shapes, subjects, seen, seeds, .. } = self;
         ahead.clear();
         let mut at = 0;
-        while ahead.records.len() < MOST && at < bytes.len() {
+        while ahead.records.len() < TOUCHED_TOGETHER && at < bytes.len() {
             let (first, rest) = (ahead.spans.len(), &bytes[at..]);
             let Some(found) = shapes.find(kind, rest, &mut ahead.spans) else { break };
             let Some(shape) = shapes.get(found.shape) else { break };
-            let in_hole = |hole| name(shape, hole, rest, &ahead.spans[first..]);
+            let spans = &ahead.spans[first..];
             let seed = seeds[shape.source as usize];
-            let key = shape.id.and_then(in_hole).map(|id| Seen::key(seed, id));
-            let subject = shape.subject.and_then(in_hole);
+            let key = shape
+                .id
+                .and_then(|hole| name(shape, hole, rest, spans))
+                .map(|id| Seen::key(seed, id));
+            let subject = shape.subject.and_then(|hole| name(shape, hole, rest, spans));
+
             let record = Ahead {
                 shape: found.shape,
                 len: found.len,
@@ -103,6 +110,7 @@ impl Log {
                 rest: rest.len(),
                 spans: (first, ahead.spans.len()),
                 key,
+                name: subject.and(shape.subject).map(|hole| spans[hole]),
                 subject_hash: subject.map_or(0, hash),
                 subject: None,
             };
@@ -119,10 +127,7 @@ impl Log {
         });
         black_box(touched);
         for record in &mut ahead.records {
-            let Some(shape) = shapes.get(record.shape) else { continue };
-            let rest = &bytes[bytes.len() - record.rest..];
-            let spans = record.of(&ahead.spans);
-            let subject = shape.subject.and_then(|hole| name(shape, hole, rest, spans));
+            let subject = record.name.map(|name| name.of(&bytes[bytes.len() - record.rest..]));
             let code = |subject| subjects.code_of_hashed(record.subject_hash, subject);
             record.subject = subject.and_then(code);
         }

@@ -10,11 +10,12 @@ use super::parts::last_of;
 use super::segment::Entry;
 use super::shape::{EnvelopePaths, HoleKind, HoleSpan, KindCode, Shape};
 use super::{
-    AppendError, EventKey, Gap, Log, MOST_EVENTS, Recognition, Record, Seen, index_of,
-    sequence_after, version_bits,
+    AppendError, EventIndex, EventKey, Gap, Log, MOST_EVENTS, NameTable, Recognition, Record, Seen,
+    index_of, sequence_after, version_bits,
 };
 use crate::json::Json;
-use crate::{Epoch, NewEvent, Position, TimeFormat, Timestamp};
+use crate::list::List;
+use crate::{Epoch, NewEvent, Position, Timestamp};
 
 /// The parts of an event that decide whether it is accepted.
 struct Claim<'a> {
@@ -101,6 +102,58 @@ impl Log {
         Some(found.of(&self.ahead.spans).get(hole)?.of(bytes))
     }
 
+    /// Appends the usual lines at the start of `bytes` in one loop: new events of known shapes, with
+    /// an id and without a sequence number. Returns their number and their bytes.
+    #[inline(never)]
+    pub(crate) fn append_lines(
+        &mut self,
+        (kind, epoch): (KindCode, Epoch),
+        bytes: &[u8],
+        longest: usize,
+    ) -> (u64, usize) {
+        let (first, room) = (self.len, self.room().min(MOST_EVENTS - self.len));
+        let is_ready = epoch == self.epoch()
+            && self.recognition == Recognition::Done
+            && self.failure().is_none();
+        if !is_ready || room == 0 || self.peek(kind, bytes).is_none_or(|next| next.key.is_none()) {
+            return (0, 0);
+        }
+        let Some(segment) = last_of(&mut self.parts) else { return (0, 0) };
+        let mut rest = bytes;
+        for found in self.ahead.records[self.ahead.taken..].iter().take(room) {
+            let (Some(shape), Some(key)) = (self.shapes.get(found.shape), found.key) else { break };
+            let is_usual = shape.is_line && shape.sequence.is_none() && shape.closed.is_none();
+            if !is_usual
+                || longest < found.len
+                || rest.get(found.len) != Some(&b'\n')
+                || segment.room() == 0
+            {
+                break;
+            }
+            let spans = found.of(&self.ahead.spans);
+            let time = shape.time.and_then(|hole| time(shape, hole, rest, spans));
+            let stream = match (found.subject, shape.subject) {
+                (Some(_), _) => Some(&[][..]),
+                (None, Some(hole)) => name(shape, hole, rest, spans),
+                (None, None) => Some(self.sources.name(shape.source).as_bytes()),
+            };
+            let Some(stream) = stream else { break };
+            if time.is_some() != shape.time.is_some() || !self.seen.add(key) {
+                break;
+            }
+            let subject = found.subject.unwrap_or_else(|| self.subjects.add_bytes(stream, 0));
+            self.types.add_one(shape.event_type);
+            self.sources.add_one(shape.source);
+            self.chronology.note(time);
+            self.len += 1;
+            let entry = link(&mut self.subjects, &mut self.latest, subject, self.len);
+            segment.push(entry, (found.shape, shape), (rest, spans), time);
+            rest = &rest[found.len + 1..];
+        }
+        self.ahead.taken += self.len - first;
+        ((self.len - first) as u64, bytes.len() - rest.len())
+    }
+
     /// Appends the record that [`Log::find`] found in these bytes. Returns `None` if the record has
     /// an unusual part and must be parsed.
     pub(crate) fn append_found(
@@ -130,7 +183,7 @@ impl Log {
         };
         let time = match shape.time {
             None => None,
-            Some(hole) => Some(time(name(hole)?, shape.holes[hole].kind, shape.times)?),
+            Some(hole) => Some(time(shape, hole, bytes, spans)?),
         };
         let (event_type, source) = (shape.event_type, shape.source);
         // A record without a stream belongs to the stream with the name of its source.
@@ -263,15 +316,23 @@ impl Log {
     /// Returns the entry of the next event, which belongs to this stream.
     #[inline]
     pub(super) fn next_of(&mut self, subject: u32) -> Entry {
-        let version = version_bits(self.subjects.add_one(subject));
         self.len += 1;
-        let number = index_of(self.len);
-        let of_stream = subject as usize;
-        self.latest.cover(of_stream + 1);
-        let previous = self.latest[of_stream].replace(number);
-        let back = previous.map_or(0, |previous| number.get() - previous.get());
-        Entry { start: 0, subject, version, back }
+        link(&mut self.subjects, &mut self.latest, subject, self.len)
     }
+}
+
+/// Makes the event with a number the latest of its stream, and returns its entry.
+#[inline]
+fn link(
+    subjects: &mut NameTable,
+    latest: &mut List<Option<EventIndex>>,
+    subject: u32,
+    number: usize,
+) -> Entry {
+    let (version, number) = (version_bits(subjects.add_one(subject)), index_of(number));
+    let previous = latest.covered(subject as usize).replace(number);
+    let back = previous.map_or(0, |previous| number.get() - previous.get());
+    Entry { start: 0, subject, version, back }
 }
 
 /// Returns the text in a hole if it has no escapes, or the number or boolean as written.
@@ -292,8 +353,10 @@ pub(super) fn name<'a>(
 }
 
 /// Returns the time in a hole, if it has one of the usual forms.
-fn time(value: &[u8], kind: HoleKind, times: TimeFormat) -> Option<Timestamp> {
-    match kind {
+#[inline]
+fn time(shape: &Shape, hole: usize, bytes: &[u8], spans: &[HoleSpan]) -> Option<Timestamp> {
+    let (value, times) = (name(shape, hole, bytes, spans)?, shape.times);
+    match shape.holes[hole].kind {
         HoleKind::Scalar => {
             let number = core::str::from_utf8(value).ok()?.parse().ok()?;
             if times.suits(number) { times.read_integer(number) } else { None }

@@ -1,5 +1,6 @@
 //! Names that recur, stored once and counted.
 
+use crate::hashed::TOUCHED_TOGETHER;
 use crate::list::List;
 use crate::text::{self, Texts};
 
@@ -8,9 +9,6 @@ use crate::text::{self, Texts};
 pub(crate) struct NameTable {
     texts: Texts,
     counts: List<u64>,
-    /// The number of the name that was added last: the same name often comes several times in a
-    /// row.
-    last: u32,
 }
 
 impl NameTable {
@@ -20,27 +18,27 @@ impl NameTable {
 
     /// Adds to the count of a name, and returns its number.
     pub(crate) fn add(&mut self, name: &str, count: u64) -> u32 {
-        self.add_bytes(name.as_bytes(), count)
+        let code = self.texts.add(name);
+        self.counted(code, count)
     }
 
     /// Does the same for a name in bytes.
     #[inline]
     pub(crate) fn add_bytes(&mut self, name: &[u8], count: u64) -> u32 {
-        let last = self.last as usize;
-        let is_last = last < self.len() && self.texts.get(last).as_bytes() == name;
-        let code = if is_last { last } else { self.texts.add_bytes(name) };
-        self.counts.cover(code + 1);
-        self.counts[code] += count;
+        let code = self.texts.add_bytes(name);
+        self.counted(code, count)
+    }
+
+    fn counted(&mut self, code: usize, count: u64) -> u32 {
+        *self.counts.covered(code) += count;
         // More than 2^32 of them do not fit into memory by far.
-        self.last = u32::try_from(code).unwrap_or(u32::MAX);
-        self.last
+        u32::try_from(code).unwrap_or(u32::MAX)
     }
 
     /// Adds names without counts. Their entries are fetched together, see [`Texts::touch`].
     pub(crate) fn add_all(&mut self, names: &[&str]) {
-        for some in names.chunks(64) {
-            let touch = |name: &&str| self.touch(text::hash(name.as_bytes()));
-            core::hint::black_box(some.iter().map(touch).fold(0, u32::wrapping_add));
+        for some in names.chunks(TOUCHED_TOGETHER) {
+            self.texts.touch_all(some.iter().copied());
             for name in some {
                 self.add(name, 0);
             }

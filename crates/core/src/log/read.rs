@@ -52,6 +52,11 @@ impl<'a> EventEnvelope<'a> {
 }
 
 impl Log {
+    /// Returns the names of the streams from a code on.
+    pub(crate) fn subject_names(&self, first: u32) -> impl Iterator<Item = &str> {
+        (first..).take(self.subjects.len() - first as usize).map(|code| self.subject_name(code))
+    }
+
     /// Returns the event at `position`, if it is kept.
     pub fn get(&self, position: Position) -> Option<Event<'_>> {
         let mut text = EventText::default();

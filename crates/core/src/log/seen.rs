@@ -131,8 +131,7 @@ impl Seen {
         let hash_of = |place: u32| keys[place as usize].hash();
         let was_there = places.add((key.hash(), narrow(place)), is_it, hash_of).is_some();
         if !was_there {
-            keys.cover(place + 1);
-            keys[place] = key;
+            *keys.covered(place) = key;
             self.len += 1;
         }
         !was_there

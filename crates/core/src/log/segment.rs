@@ -98,8 +98,13 @@ impl Segment {
         if let Some(bytes) = Rc::get_mut(last).and_then(|last| Rc::get_mut(&mut last.bytes)) {
             bytes.shrink_to_fit();
         }
-        let bytes = Vec::with_capacity(last.bytes.len()).into();
+        // Without some room, every other segment would be moved once it is almost full.
+        let bytes = Vec::with_capacity(last.bytes.len() + last.bytes.len() / 64).into();
         Self { bytes, entries: Vec::with_capacity(SEGMENT_EVENTS), ..Self::default() }
+    }
+
+    pub(crate) const fn len(&self) -> usize {
+        self.entries.len()
     }
 
     /// Returns the number of events for which it has room.
@@ -141,8 +146,7 @@ impl Segment {
             let number = match hole.kind {
                 HoleKind::Subject => continue,
                 HoleKind::Time => {
-                    let moment = time.filter(|time| is_as_printed(*time, value));
-                    moment.map(|time| time.millis() - base)
+                    time.filter(|time| is_as_printed(*time, value)).map(|time| time.millis() - base)
                 }
                 HoleKind::Scalar => integer(value),
                 HoleKind::Text | HoleKind::Array => None,
@@ -157,7 +161,7 @@ impl Segment {
                 HoleKind::Time | HoleKind::Scalar | HoleKind::Subject => true,
             };
             pack::put(out, (value.len() as u64) << 1 | u64::from(is_flagged));
-            pack::put_part(out, record, span.start as usize..span.end as usize);
+            pack::put_part(out, record, span.start..span.end);
         }
     }
 
@@ -279,6 +283,7 @@ impl Segment {
     }
 }
 
+#[cold]
 fn whole(mut unpacker: Unpacker<'_>) -> ShapelessRecord<'_> {
     let code = |number: u64| u32::try_from(number).unwrap_or(u32::MAX);
     let event_type = code(unpacker.number());
@@ -298,7 +303,12 @@ impl<'a> Holes<'a> {
     /// Reads the value in the next hole, which is number `index` of this shape.
     #[inline]
     pub(crate) fn next(&mut self, shape: &Shape, index: usize) -> HoleValue<'a> {
-        let kind = shape.holes[index].kind;
+        self.next_of(shape.holes[index].kind)
+    }
+
+    /// Reads the value in the next hole, which is of this kind.
+    #[inline]
+    pub(crate) fn next_of(&mut self, kind: HoleKind) -> HoleValue<'a> {
         if kind == HoleKind::Subject {
             return HoleValue::Subject;
         }

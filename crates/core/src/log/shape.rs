@@ -111,6 +111,11 @@ pub(crate) enum Finding<'a> {
 }
 
 impl Shape {
+    /// Returns the kinds of its holes.
+    pub(crate) fn hole_kinds(&self) -> impl Iterator<Item = HoleKind> {
+        self.holes.iter().map(|hole| hole.kind)
+    }
+
     /// Returns the piece of text before a hole, or the one after the last hole.
     fn piece(&self, hole: usize) -> &str {
         let start = hole.checked_sub(1).map_or(0, |before| self.holes[before].piece_end);

@@ -10,10 +10,12 @@ use super::field::{Paths, number_error};
 use super::scope::{EventNames, NameCells};
 use crate::cell::{Cell, Dictionary};
 use crate::json::{Json, unescape};
-use crate::log::{EventText, Finding, HoleValue, Holes, Kept, Shape, json, text};
+use crate::log::{
+    EventText, Finding, HoleKind, HoleValue, Holes, Kept, Segment, Shape, json, text,
+};
 use crate::sql::EvaluateError;
 use crate::upcast::{Lifted, Upcasters};
-use crate::{Log, Position, Timestamp, UpcastError, Value};
+use crate::{Log, Position, TimeFormat, Timestamp, UpcastError, Value};
 
 /// The number of events in a batch.
 pub(crate) const BATCH_EVENTS: u64 = 512;
@@ -77,14 +79,22 @@ struct ShapePlan {
     kind: KindOf,
     /// True if a value is not in a hole, so that the text must be searched.
     is_text: bool,
-    /// The holes to read, in order, each with its slot.
-    takes: Vec<(usize, usize)>,
-    /// The number of holes to pass.
-    holes: usize,
+    /// The holes up to the last one that is needed.
+    holes: Vec<HolePlan>,
+    times: TimeFormat,
     /// The values that all events of the shape share, by slot.
     shared: Vec<(usize, Cell)>,
     event_type: Cell,
     source: Cell,
+}
+
+/// The use of a hole.
+#[derive(Debug, Clone)]
+struct HolePlan {
+    kind: HoleKind,
+    is_time: bool,
+    /// The slots that get its value.
+    slots: Vec<usize>,
 }
 
 /// The sources from which a batch is read.
@@ -112,25 +122,37 @@ impl EventBatch {
 
     /// Reads the events after a position, up to and including `last`.
     pub(crate) fn read(&mut self, from: &mut BatchSource<'_>, after: Position, last: Position) {
-        self.columns.clear();
+        let events = usize::try_from(last.get().saturating_sub(after.get())).unwrap_or_default();
+        self.columns.clear(events * from.paths.len());
         self.unlifted.clear();
-        for number in after.next().get()..=last.get() {
-            self.read_event(from, Position::new(number));
+        let (log, mut position) = (from.log, after);
+        while position < last
+            && let Some((segment, first)) = log.segment_of(position.next())
+            && first < segment.len()
+        {
+            let segment = &*segment;
+            for (index, number) in (first..segment.len()).zip(position.get()..last.get()) {
+                position = Position::new(number + 1);
+                self.read_event(from, position, (segment, index));
+            }
         }
     }
 
     #[inline]
-    fn read_event(&mut self, from: &mut BatchSource<'_>, position: Position) -> Option<()> {
+    fn read_event(
+        &mut self,
+        from: &mut BatchSource<'_>,
+        position: Position,
+        (segment, index): (&Segment, usize),
+    ) -> Option<()> {
         let log = from.log;
-        let (segment, index) = log.segment_of(position)?;
         let (entry, kept) = segment.open(index)?;
         let Kept::Shaped(number, holes) = kept else {
             return self.read_text(from, position);
         };
-        let shape = log.shape(number)?;
         if self.plans.get(number).is_none_or(Option::is_none) {
             self.plans.resize(self.plans.len().max(number + 1), None);
-            self.plans[number] = Some(ShapePlan::new(shape, from));
+            self.plans[number] = Some(ShapePlan::new(log.shape(number)?, from));
         }
         let plan = self.plans[number].as_ref()?;
         if plan.kind.is_lifted || plan.is_text {
@@ -142,7 +164,7 @@ impl EventBatch {
         let (kind, stream) = (plan.kind.number, entry.subject);
         let subject = from.names.subject(stream, log, from.dictionary);
         let names = EventNames { event_type: plan.event_type, subject, source: plan.source };
-        let time = self.columns.take(plan, (shape, holes), subject, from);
+        let time = self.columns.take(plan, holes, subject, from);
         self.columns.events.push(BatchEvent { position, time, names, kind, stream });
         Some(())
     }
@@ -173,7 +195,6 @@ impl EventBatch {
                     return Some(());
                 }
                 kind = KindOf::NONE;
-                self.columns.begin(from.paths);
             }
         }
         let kind = kind.number;
@@ -183,10 +204,18 @@ impl EventBatch {
 }
 
 impl ShapePlan {
+    #[cold]
+    #[inline(never)]
     fn new(shape: &Shape, from: &mut BatchSource<'_>) -> Self {
+        let hole = |(number, kind)| HolePlan {
+            kind,
+            is_time: shape.time == Some(number),
+            slots: Vec::new(),
+        };
         let mut plan = Self {
             kind: (from.kind_of)(from.log.type_name(shape.event_type)),
-            holes: shape.time.map_or(0, |hole| hole + 1),
+            holes: shape.hole_kinds().enumerate().map(hole).collect(),
+            times: shape.times,
             event_type: from.dictionary.text(from.log.type_name(shape.event_type)),
             source: from.dictionary.text(from.log.source_name(shape.source)),
             ..Self::default()
@@ -194,7 +223,7 @@ impl ShapePlan {
         for (slot, (name, is_json)) in from.paths.iter().enumerate() {
             match shape.find(&name.steps[1..]) {
                 Finding::Nothing => {}
-                Finding::Hole(hole) => plan.takes.push((hole, slot)),
+                Finding::Hole(hole) => plan.holes[hole].slots.push(slot),
                 Finding::Constant(json) if !is_json => {
                     match Value::from_json(Json::from_checked(json)) {
                         Some(value) => plan.shared.push((slot, from.dictionary.cell(&value))),
@@ -204,8 +233,11 @@ impl ShapePlan {
                 Finding::Constant(_) | Finding::Inside => plan.is_text = true,
             }
         }
-        crate::order::sort(&mut plan.takes, Ord::cmp);
-        plan.holes = plan.takes.last().map_or(plan.holes, |(hole, _)| plan.holes.max(hole + 1));
+        while plan.holes.pop_if(|hole| !hole.is_time && hole.slots.is_empty()).is_some() {}
+        // The name of the stream is not among the stored values.
+        plan.holes.retain(|hole| {
+            hole.kind != HoleKind::Subject || hole.is_time || !hole.slots.is_empty()
+        });
         plan
     }
 }
@@ -230,6 +262,12 @@ impl BatchColumns {
         }
     }
 
+    /// Returns the values of an event by slot. Some may be [`Cell::UNREADABLE`].
+    #[inline]
+    pub(crate) fn values(&self, event: usize, paths: &Paths) -> &[Cell] {
+        &self.cells[event * paths.len()..]
+    }
+
     #[cold]
     fn unreadable(&self, at: usize) -> EvaluateError {
         let found = self.unreadable.iter().find(|(place, _)| *place == at);
@@ -244,19 +282,18 @@ impl BatchColumns {
         Some(Json::from_checked(&self.json[start..self.json_ends[number - 1]]))
     }
 
-    fn clear(&mut self) {
+    fn clear(&mut self, cells: usize) {
         self.events.clear();
         self.cells.clear();
+        self.cells.resize(cells, Cell::NULL);
         self.json.clear();
         self.json_ends.clear();
         self.unreadable.clear();
     }
 
-    /// Adds the cells of the next event, and returns the index of the first one.
-    fn begin(&mut self, paths: &Paths) -> usize {
-        let start = self.cells.len();
-        self.cells.resize(start + paths.len(), Cell::NULL);
-        start
+    /// Returns the index of the first cell of the next event.
+    fn next_cell(&self, paths: &Paths) -> usize {
+        self.events.len() * paths.len()
     }
 
     /// Reads the values in the holes of an event. Returns its time.
@@ -264,22 +301,25 @@ impl BatchColumns {
     fn take(
         &mut self,
         plan: &ShapePlan,
-        (shape, mut holes): (&Shape, Holes<'_>),
+        mut holes: Holes<'_>,
         subject: Cell,
         from: &mut BatchSource<'_>,
     ) -> Option<Timestamp> {
-        let start = self.begin(from.paths);
+        let start = self.next_cell(from.paths);
         for (slot, cell) in &plan.shared {
             self.cells[start + slot] = *cell;
         }
         let mut time = None;
-        let mut takes = plan.takes.iter().peekable();
-        for hole in 0..plan.holes {
-            let held = holes.next(shape, hole);
-            if shape.time == Some(hole) {
-                time = held.time(shape.times);
+        for hole in &plan.holes {
+            let held = holes.next_of(hole.kind);
+            if hole.is_time {
+                time = if let HoleValue::Moment(time) = held {
+                    Some(time)
+                } else {
+                    held.time(plan.times)
+                };
             }
-            while let Some((_, slot)) = takes.next_if(|(taken, _)| *taken == hole) {
+            for slot in &hole.slots {
                 self.cells[start + slot] = if from.paths.is_json(*slot) {
                     self.keep_json(held)
                 } else {
@@ -341,7 +381,7 @@ impl BatchColumns {
 
     /// Finds the values in the data of an event.
     fn look(&mut self, data: &str, from: &mut BatchSource<'_>) {
-        let start = self.begin(from.paths);
+        let start = self.next_cell(from.paths);
         let paths = from.paths;
         paths.find(Json::from_checked(data), &mut |slot, json| {
             self.cells[start + slot] = if paths.is_json(slot) {

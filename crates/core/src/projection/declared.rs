@@ -3,6 +3,7 @@
 
 mod column;
 mod compile;
+mod flat;
 mod item;
 mod list;
 mod pending;
@@ -18,6 +19,7 @@ use crate::ColumnType;
 use crate::cell::Cell;
 use crate::sql::Name;
 use crate::table::{Recorder, Table};
+use flat::FlatPlan;
 use item::ArrayItem;
 use pending::PendingRows;
 use plan::{ClauseScope, CompiledClause, Compute, Effect};
@@ -40,6 +42,8 @@ pub(crate) struct Declared {
     plans: Vec<(String, Vec<usize>)>,
     /// The clauses that apply to events of all other types.
     any: Vec<usize>,
+    /// The same plans as flat steps, where that is possible.
+    flat: Vec<Option<FlatPlan>>,
 }
 
 #[derive(Debug, Clone)]
@@ -84,6 +88,7 @@ impl Declared {
     /// If the event is refused, its keys are set aside, so that later events of these keys wait. A
     /// number that is too large is an exception: no other definition could accept it, so nothing
     /// waits for it.
+    #[inline(never)]
     pub(crate) fn fold(
         &self,
         plan: usize,

@@ -4,6 +4,7 @@ use super::batch::{BatchColumns, BatchEvent};
 use super::field::{Paths, cell as cell_of};
 use crate::cell::{Cell, Dictionary};
 use crate::event::{EventField, whole};
+use crate::hashed::TOUCHED_TOGETHER;
 use crate::json::Json;
 use crate::list::List;
 use crate::log::{EventText, Glance};
@@ -106,7 +107,13 @@ impl NameCells {
     /// Returns the cell of a stream's name.
     #[inline]
     pub(crate) fn subject(&mut self, code: u32, log: &Log, dictionary: &mut Dictionary) -> Cell {
-        cell(&mut self.subjects, code, || dictionary.text(log.subject_name(code)))
+        cell(&mut self.subjects, code, || {
+            // New streams come in the order of their codes.
+            if (code as usize).is_multiple_of(TOUCHED_TOGETHER) {
+                dictionary.expect(log.subject_names(code));
+            }
+            dictionary.text(log.subject_name(code))
+        })
     }
 }
 
@@ -116,8 +123,7 @@ fn cell(cells: &mut List<Cell>, code: u32, make: impl FnOnce() -> Cell) -> Cell 
     let known = cells.get(code).filter(|cell| !cell.is_null());
     known.unwrap_or_else(|| {
         let cell = make();
-        cells.cover(code + 1);
-        cells[code] = cell;
+        *cells.covered(code) = cell;
         cell
     })
 }

@@ -434,7 +434,8 @@ impl Sums {
         let group = group as usize;
         for (sum, part) in self.wholes.get_mut(group).iter_mut().zip(parts) {
             sum.values += sign * part.values;
-            sum.whole += i128::from(sign) * part.whole;
+            // A product of 128 bits is a call in WebAssembly.
+            sum.whole += if sign < 0 { -part.whole } else { part.whole };
         }
         if parts.iter().all(|part| part.decimals == 0) {
             return;

@@ -100,7 +100,7 @@ impl Compiled {
             .chain(columns.iter().map(Some))
         {
             identity.push(u8::from(part.is_some()));
-            crate::Value::encode_text(part.map_or("", String::as_str), &mut identity);
+            crate::Value::encode_text(part.map_or(&[], String::as_bytes), &mut identity);
         }
         Ok(Self {
             filter,

@@ -77,7 +77,12 @@ pub(crate) trait Scope<L> {
 
 impl<L> Expr<L> {
     /// Returns the value of the expression.
+    #[inline]
     pub(crate) fn evaluate(&self, scope: &mut impl Scope<L>) -> Result<Cell, EvaluateError> {
+        if let Self::Leaf(place) = self { scope.leaf(place) } else { self.evaluate_tree(scope) }
+    }
+
+    fn evaluate_tree(&self, scope: &mut impl Scope<L>) -> Result<Cell, EvaluateError> {
         Ok(match self {
             Self::Literal(value) => scope.dictionary().cell(value),
             Self::Leaf(place) => scope.leaf(place)?,
@@ -117,15 +122,15 @@ impl<L> Expr<L> {
                 Cell::NULL
             }
             Self::Call(function, arguments) => {
-                if let [argument] = arguments.as_slice() {
-                    let value = argument.evaluate(scope)?;
-                    return function.call(&[value], scope.dictionary());
+                let (mut few, mut many) = ([Cell::NULL; 4], Vec::new());
+                let values = few.get_mut(..arguments.len()).unwrap_or_else(|| {
+                    many.resize(arguments.len(), Cell::NULL);
+                    &mut many
+                });
+                for (value, argument) in values.iter_mut().zip(arguments) {
+                    *value = argument.evaluate(scope)?;
                 }
-                let values: Vec<Cell> = arguments
-                    .iter()
-                    .map(|argument| argument.evaluate(scope))
-                    .collect::<Result<_, _>>()?;
-                function.call(&values, scope.dictionary())?
+                function.call(values, scope.dictionary())?
             }
         })
     }
@@ -138,7 +143,8 @@ impl<L> Expr<L> {
         scope: &mut impl Scope<L>,
     ) -> Result<bool, EvaluateError> {
         let value = self.evaluate(scope)?;
-        Ok(truth(operation, value, scope.dictionary())?.unwrap_or(false))
+        Ok(value == Cell::TRUE
+            || value != Cell::FALSE && truth(operation, value, scope.dictionary())? == Some(true))
     }
 }
 
@@ -196,9 +202,13 @@ fn one_of<L>(
     let mut unknown = first.is_null();
     for candidate in rest {
         let candidate = candidate.evaluate(scope)?;
-        if candidate.is_null() {
-            unknown = true;
-        } else if binary(Operator::Equal, first, candidate, scope.dictionary())? == Cell::TRUE {
+        unknown |= candidate.is_null();
+        let is_equal = if first.is_text() && candidate.is_text() {
+            scope.dictionary().is_same_text(first, candidate)
+        } else {
+            binary(Operator::Equal, first, candidate, scope.dictionary())? == Cell::TRUE
+        };
+        if is_equal {
             return Ok(Cell::TRUE);
         }
     }

@@ -207,9 +207,12 @@ impl Expr<Leaf> {
     }
 }
 
+/// The function of [`Expr::try_map`]. As a type parameter, each use would add 5 KB to the package.
+type Replace<'a, L, M, E> = dyn FnMut(&Expr<L>) -> Result<Option<Expr<M>>, E> + 'a;
+
 impl<L> Expr<L> {
     /// Calls `see` with each leaf, from left to right.
-    pub(crate) fn for_each_leaf(&self, see: &mut impl FnMut(&L)) {
+    pub(crate) fn for_each_leaf(&self, see: &mut dyn FnMut(&L)) {
         match self {
             Self::Literal(_) => {}
             Self::Leaf(leaf) => see(leaf),
@@ -238,7 +241,7 @@ impl<L> Expr<L> {
     }
 
     /// Calls `change` with each leaf, from left to right.
-    pub(crate) fn for_each_leaf_mut(&mut self, change: &mut impl FnMut(&mut L)) {
+    pub(crate) fn for_each_leaf_mut(&mut self, change: &mut dyn FnMut(&mut L)) {
         match self {
             Self::Literal(_) => {}
             Self::Leaf(leaf) => change(leaf),
@@ -273,10 +276,7 @@ impl<L> Expr<L> {
     /// Returns the expression with other leaves. `replace` is called for each node from the top. If
     /// it returns an expression, that replaces the whole subtree. It must return one for every
     /// leaf.
-    pub(crate) fn try_map<M, E>(
-        &self,
-        replace: &mut impl FnMut(&Self) -> Result<Option<Expr<M>>, E>,
-    ) -> Result<Expr<M>, E> {
+    pub(crate) fn try_map<M, E>(&self, replace: &mut Replace<'_, L, M, E>) -> Result<Expr<M>, E> {
         if let Some(replaced) = replace(self)? {
             return Ok(replaced);
         }

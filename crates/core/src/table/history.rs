@@ -155,10 +155,8 @@ impl History {
     /// Notes that a slot has a change in the open block. Returns the distance to its previous
     /// change in blocks or, if there is none, the number of all blocks.
     fn link(&mut self, slot: Slot) -> u32 {
-        let index = slot as usize;
-        self.latest.cover(index + 1);
         let here = block_name(self.full());
-        here - core::mem::replace(&mut self.latest[index], here)
+        here - core::mem::replace(self.latest.covered(slot as usize), here)
     }
 
     pub(crate) const fn applied(&self) -> usize {

@@ -30,11 +30,13 @@ impl Slots {
         key: impl Fn(Slot) -> &'k [Cell],
     ) -> Option<Slot> {
         let known = text_code(cells).and_then(|code| self.by_text.get(code)?.checked_sub(1));
-        let among_others = || {
-            let others = Some(&self.others).filter(|others| !others.is_empty());
-            others?.find(hash(cells), |slot| key(*slot) == cells).copied()
-        };
-        known.or_else(among_others)
+        known.or_else(|| self.find_other(cells, key))
+    }
+
+    #[inline(never)]
+    fn find_other<'k>(&self, cells: &[Cell], key: impl Fn(Slot) -> &'k [Cell]) -> Option<Slot> {
+        let others = Some(&self.others).filter(|others| !others.is_empty());
+        others?.find(hash(cells), |slot| key(*slot) == cells).copied()
     }
 
     /// Adds a key that has no slot yet. It gets the slot `next`.
@@ -44,8 +46,7 @@ impl Slots {
             self.others.insert_unique(hash(cells), next, |slot| hash(key(*slot)));
             return;
         };
-        self.by_text.cover(code + 1);
-        self.by_text[code] = next + 1;
+        *self.by_text.covered(code) = next + 1;
     }
 
     pub(super) fn memory(&self) -> usize {

@@ -4,24 +4,50 @@ use alloc::vec::Vec;
 
 use super::HoleKind;
 use super::learn::DEEPEST;
-use crate::json::{MAX_DEPTH, Scanner, is_inside_of_string, plain_text, starts_with};
+use crate::json::{MAX_DEPTH, Scanner, is_inside_of_string, plain_ascii, plain_bytes, starts_with};
 
 /// Shapes by the pieces of their text. Common beginnings are stored once.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Trie {
     nodes: Vec<TrieNode>,
-    first: Vec<u32>,
+    /// The node to try first.
+    first: Link,
     text: Vec<u8>,
     shapes: usize,
+}
+
+/// The index of a node. The default leads to none.
+#[derive(Debug, Clone, Copy)]
+struct Link(usize);
+
+impl Default for Link {
+    fn default() -> Self {
+        Self(usize::MAX)
+    }
 }
 
 /// A piece of text and what follows it.
 #[derive(Debug, Clone)]
 struct TrieNode {
-    start: u32,
-    end: u32,
+    /// The first bytes of the piece, and a mask for those that it has.
+    head: [[u8; HEAD_BYTES]; 2],
+    start: usize,
+    len: usize,
     after: PieceEnd,
-    next: Vec<u32>,
+    /// The node to try after this piece.
+    next: Link,
+    /// The node to try if this one does not fit.
+    other: Link,
+}
+
+/// Most pieces are not longer, and are compared without a loop.
+const HEAD_BYTES: usize = 32;
+
+fn head_of(piece: &[u8]) -> [[u8; HEAD_BYTES]; 2] {
+    let (mut head, len) = ([[0; HEAD_BYTES]; 2], piece.len().min(HEAD_BYTES));
+    head[0][..len].copy_from_slice(&piece[..len]);
+    head[1][..len].fill(u8::MAX);
+    head
 }
 
 /// The part of a record after a piece of text.
@@ -31,21 +57,21 @@ enum PieceEnd {
     Text,
     Hole(HoleKind),
     /// The end of a record of this shape.
-    End(u32),
+    End(usize),
 }
 
 /// The value in a hole, by its offsets in the record.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct HoleSpan {
-    pub(crate) start: u32,
-    pub(crate) end: u32,
+    pub(crate) start: usize,
+    pub(crate) end: usize,
     /// True if it has escapes.
     pub(crate) escaped: bool,
 }
 
 impl HoleSpan {
     pub(crate) fn of(self, bytes: &[u8]) -> &[u8] {
-        &bytes[self.start as usize..self.end as usize]
+        &bytes[self.start..self.end]
     }
 }
 
@@ -72,7 +98,7 @@ impl Trie {
         pieces: impl Iterator<Item = (&'a [u8], Option<HoleKind>)>,
         shape: usize,
     ) -> bool {
-        let end = PieceEnd::End(narrow(shape));
+        let end = PieceEnd::End(shape);
         let (mut at, before) = (None, self.nodes.len());
         for (piece, hole) in pieces {
             at = Some(self.step(at, piece, hole.map_or(end, PieceEnd::Hole)));
@@ -82,31 +108,28 @@ impl Trie {
         is_new
     }
 
-    fn next_of(&mut self, node: Option<u32>) -> &mut Vec<u32> {
-        match node {
-            None => &mut self.first,
-            Some(node) => &mut self.nodes[node as usize].next,
-        }
+    /// Returns the nodes that are tried after one, or at the start, in that order.
+    fn following(&self, from: Option<usize>) -> impl Iterator<Item = usize> {
+        let first = from.map_or(self.first, |node| self.nodes[node].next);
+        let links = core::iter::successors(Some(first), |link| Some(self.nodes.get(link.0)?.other));
+        links.map(|link| link.0).filter(|node| *node < self.nodes.len())
     }
 
     /// Returns the node of a piece that comes after `from`. Adds it if there is none.
-    fn step(&mut self, mut from: Option<u32>, piece: &[u8], after: PieceEnd) -> u32 {
+    fn step(&mut self, mut from: Option<usize>, piece: &[u8], after: PieceEnd) -> usize {
         let mut rest = piece;
         loop {
-            let siblings = self.next_of(from).clone();
-            let is_it = |node: &&u32| {
-                self.nodes[**node as usize].after == after && self.text(**node) == rest
-            };
-            if let Some(node) = siblings.iter().find(is_it) {
-                return *node;
+            let is_it = |node: &usize| self.nodes[*node].after == after && self.text(*node) == rest;
+            if let Some(node) = self.following(from).find(is_it) {
+                return node;
             }
-            let common = |node: u32| {
+            let common = |node| {
                 let text = self.text(node);
                 (text.iter().zip(rest).take_while(|(a, b)| a == b).count(), node)
             };
-            match siblings.iter().map(|node| common(*node)).max_by_key(|(common, _)| *common) {
+            match self.following(from).map(common).max_by_key(|(common, _)| *common) {
                 Some((common, node)) if common > 0 => {
-                    let is_text = self.nodes[node as usize].after == PieceEnd::Text;
+                    let is_text = self.nodes[node].after == PieceEnd::Text;
                     if common < self.text(node).len() || !is_text {
                         self.split(node, common);
                     }
@@ -118,106 +141,114 @@ impl Trie {
         }
     }
 
-    fn text(&self, node: u32) -> &[u8] {
-        let TrieNode { start, end, .. } = self.nodes[node as usize];
-        &self.text[start as usize..end as usize]
+    fn text(&self, node: usize) -> &[u8] {
+        let TrieNode { start, len, .. } = self.nodes[node];
+        &self.text[start..start + len]
     }
 
     /// Splits a node after `common` bytes. The second part follows the first.
-    fn split(&mut self, node: u32, common: usize) {
-        let tail = narrow(self.nodes.len());
-        let head = &mut self.nodes[node as usize];
-        let cut = head.start + narrow(common);
-        let next = core::mem::replace(&mut head.next, [tail].into());
-        let after = core::mem::replace(&mut head.after, PieceEnd::Text);
-        let end = core::mem::replace(&mut head.end, cut);
-        self.nodes.push(TrieNode { start: cut, end, after, next });
+    fn split(&mut self, node: usize, common: usize) {
+        let (first, second) = self.text(node).split_at(common);
+        let (head, whole, next) =
+            (head_of(first), self.nodes[node].clone(), Link(self.nodes.len()));
+        let (start, len, other) = (whole.start + common, second.len(), Link::default());
+        self.nodes.push(TrieNode { head: head_of(second), start, len, other, ..whole });
+        self.nodes[node] = TrieNode { head, len: common, after: PieceEnd::Text, next, ..whole };
     }
 
-    fn add_node(&mut self, from: Option<u32>, piece: &[u8], after: PieceEnd) -> u32 {
-        let start = narrow(self.text.len());
+    fn add_node(&mut self, from: Option<usize>, piece: &[u8], after: PieceEnd) -> usize {
+        let (node, start, len) = (self.nodes.len(), self.text.len(), piece.len());
         self.text.extend_from_slice(piece);
-        let node = narrow(self.nodes.len());
-        self.nodes.push(TrieNode { start, end: narrow(self.text.len()), after, next: Vec::new() });
-        let next = self.next_of(from);
         // An empty piece matches everything, so it is tried last.
-        let place = if piece.is_empty() { next.len() } else { 0 };
-        next.insert(place, node);
+        let link = match (self.following(from).last().filter(|_| len == 0), from) {
+            (Some(last), _) => &mut self.nodes[last].other,
+            (None, Some(from)) => &mut self.nodes[from].next,
+            (None, None) => &mut self.first,
+        };
+        let (next, other) = (Link::default(), core::mem::replace(link, Link(node)));
+        self.nodes.push(TrieNode { head: head_of(piece), start, len, after, next, other });
         node
     }
 
     /// Returns the shape of the record at the start of `bytes`. Adds the values in its holes to
     /// `spans`.
-    #[inline]
+    #[inline(never)]
     pub(super) fn find(&self, bytes: &[u8], spans: &mut Vec<HoleSpan>) -> Option<FoundShape> {
-        let mut next = &self.first;
-        let mut at = 0;
-        'pieces: loop {
-            for node in next {
-                let node = &self.nodes[*node as usize];
-                let piece = &self.text[node.start as usize..node.end as usize];
-                if !starts_with(&bytes[at..], piece) {
-                    continue;
+        let (mut link, mut rest) = (self.first, bytes);
+        loop {
+            let node = self.nodes.get(link.0)?;
+            link = node.other;
+            let Some(behind) = self.behind(node, rest) else { continue };
+            let start = bytes.len() - behind.len();
+            match node.after {
+                PieceEnd::End(shape) => return Some(FoundShape { shape, len: start }),
+                PieceEnd::Text => rest = behind,
+                PieceEnd::Hole(kind) => {
+                    let Some((len, escaped)) = fill(kind, behind) else { continue };
+                    spans.push(HoleSpan { start, end: start + len, escaped });
+                    rest = &behind[len..];
                 }
-                let end = at + piece.len();
-                match node.after {
-                    PieceEnd::End(shape) => {
-                        return Some(FoundShape { shape: shape as usize, len: end });
-                    }
-                    PieceEnd::Text => at = end,
-                    PieceEnd::Hole(kind) => {
-                        let Some(span) = fill(kind, bytes, end) else { continue };
-                        at = span.end as usize;
-                        spans.push(span);
-                    }
-                }
-                next = &node.next;
-                continue 'pieces;
             }
-            return None;
+            link = node.next;
         }
+    }
+
+    /// Returns the bytes behind the piece of a node, if they begin with it.
+    #[inline]
+    fn behind<'a>(&self, node: &TrieNode, bytes: &'a [u8]) -> Option<&'a [u8]> {
+        if let Some(found) = bytes.first_chunk::<HEAD_BYTES>() {
+            let word =
+                |bytes: &[u8; HEAD_BYTES], at: usize| u64::from_ne_bytes(bytes.as_chunks().0[at]);
+            let differing =
+                |at| word(found, at) & word(&node.head[1], at) ^ word(&node.head[0], at);
+            if differing(0) | differing(1) != 0 || 16 < node.len && differing(2) | differing(3) != 0
+            {
+                return None;
+            }
+            if node.len <= HEAD_BYTES {
+                return bytes.get(node.len..);
+            }
+        }
+        self.behind_any(node, bytes)
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn behind_any<'a>(&self, node: &TrieNode, bytes: &'a [u8]) -> Option<&'a [u8]> {
+        starts_with(bytes, &self.text[node.start..][..node.len]).then(|| &bytes[node.len..])
     }
 }
 
-/// The pieces are far smaller than 4 GiB, and there are far fewer of them.
-fn narrow(size: usize) -> u32 {
-    u32::try_from(size).unwrap_or(u32::MAX)
+/// Returns the length of the value at the start of `rest` and whether it has escapes, if it fits the
+/// hole.
+#[inline]
+fn fill(kind: HoleKind, rest: &[u8]) -> Option<(usize, bool)> {
+    Some(match kind {
+        HoleKind::Text | HoleKind::Time | HoleKind::Subject => match plain_ascii(rest) {
+            len if rest.get(len) == Some(&b'"') => (len, false),
+            _ => unusual_text(rest).filter(|(_, escaped)| !escaped || kind != HoleKind::Subject)?,
+        },
+        HoleKind::Scalar => (scalar(rest)?, false),
+        HoleKind::Array => (any_value(rest)?, false),
+    })
 }
 
-/// Returns the value at `start`, if it fits the hole.
-#[inline]
-fn fill(kind: HoleKind, bytes: &[u8], start: usize) -> Option<HoleSpan> {
-    let rest = &bytes[start..];
-    let (len, escaped) = match kind {
-        HoleKind::Text | HoleKind::Time => text(rest)?,
-        HoleKind::Subject => text(rest).filter(|(_, escaped)| !escaped)?,
-        HoleKind::Scalar => (scalar(rest)?, false),
-        // An object may have fields that the envelope reads. Space before a value is part of the
-        // shape.
-        HoleKind::Array if matches!(rest.first()?, b'{' | b' ' | b'\t' | b'\r') => return None,
-        HoleKind::Array => (checked(rest)?, false),
-    };
-    // A record that goes on after 4 GiB is read the slow way.
-    let end = u32::try_from(start + len).ok()?;
-    Some(HoleSpan { start: narrow(start), end, escaped })
+/// Returns the length of a value in the place of an array.
+#[inline(never)]
+fn any_value(bytes: &[u8]) -> Option<usize> {
+    // An object may have fields that the envelope reads. Space before a value is part of the shape.
+    if matches!(bytes.first()?, b'{' | b' ' | b'\t' | b'\r') { None } else { checked(bytes) }
 }
 
 /// Returns the length of a string's inside, and whether it has escapes.
-#[inline]
-fn text(bytes: &[u8]) -> Option<(usize, bool)> {
-    let (len, is_ascii) = plain_text(bytes);
-    if is_ascii && bytes.get(len) == Some(&b'"') {
-        return Some((len, false));
-    }
-    unusual_text(bytes, len)
-}
-
 #[cold]
-fn unusual_text(bytes: &[u8], plain: usize) -> Option<(usize, bool)> {
+#[inline(never)]
+fn unusual_text(bytes: &[u8]) -> Option<(usize, bool)> {
+    let plain = plain_bytes(bytes);
     let mut len = plain;
     while *bytes.get(len)? == b'\\' {
         len += 2;
-        len += plain_text(bytes.get(len..)?).0;
+        len += plain_bytes(bytes.get(len..)?);
     }
     if bytes[len] != b'"' {
         return None;
@@ -235,6 +266,11 @@ fn scalar(bytes: &[u8]) -> Option<usize> {
     if is_end && digits > 0 && (bytes[0] != b'0' || digits == 1) {
         return Some(digits);
     }
+    other_scalar(bytes)
+}
+
+#[inline(never)]
+fn other_scalar(bytes: &[u8]) -> Option<usize> {
     let is_end = |byte: &u8| matches!(byte, b',' | b'}' | b']' | b' ' | b'\t' | b'\n' | b'\r');
     let len = bytes.iter().position(is_end)?;
     match &bytes[..len] {

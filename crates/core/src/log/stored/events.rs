@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use crate::json::{MAX_DEPTH, Scanner, is_inside_of_string};
+use crate::json::{MAX_DEPTH, Scanner, is_inside_of_string, plain_ascii, plain_bytes};
 use crate::log::segment::{Entry, SEGMENT_BYTES};
 use crate::log::shape::{HoleKind, Shape, Shapes};
 use crate::pack::Unpacker;
@@ -93,7 +93,9 @@ impl<'a> Checks<'a> {
                 let is_right = match hole {
                     HoleKind::Text if is_flagged => is_escaped(content),
                     HoleKind::Text | HoleKind::Time | HoleKind::Subject => {
-                        is_plain_at(bytes, start, content)
+                        // Whole words are faster to look at.
+                        let words = bytes.get(start..start + content.len().next_multiple_of(8));
+                        content.len() <= words.map_or(0, plain_ascii) || is_plain(content)
                     }
                     HoleKind::Scalar => {
                         begins(content, |first| !b"\"[{".contains(&first)) && is_value(content)
@@ -157,12 +159,11 @@ impl<'a> Checks<'a> {
 
 impl<'a> ShapeCheck<'a> {
     fn new(shape: &'a Shape) -> Self {
-        let kinds = || shape.holes.iter().map(|hole| hole.kind);
         Self {
             shape,
-            holes: kinds().filter(|kind| *kind != HoleKind::Subject).collect(),
+            holes: shape.hole_kinds().filter(|kind| *kind != HoleKind::Subject).collect(),
             has_id: shape.id.is_none(),
-            has_subject: kinds().any(|kind| kind == HoleKind::Subject),
+            has_subject: shape.hole_kinds().any(|kind| kind == HoleKind::Subject),
             count: 0,
         }
     }
@@ -178,47 +179,10 @@ fn text(bytes: &[u8]) -> Result<&str, Problem> {
     core::str::from_utf8(bytes).map_err(|_| "a text that is not UTF-8")
 }
 
-const ONES: u64 = 0x0101_0101_0101_0101;
-const HIGHS: u64 = 0x8080_8080_8080_8080;
-
-/// Returns true if all of eight bytes are ASCII, and none is a quote, a backslash or a control
-/// character.
-#[inline]
-const fn is_plain_word(word: u64) -> bool {
-    const fn below(word: u64, limit: u64) -> u64 {
-        word.wrapping_sub(ONES * limit)
-    }
-    let marks = below(word, 0x20) | below(word ^ (ONES * 0x22), 1) | below(word ^ (ONES * 0x5c), 1);
-    (marks | word) & HIGHS == 0
-}
-
-/// Returns true if `content` may stand in a string as it is. It begins at `start` of `bytes`.
-#[inline]
-fn is_plain_at(bytes: &[u8], start: usize, content: &[u8]) -> bool {
-    let mut at = start;
-    let end = start + content.len();
-    while let Some(eight) = bytes.get(at..).and_then(|rest| rest.first_chunk::<8>()) {
-        let word = u64::from_le_bytes(*eight);
-        if at + 8 >= end {
-            // The bytes behind the end count as spaces.
-            let behind = u32::try_from(8 * (at + 8 - end)).unwrap_or(64);
-            let keep = u64::MAX.checked_shr(behind).unwrap_or(0);
-            let last = word & keep | (ONES * 0x20) & !keep;
-            return is_plain_word(last) || is_plain(content);
-        }
-        if !is_plain_word(word) {
-            return is_plain(content);
-        }
-        at += 8;
-    }
-    is_plain(content)
-}
-
 /// Returns true if bytes may stand in a string as they are.
-#[cold]
 pub(super) fn is_plain(bytes: &[u8]) -> bool {
-    let is_special = |byte: &u8| *byte < 0x20 || *byte == b'"' || *byte == b'\\';
-    !bytes.iter().any(is_special) && core::str::from_utf8(bytes).is_ok()
+    plain_ascii(bytes) == bytes.len()
+        || plain_bytes(bytes) == bytes.len() && core::str::from_utf8(bytes).is_ok()
 }
 
 fn is_escaped(bytes: &[u8]) -> bool {

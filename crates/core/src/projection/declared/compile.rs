@@ -64,7 +64,9 @@ impl Declared {
         let types = columns.types();
         let TableColumns { names, key_width: key_columns, defaults, .. } = columns;
         let each = slot.zip(compiler.item_paths).map(|(slot, paths)| Each { slot, paths });
-        Ok(Self { key, each, columns: names, key_columns, types, defaults, changes, plans, any })
+        let (columns, flat) = (names, Vec::new());
+        Ok(Self { key, each, columns, key_columns, types, defaults, changes, plans, any, flat }
+            .flatten())
     }
 }
 

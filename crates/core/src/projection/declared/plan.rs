@@ -50,7 +50,7 @@ impl<'s, 'a> ClauseScope<'s, 'a> {
 }
 
 impl Scope<ClauseOperand> for ClauseScope<'_, '_> {
-    #[inline]
+    #[inline(never)]
     fn leaf(&mut self, source: &ClauseOperand) -> Result<Cell, EvaluateError> {
         let event = &mut *self.event;
         Ok(match *source {
@@ -222,37 +222,7 @@ pub(super) struct ColumnStep {
     pub(super) column_type: Option<ColumnType>,
 }
 
-impl ClauseScope<'_, '_> {
-    /// Returns the value of the most common operands, unless it is an error.
-    #[inline]
-    fn plain(&self, operand: ClauseOperand) -> Option<Cell> {
-        match operand {
-            ClauseOperand::Constant(cell) => Some(cell),
-            ClauseOperand::Data(slot) => self.event.data(slot).ok(),
-            _ => None,
-        }
-    }
-}
-
 impl ColumnStep {
-    /// Returns the result of the most common steps, without preparing for an error.
-    #[inline]
-    fn run_plain(&self, scope: &mut ClauseScope<'_, '_>) -> Option<Cell> {
-        let integer = |operand| scope.plain(operand)?.small_integer();
-        let amount = match (self.column_type, self.action, &self.value) {
-            (None, Action::Set, Compute::Leaf(operand)) => return scope.plain(*operand),
-            (None, Action::Add, Compute::Leaf(operand)) => integer(*operand)?,
-            (None, Action::Add, Compute::Binary(Operator::Multiply, a, b)) => {
-                // Checking a product of 64 bits is a call in WebAssembly.
-                let half = |operand| i32::try_from(integer(operand)?).ok().map(i64::from);
-                half(*a)? * half(*b)?
-            }
-            _ => return None,
-        };
-        let sum = scope.row[self.column].small_integer()?.checked_add(amount)?;
-        Some(scope.event.dictionary.integer(sum))
-    }
-
     fn run(&self, scope: &mut ClauseScope<'_, '_>) -> Result<Cell, ProjectError> {
         let result = self.value.compute(scope).and_then(|value| {
             let dictionary = &mut *scope.event.dictionary;
@@ -315,10 +285,7 @@ impl CompiledClause {
             }
         } else {
             for step in &self.steps {
-                scope.row[step.column] = match step.run_plain(scope) {
-                    Some(cell) => cell,
-                    None => step.run(scope)?,
-                };
+                scope.row[step.column] = step.run(scope)?;
             }
         }
         Ok(Effect::Kept)

@@ -231,8 +231,8 @@ impl Function {
             return None;
         };
         let mut buffer = [0; TEXT_BYTES];
-        let text = time.write(&mut buffer);
-        Some(dictionary.text(text.get(..length).unwrap_or(text)))
+        let text = time.write_bytes(&mut buffer);
+        Some(dictionary.text_bytes(text.get(..length).unwrap_or(text)))
     }
 
     /// Evaluates a function of moments. Other functions return `None`.
