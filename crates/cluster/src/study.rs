@@ -38,11 +38,7 @@
 //!
 //! # On paper
 //!
-//! [`Availability::of_repair`] and [`Availability::at_least`] compute the availability of
-//! independent parts from their mean times, without simulated years. They leave out failovers.
-//!
-//! [`Availability::of_repair`]: crate::availability::Availability::of_repair
-//! [`Availability::at_least`]: crate::availability::Availability::at_least
+//! [`Configuration::on_paper`] computes the availability from the mean times, without simulated years.
 //!
 //! ```
 //! use everview_cluster::study::{Recovery, Study, StudyConfig};

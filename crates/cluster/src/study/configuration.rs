@@ -5,6 +5,9 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::{Rate, Rates};
+use crate::availability::Availability;
+
 /// A design: the number of machines, their places and their tasks.
 ///
 /// Each region has a log of its own, with a replica in each of its zones.
@@ -118,6 +121,20 @@ impl Configuration {
             Serving::Servers { per_zone, .. } => 1 + u32::from(per_zone),
         };
         u32::from(self.regions) * u32::from(self.zones) * in_zone
+    }
+
+    /// Returns the share of time in which some region has a quorum and a working release, by
+    /// formulas. Failovers, and servers beside the log, are left out.
+    pub fn on_paper(&self, rates: &Rates) -> Availability {
+        let part = |rate: Rate| {
+            let share = Availability::of_repair(rate.between_failures, rate.to_repair);
+            share.unwrap_or(Availability::ALWAYS)
+        };
+        let replica =
+            Availability::in_series(&[rates.machine, rates.zone, rates.zone_network].map(part));
+        let log = Availability::at_least(self.quorum(), &vec![replica; self.zones.into()]);
+        let region = Availability::in_series(&[log, part(rates.region), part(rates.release)]);
+        Availability::in_parallel(&vec![region; self.regions.into()])
     }
 
     /// Returns the number of replicas that must acknowledge a write.

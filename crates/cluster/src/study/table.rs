@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::rates::Time;
-use super::{Load, Rates, Spread, StudyConfig, Summary};
+use super::{Configuration, Load, Rates, Spread, StudyConfig, Summary};
 use crate::availability::Objective;
 use crate::sim::Phase;
 
@@ -42,7 +42,8 @@ pub fn table(summaries: &[Summary], objective: Objective) -> Vec<(String, Vec<St
     rows
 }
 
-/// Returns the conditions of a study, one line each: every rate, the load and their sources.
+/// Returns the conditions of a study, one line each: every rate, the load, their sources, and the
+/// availability that they promise on paper.
 ///
 /// ```
 /// use everview_cluster::study::{Recovery, StudyConfig, conditions};
@@ -78,7 +79,10 @@ pub fn conditions(config: &StudyConfig) -> Vec<String> {
         recovery.missed().len(),
         times(Spread::of(recovery.missed().iter().copied())),
     );
-    rate.chain([load, measured]).collect()
+    let promise = |one: &Configuration| format!("{} {:.4}", one.name, one.on_paper(&config.rates));
+    let promises: Vec<_> = config.configurations.iter().map(promise).collect();
+    let paper = format!("on paper, with failovers that take no time: {}", promises.join("; "));
+    rate.chain([load, measured, paper]).collect()
 }
 
 fn counts(spread: Spread<u64>) -> String {

@@ -91,9 +91,7 @@ fn simulated_years_match_the_availability_on_paper() {
     study.by_ref().for_each(drop);
     let lived: Tally = study.years[0].iter().map(|year| year.time).sum();
 
-    let part = |rate: Rate| Availability::of_repair(rate.between_failures, rate.to_repair).unwrap();
-    let quorum = Availability::at_least(2, &[part(machine); 3]);
-    let paper = Availability::in_series(&[quorum, part(release)]);
+    let paper = standard(0).on_paper(&Rates { machine, release, ..Rates::NEVER });
     assert_eq!(paper.to_string(), "92.34 %");
     // The simulated years have failovers, which the formula leaves out: a few seconds a day.
     let lived = lived.availability().unwrap();
