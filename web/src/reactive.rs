@@ -19,10 +19,10 @@ where
 
 /// Runs `act` now, and whenever a signal changes that it reads.
 pub(crate) fn react(act: impl Fn() + 'static) {
-    fn keep(act: Box<dyn Fn()>) {
+    fn run_effect(act: Box<dyn Fn()>) {
         Effect::new(move |_| act());
     }
-    keep(Box::new(act));
+    run_effect(Box::new(act));
 }
 
 /// Shows its children while a condition is true.

@@ -290,7 +290,7 @@ impl Engine {
     /// If a part of the spilled data cannot be read back, the playhead stops before it and stays
     /// there. See [`Engine::failure`].
     pub fn seek(&mut self, position: Position) {
-        self.travel(position);
+        self.seek_unsettled(position);
         self.settle();
     }
 
@@ -301,9 +301,9 @@ impl Engine {
     }
 
     /// Moves the views to a position without updating derived views. Returns true if they arrived.
-    fn go(&mut self, position: Position) -> bool {
+    fn seek_tables(&mut self, position: Position) -> bool {
         let position = self.within_log(position);
-        self.views.go(position, &self.log, &mut self.timeline)
+        self.views.seek_tables(position, &self.log, &mut self.timeline)
     }
 
     /// Removes all events after `position` from the log and the views.
@@ -322,7 +322,7 @@ impl Engine {
         if self.failure().is_some() {
             return false;
         }
-        self.jump(position);
+        self.seek_checkpoint(position);
         let mut is_done = self.views.rewind(position, &self.log, &mut self.timeline);
         for build in [&mut self.building, &mut self.previous].into_iter().flatten() {
             is_done &= build.views.rewind(position, &self.log, &mut build.timeline);
@@ -381,8 +381,8 @@ impl Views {
     /// Moves the views to a position of the log, and folds the events that they have not seen.
     /// Returns true if they arrived. Data that cannot be read back stops them on the way or keeps
     /// them from starting.
-    fn go(&mut self, position: Position, log: &Log, timeline: &mut Timeline) -> bool {
-        if !timeline.cross(position, &mut self.all) {
+    fn seek_tables(&mut self, position: Position, log: &Log, timeline: &mut Timeline) -> bool {
+        if !timeline.seek_folded(position, &mut self.all) {
             return false;
         }
         while timeline.folded < position {
@@ -400,7 +400,7 @@ impl Views {
     /// Undoes the events after a position, and removes what was stored to undo them. Returns false
     /// if the data for that could not be read back.
     fn rewind(&mut self, position: Position, log: &Log, timeline: &mut Timeline) -> bool {
-        if !self.go(position.min(timeline.folded), log, timeline) {
+        if !self.seek_tables(position.min(timeline.folded), log, timeline) {
             return false;
         }
         for view in &mut self.all {

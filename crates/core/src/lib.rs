@@ -16,7 +16,6 @@ mod hashed;
 mod input;
 pub mod json;
 mod limits;
-mod list;
 mod log;
 mod order;
 #[cfg(feature = "orders")]

@@ -26,7 +26,7 @@ use core::ops::Range;
 use crate::cold::{ColdError, ColdStorage};
 use crate::command::Receipts;
 use crate::json::JsonError;
-use crate::list::List;
+use crate::pages::List;
 use crate::{Epoch, Event, Position, Timestamp};
 use ahead::LookedAt;
 pub(crate) use append::Unnamed;

@@ -15,9 +15,8 @@ use core::cmp::Ordering;
 use core::ops::Range;
 
 use crate::cell::{Cell, Dictionary};
-use crate::list::List;
 use crate::order;
-use crate::pages::Pages;
+use crate::pages::{List, Pages};
 use crate::sorted::Sorted;
 use crate::{Digest, Key, Position, Row, Value};
 use aside::Aside;
@@ -64,7 +63,7 @@ impl Delta {
 pub(crate) type Slot = u32;
 
 /// The rows of a view. Every change goes through [`Table::put`] or [`Table::apply`] or, to undo
-/// events and do them again, through [`Table::cross`]. They note the rows before, for the next
+/// events and do them again, through [`Table::seek`]. They note the rows before, for the next
 /// [`Table::settle`].
 #[derive(Debug, Clone)]
 pub(crate) struct Table {
@@ -330,9 +329,9 @@ impl Table {
     }
 
     /// Moves the rows to their state after an event, given by its number in the history.
-    pub(crate) fn cross(&mut self, event: u32) {
+    pub(crate) fn seek(&mut self, event: u32) {
         let Self { history, touched, is_touched, cells, .. } = self;
-        history.cross(event, |slot, index, difference| {
+        history.seek(event, |slot, index, difference| {
             touched.note(slot, is_touched, cells);
             let cell = &mut cells.get_mut(slot as usize)[index];
             *cell = cell.plus(difference);

@@ -8,7 +8,7 @@ use twox_hash::XxHash64;
 
 use crate::hashed::{Hashed, TOUCHED_TOGETHER};
 use crate::json::starts_with;
-use crate::list::List;
+use crate::pages::List;
 
 /// Texts by code. Codes count from 0, in the order in which the texts were added.
 #[derive(Debug, Clone, Default)]

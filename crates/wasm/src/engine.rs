@@ -239,7 +239,7 @@ impl Engine {
     pub fn read_stored(&mut self, bytes: &[u8]) -> Result<(), JsValue> {
         everview_heap::reserve_for_stored(bytes.len());
         self.take(|engine| engine.read_stored(bytes))?.map_err(with_code(Code::StoredRefused))?;
-        self.keep();
+        self.fit_budget();
         Ok(())
     }
 
@@ -295,7 +295,7 @@ impl Engine {
         ask: impl FnOnce(&mut core::Engine) -> T,
     ) -> Result<T, JsValue> {
         let answer = ask(self.engine());
-        self.keep();
+        self.fit_budget();
         self.check()?;
         Ok(answer)
     }

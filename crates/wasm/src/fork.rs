@@ -32,7 +32,7 @@ impl Engine {
             Some(reader) => self.take(|engine| engine.insert_read(place(after), reader, bytes))?,
             None => Ok(core::Inserted::default()),
         };
-        self.keep();
+        self.fit_budget();
         out(&Inserted::from(inserted.map_err(with_code(Code::InsertRefused))?))
     }
 

@@ -108,7 +108,7 @@ impl Engine {
             self.engine().spill_to(&ColdStorage::new(File(file)));
         }
         self.budget.bytes = bytes.is_finite().then(|| argument::count(bytes));
-        self.keep();
+        self.fit_budget();
         Ok(())
     }
 
@@ -130,7 +130,7 @@ impl Engine {
     }
 
     /// Brings the engine back within its budget.
-    pub(crate) fn keep(&mut self) {
+    pub(crate) fn fit_budget(&mut self) {
         self.budget.unmeasured = 0;
         if let Some(bytes) = self.budget.bytes {
             self.inner.thin_to(bytes);
@@ -142,7 +142,7 @@ impl Engine {
         let events = self.inner.position().get().abs_diff(from.get());
         self.budget.unmeasured += read as u64 + events * EVENT_BYTES;
         if self.budget.unmeasured >= BETWEEN {
-            self.keep();
+            self.fit_budget();
         }
     }
 }

@@ -59,7 +59,7 @@ impl Budget {
     }
 
     /// Reduces an engine to its budget, if it can. Returns true if it had to give up something.
-    pub(super) fn keep(&mut self, engine: &mut Engine) -> bool {
+    pub(super) fn fit(&mut self, engine: &mut Engine) -> bool {
         if self.bytes < self.state(engine).total()
             && let Some(storage) = self.storage.as_ref().filter(|it| it.failure().is_none())
         {
@@ -80,7 +80,7 @@ impl Budget {
         if !self.waited.is_multiple_of(BETWEEN) {
             return Ok(false);
         }
-        let had_to = self.keep(engine);
+        let had_to = self.fit(engine);
         let taken = self.state(engine).total();
         if taken <= self.most { Ok(had_to) } else { Err(taken) }
     }

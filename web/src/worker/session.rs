@@ -144,7 +144,7 @@ impl Session {
 
     /// Reduces the engine to its memory budget, if it can.
     fn keep_budget(&mut self) {
-        if self.budget.keep(self.futures.root_mut()) {
+        if self.budget.fit(self.futures.root_mut()) {
             self.previous = None;
         }
     }

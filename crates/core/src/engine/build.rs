@@ -159,8 +159,8 @@ impl Engine {
         let (log, Build { views, timeline, .. }) = (&self.log, &mut **build);
         let (is_last, playhead) = (done == total, self.timeline.position);
         let go = |views: &mut Views| {
-            views.go(Position::new(done), log, timeline)
-                && (!is_last || views.go(playhead, log, timeline))
+            views.seek_tables(Position::new(done), log, timeline)
+                && (!is_last || views.seek_tables(playhead, log, timeline))
         };
         if log.failure().is_some() || !self.views.lend_to(views, go) {
             return Progress { done: timeline.folded.get().min(total.saturating_sub(1)), total };
@@ -183,12 +183,12 @@ impl Engine {
         self.views.settle();
         self.add_indexes();
         self.subscriptions.attach(&mut self.views);
-        self.keep(build);
+        self.keep_for_undo(build);
     }
 
     /// Keeps the replaced views, so that the definition can be undone. Their derived views would be
     /// computed again.
-    fn keep(&mut self, mut before: Build) {
+    fn keep_for_undo(&mut self, mut before: Build) {
         let program = self.program.clone();
         self.previous = self.compile(&before.definitions, &program).ok().map(|mut build| {
             let is_own = |view: &ViewState| !view.is_elsewhere && !view.is_derived();
@@ -253,7 +253,7 @@ impl Engine {
         let rehearsal = self.prepare(definitions, &self.program.clone()).map(|mut build| {
             let Build { views, timeline, .. } = &mut *build;
             let (log, last) = (&self.log, self.timeline.folded);
-            self.views.lend_to(views, |views| views.go(last, log, timeline));
+            self.views.lend_to(views, |views| views.seek_tables(last, log, timeline));
             for view in views.all.iter_mut().filter(|view| view.is_elsewhere) {
                 if let Some(known) = self.views.find(&view.name) {
                     view.quarantine = known.quarantine.clone();

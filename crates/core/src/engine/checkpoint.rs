@@ -134,30 +134,30 @@ impl Checkpoints {
 
 impl Engine {
     /// Moves the views to a position. Makes the checkpoints that are missing on the way.
-    pub(super) fn travel(&mut self, position: Position) {
+    pub(super) fn seek_unsettled(&mut self, position: Position) {
         let position = self.within_log(position);
         if self.failure().is_some() {
             return;
         }
-        self.jump(position);
+        self.seek_checkpoint(position);
         let target = self.timeline.event(position);
         let here = |timeline: &Timeline| timeline.event(timeline.position);
         if position > self.timeline.folded {
             self.views.checkpoints.drop_irregular_head();
         }
         while let Some(place) = self.views.checkpoints.missing(here(&self.timeline), target) {
-            if !self.go(self.timeline.position_of(place)) {
+            if !self.seek_tables(self.timeline.position_of(place)) {
                 return;
             }
             self.settle();
             self.views.keep_checkpoint(place);
         }
-        self.go(position);
+        self.seek_tables(position);
     }
 
     /// Moves the views to the checkpoint nearest to a position, if that is nearer than the
     /// playhead.
-    pub(super) fn jump(&mut self, position: Position) {
+    pub(super) fn seek_checkpoint(&mut self, position: Position) {
         let here = self.timeline.event(self.timeline.position);
         let wanted = self.timeline.event(position.min(self.timeline.folded));
         let Some(nearest) = self.views.checkpoints.nearest(wanted, here) else { return };

@@ -100,8 +100,8 @@ impl Engine {
         let is_turned = distance(to) < distance(from);
         let (first, second) = if is_turned { (to, from) } else { (from, to) };
         let mut deltas: Vec<Delta> = self.excursion(number, |excursion| {
-            excursion.go(first);
-            excursion.go(second);
+            excursion.seek(first);
+            excursion.seek(second);
             let Views { all, dictionary, .. } = &*excursion.views;
             let table = &all[number].table;
             let values = |row: Option<&[_]>| row.map(|row| dictionary.values(row));

@@ -42,7 +42,7 @@ impl Engine {
 impl Excursion<'_> {
     /// Moves the views to a position among the folded events. The view's changes are then those on
     /// the way.
-    pub(super) fn go(&mut self, position: Position) {
+    pub(super) fn seek(&mut self, position: Position) {
         let Self { views, timeline, is_away, .. } = self;
         let event = timeline.event(position.min(timeline.folded));
         let nearest = views.checkpoints.nearest(event, self.at);
@@ -51,7 +51,7 @@ impl Excursion<'_> {
                 views.restore_alone(view, nearest, view == self.view);
             }
             if !views.all[view].is_derived() {
-                views.all[view].table.cross(event);
+                views.all[view].table.seek(event);
             }
         }
         views.settle_among(|view| is_away[view]);

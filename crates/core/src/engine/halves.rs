@@ -103,7 +103,7 @@ impl ViewsHalf {
     pub fn fold(&mut self, stretch: Stretch) {
         self.engine.log.take_stretch(stretch);
         let head = self.engine.head();
-        self.engine.travel(head);
+        self.engine.seek_unsettled(head);
         if self.settled.get() + SETTLED_TOGETHER <= head.get() {
             self.engine.settle();
             self.settled = head;

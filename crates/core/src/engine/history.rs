@@ -122,7 +122,7 @@ impl Engine {
         self.excursion(view, |excursion| {
             let mut written = VecDeque::new();
             while position > base && written.len() < latest {
-                excursion.go(position.previous());
+                excursion.seek(position.previous());
                 let (table, dictionary) =
                     (&excursion.views.all[view].table, &excursion.views.dictionary);
                 if table.has_changes()

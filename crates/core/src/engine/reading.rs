@@ -72,10 +72,10 @@ impl Engine {
         now: Option<Timestamp>,
     ) -> Result<Answer, ReadError> {
         let playhead = self.timeline.position;
-        self.go(position);
+        self.seek(position);
         self.views.settle();
         let answer = self.query(read, now);
-        self.go(playhead);
+        self.seek(playhead);
         self.views.settle();
         answer
     }

@@ -281,7 +281,7 @@ impl Engine {
         let found = self.excursion(view, |excursion| {
             let mut position = from;
             loop {
-                excursion.go(position);
+                excursion.seek(position);
                 if is_found(excursion.views, position == from) {
                     return Some(position);
                 }

@@ -31,14 +31,14 @@ impl Timeline {
 
     /// Moves the table views to a position among the folded events. Returns false and moves none if
     /// one of them cannot read back the history that it needs.
-    pub(super) fn cross(&self, position: Position, views: &mut [ViewState]) -> bool {
+    pub(super) fn seek_folded(&self, position: Position, views: &mut [ViewState]) -> bool {
         let event = self.event(position.min(self.folded));
         let is_table = |view: &&mut ViewState| !matches!(view.fold, Fold::Query { .. });
         if !views.iter_mut().filter(is_table).all(|view| view.table.history.fetch(event)) {
             return false;
         }
         for view in views.iter_mut().filter(is_table) {
-            view.table.cross(event);
+            view.table.seek(event);
         }
         true
     }

@@ -180,11 +180,11 @@ impl Framer {
                 }
             }
         }
-        self.keep(&chunk[from..], sink);
+        self.carry_over(&chunk[from..], sink);
     }
 
     /// Keeps the beginning of a record for the next chunk, unless it is too long already.
-    fn keep(&mut self, part: &[u8], sink: &mut impl PieceSink) {
+    fn carry_over(&mut self, part: &[u8], sink: &mut impl PieceSink) {
         if self.skipping {
             return;
         }

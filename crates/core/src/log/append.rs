@@ -14,7 +14,7 @@ use super::{
     index_of, sequence_after, version_bits,
 };
 use crate::json::Json;
-use crate::list::List;
+use crate::pages::List;
 use crate::{Epoch, NewEvent, Position, Timestamp};
 
 /// The parts of an event that decide whether it is accepted.

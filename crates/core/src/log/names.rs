@@ -1,7 +1,7 @@
 //! Names that recur, stored once and counted.
 
 use crate::hashed::TOUCHED_TOGETHER;
-use crate::list::List;
+use crate::pages::List;
 use crate::text::{self, Texts};
 
 /// A table of names, numbered from 0 in the order of their first appearance.

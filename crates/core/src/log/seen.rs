@@ -4,7 +4,7 @@ use twox_hash::XxHash64;
 
 use super::DUPLICATE_WINDOW;
 use crate::hashed::Hashed;
-use crate::list::List;
+use crate::pages::List;
 
 /// The largest window. The numbers of more events would not fit into the index.
 const LARGEST_WINDOW: usize = 1 << 31;

@@ -6,8 +6,8 @@ use crate::cell::{Cell, Dictionary};
 use crate::event::{EventField, whole};
 use crate::hashed::TOUCHED_TOGETHER;
 use crate::json::Json;
-use crate::list::List;
 use crate::log::{EventText, Glance};
+use crate::pages::List;
 use crate::sql::{EvaluateError, Name, PathStep};
 use crate::{Event, Log};
 

@@ -20,8 +20,8 @@ use super::Slot;
 use super::away::{AnyBlock, Away};
 use crate::cell::Cell;
 use crate::cold::ColdStorage;
-use crate::list::List;
 use crate::pack::{self, Unpacker};
+use crate::pages::List;
 
 /// The least and the most changes in a block. To read one of them, the changes before it have to be
 /// unpacked.
@@ -175,7 +175,7 @@ impl History {
 
     /// Moves a table to its state after `event`. `change` adds a difference to a cell. The blocks
     /// on the way must have been fetched.
-    pub(crate) fn cross(&mut self, event: u32, mut change: impl FnMut(Slot, usize, i64)) {
+    pub(crate) fn seek(&mut self, event: u32, mut change: impl FnMut(Slot, usize, i64)) {
         if self.applied == self.len && self.end <= event {
             return;
         }

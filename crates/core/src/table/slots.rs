@@ -7,7 +7,7 @@ use hashbrown::HashTable;
 
 use super::Slot;
 use crate::cell::Cell;
-use crate::list::List;
+use crate::pages::List;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Slots {

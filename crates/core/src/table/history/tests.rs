@@ -42,8 +42,8 @@ fn written(rng: &mut Rng, events: u32) -> (Vec<Cells>, History) {
     (states, history)
 }
 
-fn cross(history: &mut History, cells: &mut Cells, event: u32) {
-    history.cross(event, |slot, index, difference| {
+fn seek(history: &mut History, cells: &mut Cells, event: u32) {
+    history.seek(event, |slot, index, difference| {
         let after = cell(cells, slot, index).plus(difference);
         cells.insert((slot, index), after);
     });
@@ -61,7 +61,7 @@ fn a_history_leads_to_every_event_and_back() {
     let mut cells = states[events as usize].clone();
     for _ in 0..300 {
         let event = u32::try_from(rng.below(u64::from(events) + 1)).unwrap();
-        cross(&mut history, &mut cells, event);
+        seek(&mut history, &mut cells, event);
         assert!(cells == states[event as usize], "after event {event}");
     }
 }
@@ -83,17 +83,17 @@ fn the_history_of_a_row_is_found_from_any_event_and_after_a_truncation() {
     let (mut states, mut history) = written(&mut rng, 1_000);
     let mut cells = states[1_000].clone();
     for kept in [1_000, 700, 650, 130, 129, 3] {
-        cross(&mut history, &mut cells, kept);
+        seek(&mut history, &mut cells, kept);
         history.truncate();
         states.truncate(kept as usize + 1);
         for _ in 0..20 {
             let event = u32::try_from(rng.below(u64::from(kept) + 1)).unwrap();
-            cross(&mut history, &mut cells, event);
+            seek(&mut history, &mut cells, event);
             let slot = u32::try_from(rng.below(41)).unwrap();
             let found: Vec<RowUpdate> = history.of_row(slot, &row(&cells, slot)).collect();
             assert!(found == watched(&states, slot, event), "slot {slot} after event {event}");
         }
-        cross(&mut history, &mut cells, kept);
+        seek(&mut history, &mut cells, kept);
     }
 }
 
@@ -136,9 +136,9 @@ fn truncated_changes_do_not_come_back_and_others_may_follow() {
     let (states, mut history) = written(&mut rng, 300);
     let mut cells = states[300].clone();
     for kept in [299, 140, 60, 0] {
-        cross(&mut history, &mut cells, kept);
+        seek(&mut history, &mut cells, kept);
         history.truncate();
-        cross(&mut history, &mut cells, 1_000);
+        seek(&mut history, &mut cells, 1_000);
         let mut expected = states[kept as usize].clone();
         expected.retain(|_, cell| !cell.is_null());
         assert!(cells == expected, "after event {kept}");
@@ -146,7 +146,7 @@ fn truncated_changes_do_not_come_back_and_others_may_follow() {
             CellChange { slot: 1, index: 2, before: cell(&cells, 1, 2), after: Cell::TRUE };
         history.push(kept + 1, &[change]);
         cells.insert((1, 2), Cell::TRUE);
-        cross(&mut history, &mut cells, kept);
+        seek(&mut history, &mut cells, kept);
         assert!(cells == expected, "after event {kept}");
     }
 }
