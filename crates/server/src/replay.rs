@@ -113,6 +113,8 @@ pub(crate) enum ReplayError {
     NoDefinitions,
     #[error("{folder}: {problem}")]
     Log { folder: PathBuf, problem: String },
+    #[error("earlier events are needed, and were not kept")]
+    Dropped,
     #[error("--by-time: {0}")]
     Order(AppendError),
     #[error("{file}: {error}")]
@@ -141,6 +143,7 @@ impl ReplayError {
             | Self::Write(_)
             | Self::Foreign { .. }
             | Self::Log { .. }
+            | Self::Dropped
             | Self::Order(_) => 1,
             Self::StandardInputTwice
             | Self::NoDefinitions
@@ -200,8 +203,8 @@ impl Sources {
         Ok((text, parsed))
     }
 
-    /// Returns an engine with all events, and the report that is yet to be finished. Unless it
-    /// `goes_back`, its views are right only at the head.
+    /// Returns an engine that has folded all events, and the report that is yet to be finished. Unless
+    /// it `goes_back`, only its views at the head may be read.
     pub(crate) fn replay(
         &self,
         definitions: &Definitions,
@@ -222,9 +225,18 @@ impl Sources {
                 engine.keep_no_history();
             }
         }
+        let doubted = (!is_early).then_some(definitions);
+        // Only a file can be read again, and several files often overlap.
+        let is_file = |file: &PathBuf| file != "-" && !file.starts_with("/dev") && file.is_file();
+        let drops = is_early && !goes_back && matches!(&self.files[..], [file] if is_file(file));
         let mut engine = match self.log() {
             Some(folder) => read_log(folder, engine)?,
-            None => self.read_files(engine, (!is_early).then_some(definitions), &mut report)?,
+            None => match self.read_files(engine.clone(), (doubted, drops), &mut report) {
+                Err(ReplayError::Dropped) => {
+                    self.read_files(engine, (doubted, false), &mut report)?
+                }
+                result => result?,
+            },
         };
         if self.by_time {
             engine.order_by_time().map_err(ReplayError::Order)?;
@@ -242,17 +254,24 @@ impl Sources {
     }
 
     /// Reads the files on a second thread, and folds their events on this one. `doubted` definitions
-    /// are tried on the first events, so that a misspelling is told at once.
+    /// are tried on the first events, so that a misspelling is told at once. With `drops`, events are
+    /// not kept once they are folded.
     fn read_files(
         &self,
         engine: Engine,
-        mut doubted: Option<&Definitions>,
+        (mut doubted, drops): (Option<&Definitions>, bool),
         report: &mut Report,
     ) -> Result<Engine, ReplayError> {
         let (limits, (sender, stretches)) = (engine.limits(), sync_channel(STRETCHES));
         let read = move || {
             let mut log = LogHalf::new(limits);
+            if drops {
+                log.drop_events();
+            }
             let mut hand_on = |name: &str, log: &mut LogHalf| {
+                if log.misses_events() {
+                    return Err(ReplayError::Dropped);
+                }
                 if let Some(definitions) =
                     doubted.take_if(|_| Position::START < log.engine().head())
                 {

@@ -27,7 +27,7 @@ impl Report {
         Self { progress: Progress::start(), is_quiet, refusals: 0, gaps: 0 }
     }
 
-    /// Reports new problems. They are all in `file`.
+    /// Reports new problems. They are all in `file`, which may be read for a second time.
     pub(crate) fn note(&mut self, file: &str, engine: &Engine) {
         let intake = engine.intake();
         for refused in intake.refusals.iter().take(MAX_LISTED).skip(self.refusals) {
@@ -38,7 +38,7 @@ impl Report {
             };
             self.print(&format!("{file}, line {line}, byte {offset}: {reason}{hint}"));
         }
-        self.refusals = intake.refusals.len();
+        self.refusals = self.refusals.max(intake.refusals.len());
         for gap in intake.gaps.iter().take(MAX_LISTED).skip(self.gaps) {
             let (source, position) = (&gap.source, gap.position);
             let (expected, found) = (gap.expected, gap.found);
@@ -47,7 +47,7 @@ impl Report {
                  expected sequence {expected} from `{source}`, found {found}"
             ));
         }
-        self.gaps = intake.gaps.len();
+        self.gaps = self.gaps.max(intake.gaps.len());
         if self.is_quiet {
             return;
         }

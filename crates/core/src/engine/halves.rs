@@ -15,6 +15,8 @@ const SETTLED_TOGETHER: u64 = if cfg!(test) { 40 } else { 1 << 16 };
 pub struct LogHalf {
     engine: Engine,
     sent: Transferred,
+    drops: bool,
+    has_dropped: bool,
 }
 
 /// The complete log of a [`LogHalf`], on its way to [`ViewsHalf::join`].
@@ -54,7 +56,30 @@ pub struct ViewsHalf {
 impl LogHalf {
     /// Creates the half for an engine with these limits.
     pub fn new(limits: Limits) -> Self {
-        Self { engine: Engine::new(limits), sent: Transferred::default() }
+        Self {
+            engine: Engine::new(limits),
+            sent: Transferred::default(),
+            drops: false,
+            has_dropped: false,
+        }
+    }
+
+    /// Drops events once they are handed on, for a program that reads only the last rows of views. It
+    /// must begin anew without this if [`LogHalf::misses_events`].
+    #[doc(hidden)]
+    pub const fn drop_events(&mut self) {
+        self.drops = true;
+    }
+
+    /// Returns true if dropped events are needed: to compare a repeated one, or to find those that are
+    /// out of order.
+    #[doc(hidden)]
+    pub const fn misses_events(&self) -> bool {
+        self.has_dropped && self.needs_events()
+    }
+
+    const fn needs_events(&self) -> bool {
+        0 < self.engine.intake.duplicates || !self.engine.log.is_in_order()
     }
 
     /// Returns an engine without views that has the events so far.
@@ -74,7 +99,12 @@ impl LogHalf {
 
     /// Returns the next stretches that are ready to be folded.
     pub fn stretches(&mut self) -> impl Iterator<Item = Stretch> {
-        core::iter::from_fn(|| self.engine.log.next_stretch(&mut self.sent, false))
+        core::iter::from_fn(|| {
+            let stretch = self.engine.log.next_stretch(&mut self.sent, false)?;
+            self.has_dropped |=
+                self.drops && !self.needs_events() && self.engine.log.drop_sent(&self.sent);
+            Some(stretch)
+        })
     }
 
     /// Ends the reading.

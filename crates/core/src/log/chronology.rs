@@ -48,6 +48,11 @@ impl fmt::Display for OutOfOrder {
 }
 
 impl Log {
+    /// Returns true if no event is earlier than the one before it in the log.
+    pub(crate) const fn is_in_order(&self) -> bool {
+        !self.chronology.is_broken
+    }
+
     /// Returns the events that are earlier than the one before them in their stream, if there are
     /// any. The last state of such a stream may not be its latest.
     ///

@@ -8,8 +8,12 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::parts::SegmentLocation;
-use super::segment::{Entry, Segment};
+use super::segment::{Entry, Kept, Segment};
 use super::{Chronology, Log, NameTable, Recognition, Shape, Shapes};
+
+/// The number of first segments that are never dropped. Most inputs show by then whether they repeat
+/// events or go back in time.
+const ALWAYS_KEPT: usize = 16;
 
 /// Consecutive events on their way from a [`LogHalf`](crate::LogHalf) to its
 /// [`ViewsHalf`](crate::ViewsHalf).
@@ -111,6 +115,21 @@ impl Log {
             names: core::array::from_fn(|at| NewNames::of(tables[at], &mut sent.names[at])),
             shapes: self.shapes.since(core::mem::replace(&mut sent.shapes, self.shapes.count())),
         })
+    }
+
+    /// Drops the segment that was sent last, unless something may still read it. Returns true if it did.
+    pub(crate) fn drop_sent(&mut self, sent: &Transferred) -> bool {
+        let Some(part) = self.parts[..sent.segments].last_mut() else { return false };
+        // The search for misspelt fields reads records without a shape.
+        let is_shaped = |segment: Rc<Segment>| {
+            (0..segment.len())
+                .all(|index| matches!(segment.open(index), Some((_, Kept::Shaped(..)))))
+        };
+        let is_dropped = ALWAYS_KEPT < sent.segments && part.place.read().is_some_and(is_shaped);
+        if is_dropped {
+            part.place = SegmentLocation::Here(Rc::default());
+        }
+        is_dropped
     }
 
     pub(crate) fn into_remains(self, mut sent: Transferred) -> LogRemains {

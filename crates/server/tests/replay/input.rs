@@ -121,3 +121,29 @@ fn standard_input_is_read_once() {
     assert_eq!(run.code, 2);
     assert!(run.err.contains("standard input"), "{}", run.err);
 }
+
+#[test]
+fn a_long_file_gives_the_same_answer_whether_or_not_its_events_are_kept() {
+    let views =
+        written("long.toml", b"[views.v]\nkey = 'type'\non.T.add = { n = 'data.n', m = 'data.m' }");
+    let line = |(id, n, hour)| {
+        format!(
+            r#"{{"specversion":"1.0","id":"{id}","source":"/s","type":"T","subject":"s{id}","time":"2026-01-01T{hour}:00:00.000Z","data":{{"n":{n}}}}}"#
+        ) + "\n"
+    };
+    let usual: String = (0..80_000).map(|id| (id, 1, 11)).map(line).collect();
+    let early = line((70_000, 1, 10)).replacen("70000", "early", 1);
+    for (end, notice) in
+        [(String::new(), "data.m"), (line((70_000, 2, 11)), "not the same"), (early, "is earlier")]
+    {
+        let (first, rest) = usual.split_at(usual.find(&line((9_000, 1, 11))).unwrap());
+        let file = written("long.ndjson", [first, "{\n", rest, &end].concat().as_bytes());
+        let dropped = replay(&file, &views, &[]);
+        let kept = replay(&file, &views, &["--at", &dropped.json()["position"].to_string()]);
+        // The last line has the time that it took.
+        let told = |err: &str| err.trim().rsplit_once('\n').unwrap().0.to_owned();
+
+        assert_eq!((&dropped.out, told(&dropped.err)), (&kept.out, told(&kept.err)));
+        assert!(dropped.err.contains(notice), "{}", dropped.err);
+    }
+}
