@@ -4,6 +4,8 @@ use std::io::Write as _;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
+/// The allocator of the command. That of glibc took a fifth of a request's time.
+pub use mimalloc::MiMalloc as Allocator;
 
 use crate::{access, backup, capsule, erase, replay, serve, study, tls};
 

@@ -2,6 +2,11 @@
 
 use std::process::ExitCode;
 
+use everview_server::command_line::{self, Allocator};
+
+#[global_allocator]
+static ALLOCATOR: Allocator = Allocator;
+
 fn main() -> ExitCode {
-    everview_server::command_line::main()
+    command_line::main()
 }
