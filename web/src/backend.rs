@@ -1,4 +1,6 @@
 //! The page's end of the connection to the worker.
+//!
+//! Messages cross as bytes: both ends are of one build, and reading objects takes far more code.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -6,8 +8,7 @@ use std::rc::Rc;
 
 use everview_protocol::session::{Asked, Reply, Request, Told, Update};
 use gloo::events::EventListener;
-use js_sys::Array;
-use serde::Serialize as _;
+use js_sys::{Array, Uint8Array};
 use wasm_bindgen::prelude::*;
 use web_sys::{ErrorEvent, File, MessageEvent, Worker, WorkerOptions, WorkerType};
 
@@ -56,7 +57,8 @@ impl Backend {
         let id = self.asked.get() + 1;
         self.asked.set(id);
         self.waiting.borrow_mut().insert(id, Box::new(answer));
-        if let Ok(message) = to_js(&Asked { id, request }) {
+        if let Ok(bytes) = postcard::to_allocvec(&Asked { id, request }) {
+            let message = Uint8Array::from(&*bytes);
             self.post(file.map_or_else(|| Array::of1(&message), |file| Array::of2(&message, file)));
         }
     }
@@ -89,9 +91,9 @@ impl Backend {
 fn listen(backend: &Rc<Backend>, react: Rc<dyn Fn(Update)>) {
     let (hearer, reaction) = (Rc::downgrade(backend), Rc::clone(&react));
     let message = EventListener::new(&backend.worker, "message", move |event| {
-        let data = event.unchecked_ref::<MessageEvent>().data();
-        let (Some(backend), Ok(told)) = (hearer.upgrade(), serde_wasm_bindgen::from_value(data))
-        else {
+        let bytes =
+            event.unchecked_ref::<MessageEvent>().data().unchecked_into::<Uint8Array>().to_vec();
+        let (Some(backend), Ok(told)) = (hearer.upgrade(), postcard::from_bytes(&bytes)) else {
             return;
         };
         backend.hear(told, &*reaction);
@@ -103,11 +105,4 @@ fn listen(backend: &Rc<Backend>, react: Rc<dyn Fn(Update)>) {
         react(Update::Crashed { message });
     });
     backend.listeners.borrow_mut().extend([message, error]);
-}
-
-/// Numbers beyond 2^53 cross as `BigInt`, so that they stay exact.
-fn to_js(asked: &Asked) -> Result<JsValue, serde_wasm_bindgen::Error> {
-    asked.serialize(
-        &serde_wasm_bindgen::Serializer::new().serialize_large_number_types_as_bigints(true),
-    )
 }

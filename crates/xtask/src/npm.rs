@@ -164,6 +164,8 @@ pub(crate) fn optimise(
     module: &Path,
     optimised: &Path,
 ) -> Result<()> {
+    // Similar functions have similar names, and compress better side by side.
+    let options = [options, &["--reorder-functions-by-name"]].concat();
     let cache = project::target("npm/optimised").join(name).join(options.concat());
     fs::create_dir_all(&cache)?;
     let (input, output) = (cache.join("from.wasm"), cache.join("to.wasm"));

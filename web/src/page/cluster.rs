@@ -43,7 +43,7 @@ pub(crate) use node::NodeCard;
 pub(crate) use report::node_report;
 
 /// The reason why a server has no faults to inject.
-const NOT_SIMULATED: &str = "This is a real server. Faults can be injected into the simulation, and into the nodes of `cargo xtask cluster`.";
+const NOT_SIMULATED: &str = "This is a real server. Faults can be injected into the simulation, and into the nodes that “cargo xtask cluster” starts.";
 
 /// The tabs of the cluster page, and the chosen one.
 #[component]
@@ -64,7 +64,7 @@ pub(crate) fn ClusterPage(
                 {part(parts)}
             </div>
             {match section {
-                // These have a simulation of their own, whatever is open.
+                // These need no open cluster.
                 Section::Conflicts => view! { <ServerConflicts><Conflicts /></ServerConflicts> }.into_any(),
                 Section::Study => view! { <StudyPart /> }.into_any(),
                 section => view! { <OfServer section><OfSimulation><Parts section /></OfSimulation></OfServer> }.into_any(),

@@ -2,8 +2,7 @@
 
 use everview_protocol::session::{Asked, Told};
 use gloo::events::EventListener;
-use js_sys::Array;
-use serde::Serialize as _;
+use js_sys::{Array, Uint8Array};
 use wasm_bindgen::prelude::*;
 use web_sys::{DedicatedWorkerGlobalScope, File, MessageEvent};
 
@@ -23,7 +22,9 @@ impl Port {
     pub(super) fn listen(&self, hear: impl Fn(Asked, Option<File>) + 'static) {
         EventListener::new(&self.scope, "message", move |event| {
             let parts = Array::from(&event.unchecked_ref::<MessageEvent>().data());
-            if let Ok(asked) = serde_wasm_bindgen::from_value(parts.get(0)) {
+            if let Ok(asked) =
+                postcard::from_bytes(&parts.get(0).unchecked_into::<Uint8Array>().to_vec())
+            {
                 hear(asked, parts.get(1).dyn_into().ok());
             }
         })
@@ -32,12 +33,9 @@ impl Port {
 
     /// Sends a message to the page.
     pub(super) fn tell(&self, told: &Told) {
-        // Numbers beyond 2^53 cross as `BigInt`, so that they stay exact.
-        let serializer =
-            serde_wasm_bindgen::Serializer::new().serialize_large_number_types_as_bigints(true);
-        if let Ok(message) = told.serialize(&serializer) {
+        if let Ok(bytes) = postcard::to_allocvec(told) {
             // This fails only for data that cannot be copied, which messages never contain.
-            let _ = self.scope.post_message(&message);
+            let _ = self.scope.post_message(&Uint8Array::from(&*bytes));
         }
     }
 }
