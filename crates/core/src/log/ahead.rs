@@ -102,7 +102,6 @@ impl Log {
                 .and_then(|hole| name(shape, hole, rest, spans))
                 .map(|id| Seen::key(seed, id));
             let subject = shape.subject.and_then(|hole| name(shape, hole, rest, spans));
-
             let record = Ahead {
                 shape: found.shape,
                 len: found.len,
