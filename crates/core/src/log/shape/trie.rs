@@ -11,16 +11,16 @@ use crate::json::{MAX_DEPTH, Scanner, is_inside_of_string, plain_ascii, plain_by
 pub(super) struct Trie {
     nodes: Vec<TrieNode>,
     /// The node to try first.
-    first: Link,
+    first: NodeIndex,
     text: Vec<u8>,
     shapes: usize,
 }
 
 /// The index of a node. The default leads to none.
 #[derive(Debug, Clone, Copy)]
-struct Link(usize);
+struct NodeIndex(usize);
 
-impl Default for Link {
+impl Default for NodeIndex {
     fn default() -> Self {
         Self(usize::MAX)
     }
@@ -35,9 +35,9 @@ struct TrieNode {
     len: usize,
     after: PieceEnd,
     /// The node to try after this piece.
-    next: Link,
+    next: NodeIndex,
     /// The node to try if this one does not fit.
-    other: Link,
+    other: NodeIndex,
 }
 
 /// Most pieces are not longer, and are compared without a loop.
@@ -150,8 +150,8 @@ impl Trie {
     fn split(&mut self, node: usize, common: usize) {
         let (first, second) = self.text(node).split_at(common);
         let (head, whole, next) =
-            (head_of(first), self.nodes[node].clone(), Link(self.nodes.len()));
-        let (start, len, other) = (whole.start + common, second.len(), Link::default());
+            (head_of(first), self.nodes[node].clone(), NodeIndex(self.nodes.len()));
+        let (start, len, other) = (whole.start + common, second.len(), NodeIndex::default());
         self.nodes.push(TrieNode { head: head_of(second), start, len, other, ..whole });
         self.nodes[node] = TrieNode { head, len: common, after: PieceEnd::Text, next, ..whole };
     }
@@ -165,7 +165,7 @@ impl Trie {
             (None, Some(from)) => &mut self.nodes[from].next,
             (None, None) => &mut self.first,
         };
-        let (next, other) = (Link::default(), core::mem::replace(link, Link(node)));
+        let (next, other) = (NodeIndex::default(), core::mem::replace(link, NodeIndex(node)));
         self.nodes.push(TrieNode { head: head_of(piece), start, len, after, next, other });
         node
     }
