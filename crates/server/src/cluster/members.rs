@@ -5,7 +5,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use everview_cluster::Timing;
+use everview_cluster::{Grant, NodeId, Reading, Timing};
+use everview_core::Epoch;
 use everview_protocol::wire::{ClusterReport, MemberReport, MemberRole};
 use serde::{Deserialize, Serialize};
 
@@ -19,6 +20,10 @@ const OUT_OF_TOUCH: Duration = Duration::from_secs(2);
 
 /// The time after which a silent node is no longer listed.
 const FORGOTTEN: Duration = Duration::from_hours(1);
+
+/// The holders of a lease as a node tells them apart: itself, and any other.
+pub(super) const THIS_NODE: NodeId = NodeId::new(0);
+const ANOTHER_NODE: NodeId = NodeId::new(1);
 
 /// A message to all nodes, as JSON. It may be lost.
 #[derive(Debug, Serialize, Deserialize)]
@@ -145,14 +150,21 @@ impl Members {
             .map(|(_, heard)| *heard)
     }
 
-    /// Returns true if this node is a standby, and no leader has renewed its lease.
-    pub(super) fn may_take_over(&self, now: Instant) -> bool {
-        let has_expired = |leader: &String| {
-            let renewed = self.heard(leader).unwrap_or(self.listening).max(self.listening);
+    /// Returns the lease of the latest term, which has this epoch. The leader's heartbeats renew it.
+    pub(super) fn lease(&self, epoch: Epoch, now: Instant) -> Reading {
+        let held = self.leader.as_ref().and_then(|leader| {
+            let (holder, renewed) = if *leader == self.own.node {
+                (THIS_NODE, now)
+            } else {
+                (ANOTHER_NODE, self.heard(leader).unwrap_or(self.listening).max(self.listening))
+            };
             // The store fences the old leader, so no margin for the drift of its clock is needed.
-            timing(|of| of.lease_ms - of.drift_ms) <= now - renewed
-        };
-        self.role() == MemberRole::Standby && self.leader.as_ref().is_none_or(has_expired)
+            let Timing { lease_ms, drift_ms, .. } = Timing::default();
+            let remaining = (lease_ms - drift_ms).saturating_sub_unsigned(millis(now - renewed));
+            (0 < remaining).then_some((Grant { holder, epoch: Some(epoch) }, remaining))
+        });
+        let (grant, remaining_ms) = held.unzip();
+        Reading { grant, revision: epoch, remaining_ms: remaining_ms.unwrap_or(0) }
     }
 
     /// Records that this node sets out to lead.
@@ -209,13 +221,17 @@ mod tests {
         (members, move |millis| start + Duration::from_millis(millis))
     }
 
+    fn is_free(members: &Members, now: Instant) -> bool {
+        members.lease(Epoch::new(1), now).grant.is_none()
+    }
+
     #[test]
     fn a_lease_expires_only_while_the_standby_listens() {
         let (mut members, at) = standby();
-        assert!(!members.may_take_over(at(1_349)) && members.may_take_over(at(1_350)));
+        assert!(!is_free(&members, at(1_349)) && is_free(&members, at(1_350)));
 
         members.touch(at(5_000));
-        assert!(!members.may_take_over(at(6_349)) && members.may_take_over(at(6_350)));
+        assert!(!is_free(&members, at(6_349)) && is_free(&members, at(6_350)));
     }
 
     #[test]
@@ -225,7 +241,7 @@ mod tests {
         reader.role = MemberRole::Reader;
         members.hear(Notice::Heartbeat(reader), at(1_400));
 
-        assert!(members.may_take_over(at(1_500)));
+        assert!(is_free(&members, at(1_500)));
     }
 
     #[test]

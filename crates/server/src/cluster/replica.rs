@@ -2,6 +2,7 @@
 
 mod apply;
 mod connection;
+mod lease;
 mod secrets;
 
 use std::path::{Path, PathBuf};
@@ -11,6 +12,7 @@ use std::{fs, thread};
 
 use bytes::Bytes;
 use everview_core::Epoch;
+use everview_protocol::wire::MemberRole;
 use tokio::sync::watch;
 use tokio_rustls::rustls::ClientConfig;
 
@@ -167,16 +169,15 @@ impl Replica {
             members.own.role = members.role();
             self.store.announce(&Notice::Heartbeat(members.own.clone()));
         }
-        let leader = if members.may_take_over(now) {
-            members.claim(now);
-            Some(members.own.node.clone())
-        } else if self.copy.history().epoch() < self.highest {
-            members.leader.clone()
-        } else {
-            return Ok(());
-        };
+        let is_standby = members.role() == MemberRole::Standby;
         drop(members);
-        self.begin_term(leader).map(drop)
+        if is_standby {
+            self.ask_for_lease()?;
+        }
+        if self.copy.history().epoch() < self.highest {
+            self.begin_term(self.mark.leader.clone())?;
+        }
+        Ok(())
     }
 
     /// Waits for this node's turn. Returns false if another node was faster all the same.
