@@ -8,12 +8,16 @@ const regional = ["#/", "#/cluster", "#/cluster/nodes", "#/cluster/beliefs", "#/
 const places = [...regional, "#/", "#/streams", "#/streams?event=5", "#/views", "#/views/orders", "#/definitions", "#/build", "#/commands", "#/cluster", "#/cluster/nodes", "#/cluster/beliefs", "#/cluster/failovers", "#/cluster/conflicts", "#/cluster/study", "#/cluster/sla", `#/cluster/balancer?src=script:${servers}`, `#/cluster?src=script:${servers}`, "#/chaos", "#/settings"];
 const sizes = { wide: { width: 1280, height: 800 }, narrow: { width: 390, height: 844 } };
 
+// The sample has every place in one of the four looks.
+let looks = 0;
+const sample = (look: number) => places.filter((_, index) => process.env.EVERVIEW_FULL || index % 4 === look);
+
 for (const colorScheme of ["light", "dark"] as const) {
   for (const [name, viewport] of Object.entries(sizes)) {
     test.describe(`${colorScheme}, ${name}`, () => {
       test.use({ colorScheme, viewport, contextOptions: { reducedMotion: "reduce" } });
 
-      for (const place of places) {
+      for (const place of sample(looks++)) {
         test(`${place} is accessible and fits`, async ({ page }) => {
           await visit(page, place);
           await expect(page.locator("h1")).toBeVisible();

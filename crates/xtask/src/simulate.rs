@@ -33,11 +33,11 @@ pub(crate) struct SimulateOptions {
 /// The most seeds in which a broken rule must be noticed.
 const CONTROL_SEEDS: &str = "5000";
 
-/// The seeds and the resumes that a change must pass. `cargo xtask simulate` plays more.
-const GATE_SEEDS: &str = "1000";
-const GATE_RESUMES: &str = "200000";
+/// The seeds and the resumes that a release must pass.
+const GATE_SEEDS: &str = "10000";
+const GATE_RESUMES: &str = "1000000";
 
-/// Runs what must pass before a change is published.
+/// Runs what must pass before a release.
 pub(crate) fn gate() -> Result<()> {
     let program = build()?;
     let arguments: [&[&str]; 3] =

@@ -19,6 +19,8 @@ use self::count::Count;
 use self::step::{STEPS, Step};
 
 /// Run all checks in order, and stop at the first failure.
+///
+/// With `EVERVIEW_FULL=1`, long rounds and matrices of set-ups run whole instead of as samples.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TestOptions {
     /// Run only these steps.
@@ -27,6 +29,11 @@ pub(crate) struct TestOptions {
     /// List the steps without running them.
     #[arg(long)]
     list: bool,
+}
+
+/// Returns true if samples are not enough. The tests in JavaScript read the same variable.
+fn is_full() -> bool {
+    std::env::var_os("EVERVIEW_FULL").is_some_and(|value| !value.is_empty())
 }
 
 /// Runs the steps. The last line printed has the numbers of passed and failed tests.

@@ -1,5 +1,6 @@
 //! The dashboard's page.
 
 fn main() {
+    #[cfg(target_family = "wasm")]
     everview_dashboard::show();
 }

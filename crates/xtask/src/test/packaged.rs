@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::PathBuf;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 
 use crate::{project, shell};
 
@@ -45,8 +45,11 @@ pub(super) fn install() -> Result<PathBuf> {
     // The tested versions and the same profile, so that the dependencies are not built again.
     let everview = folder.join(format!("everview-{version}"));
     let manifest = fs::read_to_string(everview.join("Cargo.toml"))?;
-    let profile = "[profile.dev]\ndebug = \"line-tables-only\"\n";
-    fs::write(everview.join("Cargo.toml"), [&manifest, &patches, profile].concat())?;
+    let workspace: toml::Table = project::read("Cargo.toml")?.parse()?;
+    let dev = workspace.get("profile").and_then(|all| all.get("dev"));
+    let dev = dev.context("Cargo.toml has no profile `dev`")?;
+    let profile = format!("[profile]\ndev = {dev}\n");
+    fs::write(everview.join("Cargo.toml"), [manifest, patches, profile].concat())?;
     fs::copy(project::path("Cargo.lock"), everview.join("Cargo.lock"))?;
     for arguments in [
         "check --no-default-features --target x86_64-unknown-none",

@@ -3,6 +3,7 @@
 use anyhow::Result;
 
 use super::count::{Count, Runner};
+use super::wasm::WASM;
 use crate::{api, packages, shell, simulate, tool};
 
 const NO_STD_TARGET: &str = "x86_64-unknown-none";
@@ -21,11 +22,7 @@ pub(super) fn clippy(_: &mut Count) -> Result<()> {
 
 pub(super) fn clippy_wasm(_: &mut Count) -> Result<()> {
     tool::require(&[])?;
-    shell::run(&mut shell::cargo(
-        "clippy --package everview-wasm --package everview-simulator --package everview-dashboard \
-         --all-targets \
-         --target wasm32-unknown-unknown -- -D warnings",
-    ))
+    shell::run(&mut shell::cargo(&format!("clippy {WASM} --all-targets -- -D warnings")))
 }
 
 pub(super) fn no_std(_: &mut Count) -> Result<()> {
@@ -41,6 +38,10 @@ pub(super) fn test(count: &mut Count) -> Result<()> {
 }
 
 pub(super) fn simulate(_: &mut Count) -> Result<()> {
+    if !super::is_full() {
+        println!("skipped without EVERVIEW_FULL=1. The step `test` plays a sample of each.");
+        return Ok(());
+    }
     simulate::gate()
 }
 

@@ -34,7 +34,11 @@ pub(super) const STEPS: &[Step] = &[
         about: "a program of the first release, and its files, still work",
         run: released::run,
     },
-    Step { name: "simulate", about: "1,000 seeds, 200,000 resumes, controls", run: rust::simulate },
+    Step {
+        name: "simulate",
+        about: "10,000 seeds, a million resumes, controls",
+        run: rust::simulate,
+    },
     Step { name: "doc", about: "the API documentation builds without warnings", run: rust::doc },
     Step {
         name: "wasm-node",

@@ -64,15 +64,16 @@ fn from_crate(name: &str, version: &str, root: &Path) -> Result<()> {
 fn quick_to_compile<'a>(install: &'a mut Command, name: &str) -> &'a mut Command {
     install
         .env("CARGO_PROFILE_RELEASE_LTO", "off")
-        .env("CARGO_PROFILE_RELEASE_CODEGEN_UNITS", "16");
+        .env("CARGO_PROFILE_RELEASE_CODEGEN_UNITS", "16")
+        .env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0");
     if name == "trunk" {
         // Without the updater, which looks for a newer version on the network at every start.
-        install
-            .env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0")
-            .args(["--locked", "--no-default-features"])
+        install.args(["--locked", "--no-default-features"])
     } else {
         // Not --locked: its lock file names a version that was withdrawn.
-        install.env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "1")
+        // Only its parser has much to do.
+        let optimised = |name| format!("--config=profile.release.package.{name}.opt-level=1");
+        install.args(["walrus", "wasmparser"].map(optimised))
     }
 }
 

@@ -16,6 +16,9 @@ const here = import.meta.dirname;
 const types = { ".html": "text/html; charset=utf-8", ".js": "text/javascript", ".mjs": "text/javascript" };
 const expected = { now: [{ subject: "o-1", cents: 1000 }], before: [{ subject: "o-0", cents: 900 }], views: 1 };
 
+/** Returns the last of several versions of a tool, or all of them in a full run. */
+const sample = (versions) => (process.env.EVERVIEW_FULL ? versions : versions.slice(-1));
+
 let browser;
 
 before(async () => {
@@ -71,7 +74,7 @@ async function resultOf(folder, path = "/index.html", headers = {}) {
   }
 }
 
-for (const version of ["vite5", "vite7", "vite8"]) {
+for (const version of sample(["vite5", "vite7", "vite8"])) {
   test(`${version}: development, on the page and in its worker`, async () => {
     const { createServer: serve } = await import(version);
     const server = await serve({
@@ -206,7 +209,7 @@ test("vitest", () => {
   execFileSync(process.execPath, [join(here, "node_modules/vitest/vitest.mjs"), "run"], { cwd, stdio: "pipe" });
 });
 
-for (const bundler of ["turbopack", "webpack"]) {
+for (const bundler of sample(["webpack", "turbopack"])) {
   test(`Next.js with ${bundler}, on the client and in a route handler`, async () => {
     const cwd = project(`next-${bundler}`, "next");
     cpSync(join(here, "app/exercise.js"), join(cwd, "exercise.js"));
@@ -246,7 +249,7 @@ function problemsIn(name, version, file, settings) {
     .stdout;
 }
 
-for (const [version, module, moduleResolution] of resolutions) {
+for (const [version, module, moduleResolution] of sample(resolutions)) {
   test(`${version}, strict, with the module resolution ${moduleResolution}`, () => {
     assert.equal(problemsIn(`${version}-${moduleResolution}`, version, "app.ts", { module, moduleResolution }), "");
   });
