@@ -173,6 +173,11 @@ impl Query {
         self.errors.clone_from(&kept.errors);
     }
 
+    /// Returns true if a source has rows or changes for [`Query::take`].
+    pub(crate) const fn waits_for(&self, source: &Table) -> bool {
+        self.is_new || source.has_changes()
+    }
+
     /// Takes in the net changes of the source with the number `input`. The first time, takes all
     /// its rows.
     pub(crate) fn take(
@@ -182,9 +187,6 @@ impl Query {
         table: &mut Table,
         dictionary: &mut Dictionary,
     ) {
-        if !self.is_new && !source.has_changes() {
-            return;
-        }
         let (branch, input) = self.inputs[input];
         let branch = &mut self.branches[branch];
         let errors = Rc::make_mut(&mut self.errors);

@@ -461,7 +461,7 @@ impl Table {
         }
     }
 
-    fn by_key(&self, a: Slot, b: Slot, dictionary: &Dictionary) -> Ordering {
+    pub(crate) fn by_key(&self, a: Slot, b: Slot, dictionary: &Dictionary) -> Ordering {
         let cells = self.key(a).iter().zip(self.key(b));
         let orders = cells.map(|(a, b)| dictionary.compare(*a, *b));
         orders.into_iter().find(|order| order.is_ne()).unwrap_or(Ordering::Equal)

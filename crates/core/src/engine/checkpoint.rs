@@ -68,9 +68,8 @@ impl Checkpoints {
 
     /// Returns the checkpoint nearest to an event, if it is clearly nearer than `here`.
     pub(super) fn nearest(&self, event: u32, here: u32) -> Option<u32> {
-        let nearest = self.closest(event)?;
-        (nearest.abs_diff(event).saturating_add(self.apart / 32) < here.abs_diff(event))
-            .then_some(nearest)
+        let farthest = here.abs_diff(event).checked_sub(self.apart / 32 + 1)?;
+        self.closest(event).filter(|nearest| nearest.abs_diff(event) <= farthest)
     }
 
     /// Returns the first place on the way between two events that should have a checkpoint and has

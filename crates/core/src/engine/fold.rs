@@ -170,16 +170,21 @@ impl Views {
             }
         }
         for &index in self.derived.iter().filter(|index| is_among(**index)) {
+            let mut has_taken = false;
             for input in 0.. {
-                let Fold::Query { sources, .. } = &self.all[index].fold else { break };
+                let Fold::Query { sources, query } = &self.all[index].fold else { break };
                 let Some(source) = sources.get(input).copied() else { break };
+                if !query.waits_for(&self.all[source].table) {
+                    continue;
+                }
                 let Ok([view, source]) = self.all.get_disjoint_mut([index, source]) else { break };
                 if let Fold::Query { query, .. } = &mut view.fold {
                     query.take(input, &source.table, &mut view.table, &mut self.dictionary);
+                    has_taken = true;
                 }
             }
             let view = &mut self.all[index];
-            if let Fold::Query { query, .. } = &mut view.fold {
+            if has_taken && let Fold::Query { query, .. } = &mut view.fold {
                 query.finish(&mut view.table, &mut self.dictionary);
             }
             view.table.settle(&self.dictionary);

@@ -9,7 +9,7 @@ use hashbrown::HashMap;
 
 use crate::cell::{Cell, Dictionary};
 use crate::pages::Pages;
-use crate::sorted::Sorted;
+use crate::sorted::{Sorted, SortedPlace};
 use crate::table::{Slot, Table};
 
 /// A column of a result row to sort by, and the direction.
@@ -57,6 +57,13 @@ pub(super) struct Ground<'a> {
     pub(super) rows: &'a ResultCells,
     pub(super) table: &'a Table,
     pub(super) dictionary: &'a Dictionary,
+}
+
+impl<'a> Ground<'a> {
+    #[inline]
+    fn row(self, slot: Slot) -> &'a [Cell] {
+        self.rows.get(slot).unwrap_or_default()
+    }
 }
 
 /// A row that is now shown (true) or hidden (false).
@@ -182,7 +189,7 @@ impl Top {
 
     /// Returns true if the terms say nothing about which of two rows comes first.
     pub(super) fn is_equal(&self, a: Slot, b: Slot, ground: Ground<'_>) -> bool {
-        self.by_terms(a, b, ground).is_eq()
+        self.by_terms(ground.row(a), ground.row(b), ground).is_eq()
     }
 
     /// Returns true if two rows have the same partition and are equal in the order.
@@ -192,28 +199,28 @@ impl Top {
         columns.into_iter().all(|column| a[column] == b[column])
     }
 
-    fn order(&self, a: Slot, b: Slot, ground: Ground<'_>) -> Ordering {
-        let partition = |slot: Slot| self.state.placed(slot).partition;
+    /// Returns the place of a row among the sorted ones.
+    fn find(&self, slot: Slot, ground: Ground<'_>) -> Result<SortedPlace, SortedPlace> {
+        let row = ground.row(slot);
+        self.state.sorted.find(|other| self.order(other, (slot, row), ground))
+    }
+
+    #[inline]
+    fn order(&self, a: Slot, (b, row): (Slot, &[Cell]), ground: Ground<'_>) -> Ordering {
         let by_partition = if self.partition.is_empty() {
             Ordering::Equal
         } else {
-            partition(a).cmp(&partition(b))
+            self.partition_of(a).cmp(&self.partition_of(b))
         };
         if by_partition.is_ne() || a == b {
             return by_partition;
         }
-        let by_terms = self.by_terms(a, b, ground);
-        if by_terms.is_ne() {
-            return by_terms;
-        }
-        let (a, b) = (ground.table.key(a), ground.table.key(b));
-        let orders = a.iter().zip(b).map(|(a, b)| ground.dictionary.compare(*a, *b));
-        orders.into_iter().find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
+        self.by_terms(ground.row(a), row, ground)
+            .then_with(|| ground.table.by_key(a, b, ground.dictionary))
     }
 
-    fn by_terms(&self, a: Slot, b: Slot, ground: Ground<'_>) -> Ordering {
-        let row = |slot| ground.rows.get(slot).unwrap_or_default();
-        let (a, b) = (row(a), row(b));
+    #[inline]
+    fn by_terms(&self, a: &[Cell], b: &[Cell], ground: Ground<'_>) -> Ordering {
         for term in &self.terms {
             let order = ground.dictionary.compare(a[term.column], b[term.column]);
             if order.is_ne() {
@@ -227,22 +234,23 @@ impl Top {
     pub(super) fn insert(&mut self, slot: Slot, ground: Ground<'_>) -> [Option<Shown>; 2] {
         let number = self.number(slot, ground);
         *self.state.placed_mut(slot) = Placed { partition: number, is_shown: false };
-        let place = self.state.sorted.find(|other| self.order(other, slot, ground));
+        let place = self.find(slot, ground);
         self.state.sorted.insert(place.unwrap_or_else(|place| place), slot);
         let partition = self.state.partition(number);
+        let is_last = partition.shown == 0
+            || self.order(partition.last, (slot, ground.row(slot)), ground).is_lt();
         if partition.shown < self.limit {
-            if partition.shown == 0 || self.order(partition.last, slot, ground).is_lt() {
+            if is_last {
                 self.state.partition_mut(number).last = slot;
             }
             return [Some(self.show(slot, true)), None];
         }
-        if self.limit == 0 || self.order(partition.last, slot, ground).is_lt() {
+        if is_last {
             return [None, None];
         }
         let shown = self.show(slot, true);
         let hidden = self.show(partition.last, false);
-        if let Ok(place) = self.state.sorted.find(|other| self.order(other, partition.last, ground))
-        {
+        if let Ok(place) = self.find(partition.last, ground) {
             let before = self.state.sorted.before(place);
             self.state.partition_mut(number).last = before.unwrap_or(slot);
         }
@@ -252,7 +260,7 @@ impl Top {
     /// Removes a row, which `ground` must still have. Returns it if it was shown, and the row that
     /// is now shown in its place.
     pub(super) fn remove(&mut self, slot: Slot, ground: Ground<'_>) -> [Option<Shown>; 2] {
-        if let Ok(place) = self.state.sorted.find(|other| self.order(other, slot, ground)) {
+        if let Ok(place) = self.find(slot, ground) {
             self.state.sorted.remove(place);
         }
         let Placed { partition: number, is_shown } = self.state.placed(slot);
@@ -261,7 +269,7 @@ impl Top {
         }
         let hidden = self.show(slot, false);
         let last = self.state.partition(number).last;
-        let next = match self.state.sorted.find(|other| self.order(other, last, ground)) {
+        let next = match self.find(last, ground) {
             Ok(place) => self.state.sorted.after(place),
             // The last row itself was removed.
             Err(place) => {
@@ -289,7 +297,7 @@ impl Top {
 
     /// Returns the number of a row's partition.
     fn number(&mut self, slot: Slot, ground: Ground<'_>) -> u32 {
-        let row = ground.rows.get(slot).unwrap_or_default();
+        let row = ground.row(slot);
         self.key.clear();
         self.key.extend(self.partition.iter().map(|column| row[*column]));
         if let Some(number) = self.numbers.get(&*self.key) {
