@@ -22,23 +22,23 @@ pub(crate) fn from_conda(program: &str, version: &str) -> Result<Option<PathBuf>
     if let Some(found) = shell::find(program) {
         return Ok(Some(found));
     }
-    from_conda_into(&project::target("tools"), program, version)
+    from_conda_into(&project::target("tools"), (program, program), version)
 }
 
-/// Gets a program from conda-forge into a folder of its own below `root`, and returns its path.
+/// Gets a package from conda-forge into a folder of its own below `root`, and returns its program.
 /// Returns none if there is no micromamba.
 pub(crate) fn from_conda_into(
     root: &Path,
-    program: &str,
+    (package, program): (&str, &str),
     version: &str,
 ) -> Result<Option<PathBuf>> {
-    let folder = root.join(format!("{program}-{version}"));
+    let folder = root.join(format!("{package}-{version}"));
     let installed = folder.join("bin").join(program);
     if !installed.exists() {
         let Some(micromamba) = shell::find("micromamba") else { return Ok(None) };
         let mut create = shell::command(&micromamba.display().to_string());
         create.args(["create", "--yes", "--quiet", "--channel", "conda-forge", "--prefix"]);
-        shell::run(create.arg(&folder).arg(format!("{program}={version}")))?;
+        shell::run(create.arg(&folder).arg(format!("{package}={version}")))?;
     }
     Ok(Some(installed))
 }

@@ -21,6 +21,9 @@ pub(super) fn install(tool: Tool, version: &str, found: Option<&str>) -> Result<
     }
     eprintln!("It {}; installing it in {}.", tool.purpose(), root.join("bin").display());
     match tool {
+        Tool::Trunk if from_conda("trunk", program, version, &root) => Ok(()),
+        // It takes a quarter of the time of npm's, which is compiled to WebAssembly.
+        Tool::WasmOpt if from_conda("binaryen", program, version, &root) => Ok(()),
         Tool::Trunk => from_crate("trunk", version, &root),
         Tool::WasmBindgen => from_crate("wasm-bindgen-cli", version, &root),
         Tool::CargoFuzz => from_crate("cargo-fuzz", version, &root),
@@ -34,6 +37,25 @@ pub(super) fn install(tool: Tool, version: &str, found: Option<&str>) -> Result<
     })
 }
 
+/// Links a program of a package from conda-forge. Returns false if there is none to be had.
+#[cfg(unix)]
+fn from_conda(package: &str, program: &str, version: &str, root: &Path) -> bool {
+    let Ok(Some(built)) = crate::packages::from_conda_into(root, (package, program), version)
+    else {
+        return false;
+    };
+    let link = root.join("bin").join(program);
+    // Usually there is no earlier version.
+    let _ = std::fs::remove_file(&link);
+    std::fs::create_dir_all(root.join("bin")).is_ok()
+        && std::os::unix::fs::symlink(built, link).is_ok()
+}
+
+#[cfg(not(unix))]
+fn from_conda(_: &str, _: &str, _: &str, _: &Path) -> bool {
+    false
+}
+
 fn from_crate(name: &str, version: &str, root: &Path) -> Result<()> {
     if shell::find("cargo-binstall").is_some() {
         eprintln!("Downloading it with cargo binstall takes some seconds.");
@@ -43,16 +65,6 @@ fn from_crate(name: &str, version: &str, root: &Path) -> Result<()> {
             return Ok(());
         }
         eprintln!("There is no download for this machine.");
-    }
-    #[cfg(unix)]
-    if name == "trunk"
-        && let Ok(Some(built)) = crate::packages::from_conda_into(root, name, version)
-    {
-        let link = root.join("bin").join(name);
-        std::fs::create_dir_all(root.join("bin"))?;
-        // Usually there is no earlier version.
-        let _ = std::fs::remove_file(&link);
-        return Ok(std::os::unix::fs::symlink(built, link)?);
     }
     eprintln!("Compiling it takes two to five minutes; this is done once.");
     let mut install = shell::cargo("install --force --version");
