@@ -10,7 +10,7 @@ use core::cmp::Ordering;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
-use crate::text::Texts;
+use crate::text::{Texts, hash};
 use crate::time::{TEXT_BYTES, moment};
 use crate::value::number_of;
 use crate::{Decimal, Timestamp, Value};
@@ -59,6 +59,11 @@ impl Cell {
     /// Returns the cell of an integer, if it needs no dictionary.
     pub(crate) fn of_small_integer(number: i64) -> Option<Self> {
         Self::new(INT, number)
+    }
+
+    /// Returns a number that no other cell has.
+    pub(crate) const fn bits(self) -> u64 {
+        self.0
     }
 
     const fn kind(self) -> u64 {
@@ -209,7 +214,7 @@ impl Dictionary {
             }
             return self.last_moment;
         }
-        Cell::of_code(TEXT, self.texts.add_bytes(text))
+        Cell::of_code(TEXT, self.texts.add_hashed(hash(text), text))
     }
 
     /// Returns the cell of an integer.

@@ -35,6 +35,11 @@ impl Hashed {
         self.slots.get(hash as usize & last).copied().unwrap_or_default()
     }
 
+    /// Fetches the slots of several hashes. None of the reads waits for another one.
+    pub(crate) fn touch_all(&self, hashes: &[u32]) {
+        black_box(hashes.iter().fold(0, |touched, hash| touched ^ self.touch(*hash)));
+    }
+
     /// Returns the number of the item with this hash for which `is_it` returns true.
     #[inline]
     pub(crate) fn find(&self, hash: u32, is_it: impl Fn(u32) -> bool) -> Option<u32> {
@@ -73,16 +78,10 @@ impl Hashed {
         }
         let (at, known) = self.seek(hash, is_it);
         if known.is_none() {
-            self.put(at, (hash, number));
+            self.slots[at] = slot((hash, number), narrow(self.slots.len() - 1));
             self.len += 1;
         }
         known
-    }
-
-    #[inline]
-    fn put(&mut self, at: usize, (hash, number): (u32, u32)) {
-        let mask = narrow(self.slots.len() - 1);
-        self.slots[at] = hash & !mask | (number + 1);
     }
 
     /// Makes room for `things` items in all. Existing items are numbered from 0 on, and `hash_of`
@@ -97,15 +96,27 @@ impl Hashed {
             return;
         }
         self.slots = vec![0; slots];
-        let mut hashes = Vec::new();
+        let mut hashes = [0; TOUCHED_TOGETHER];
         for first in (0..narrow(self.len)).step_by(TOUCHED_TOGETHER) {
-            hashes.clear();
-            hashes.extend((first..narrow(self.len)).take(TOUCHED_TOGETHER).map(&hash_of));
-            black_box(hashes.iter().fold(0, |touched, hash| touched ^ self.touch(*hash)));
-            for (number, hash) in (first..).zip(&hashes) {
-                let (at, _) = self.seek(*hash, |_| false);
-                self.put(at, (*hash, number));
+            let hashes = &mut hashes[..TOUCHED_TOGETHER.min(self.len - first as usize)];
+            (first..).zip(&mut *hashes).for_each(|(number, hash)| *hash = hash_of(number));
+            self.touch_all(hashes);
+            self.put_all(first, hashes);
+        }
+    }
+
+    /// Adds items that are not there, numbered from `first` on. WebAssembly gets the fast code for a
+    /// loop only at the next call, so this is a function of its own.
+    #[inline(never)]
+    fn put_all(&mut self, first: u32, hashes: &[u32]) {
+        let slots = &mut self.slots[..];
+        let last = slots.len() - 1;
+        for (number, hash) in (first..).zip(hashes) {
+            let mut at = *hash as usize & last;
+            while slots[at] != 0 {
+                at = (at + 1) & last;
             }
+            slots[at] = slot((*hash, number), narrow(last));
         }
     }
 
@@ -138,6 +149,18 @@ impl Hashed {
     pub(crate) fn memory(&self) -> usize {
         self.slots.capacity() * size_of::<u32>()
     }
+}
+
+/// Returns a word whose upper half depends on all bits of this one.
+#[inline]
+pub(crate) const fn mix(word: u64) -> u64 {
+    (word ^ word >> 32).wrapping_mul(0x9e37_79b9_7f4a_7c15)
+}
+
+/// Returns the content of an item's slot. `mask` has the bits of an index.
+#[inline]
+const fn slot((hash, number): (u32, u32), mask: u32) -> u32 {
+    hash & !mask | (number + 1)
 }
 
 /// Returns the number of items for which these slots have room. The more slots stay free, the

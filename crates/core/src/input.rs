@@ -25,6 +25,7 @@ mod times;
 
 use alloc::borrow::Cow;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use crate::Limits;
@@ -145,7 +146,7 @@ impl Reader {
 
     /// Returns the paths of the mapping, and the input's name combined with the format of its
     /// times.
-    pub(crate) fn kind(&self) -> (&EnvelopePaths, Cow<'_, str>) {
+    pub(crate) fn kind(&self) -> (&Arc<EnvelopePaths>, Cow<'_, str>) {
         (self.roles.paths(), input_with(&self.source, self.roles.times.format))
     }
 

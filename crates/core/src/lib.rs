@@ -27,6 +27,7 @@ mod projection;
 mod query;
 mod reading;
 mod rng;
+mod simd;
 mod sorted;
 mod sql;
 mod table;

@@ -5,7 +5,6 @@
 //! checks them as a whole first.
 
 use alloc::vec::Vec;
-use core::ops::Range;
 
 /// Appends a number.
 #[inline]
@@ -15,20 +14,6 @@ pub(crate) fn put(out: &mut Vec<u8>, mut number: u64) {
         number >>= 7;
     }
     out.push(number.to_le_bytes()[0]);
-}
-
-/// Appends a part of some bytes. Most parts are so short that a call to a function that copies
-/// memory would take longer than this: copy a fixed number of bytes, and cut off the surplus.
-#[inline]
-pub(crate) fn put_part(out: &mut Vec<u8>, bytes: &[u8], part: Range<usize>) {
-    let Some(more) =
-        bytes[part.start..].first_chunk::<40>().filter(|more| part.len() <= more.len())
-    else {
-        return out.extend_from_slice(&bytes[part]);
-    };
-    let end = out.len() + part.len();
-    out.extend_from_slice(more);
-    out.truncate(end);
 }
 
 /// Appends a number that may be negative.
@@ -47,6 +32,72 @@ pub(crate) const fn fold_sign(number: i64) -> u64 {
 #[inline]
 pub(crate) const fn unfold_sign(number: u64) -> i64 {
     (number >> 1).cast_signed() ^ -((number & 1).cast_signed())
+}
+
+/// The most bytes of a number below 2^35, such as a length or an index. Others take twice as many.
+pub(crate) const LENGTH_BYTES: usize = 5;
+
+/// The bytes that [`Packer::part`] copies at once.
+const SHORT_PART: usize = 32;
+
+/// Writes into room at the end of some bytes. That is faster than [`put`], since a `Vec` checks its
+/// capacity and stores its length for each byte.
+#[derive(Debug)]
+pub(crate) struct Packer<'a> {
+    bytes: &'a mut [u8],
+    at: usize,
+}
+
+impl Packer<'_> {
+    /// Appends what `write` packs, which is at most `most` bytes.
+    #[inline]
+    pub(crate) fn append(out: &mut Vec<u8>, most: usize, write: impl FnOnce(&mut Packer<'_>)) {
+        // A fixed number of bytes is written without a call.
+        const FEW: [u8; 128] = [0; 128];
+        let at = out.len();
+        if most <= FEW.len() {
+            out.extend_from_slice(&FEW);
+        } else {
+            out.resize(at + most, 0);
+        }
+        let mut packer = Packer { bytes: out, at };
+        write(&mut packer);
+        let end = packer.at;
+        out.truncate(end);
+    }
+
+    /// Returns the offset of the next number.
+    pub(crate) const fn position(&self) -> usize {
+        self.at
+    }
+
+    #[inline]
+    pub(crate) fn number(&mut self, mut number: u64) {
+        while number >= 0x80 {
+            self.bytes[self.at] = number.to_le_bytes()[0] | 0x80;
+            self.at += 1;
+            number >>= 7;
+        }
+        self.bytes[self.at] = number.to_le_bytes()[0];
+        self.at += 1;
+    }
+
+    #[inline]
+    pub(crate) fn signed(&mut self, number: i64) {
+        self.number(fold_sign(number));
+    }
+
+    /// Writes the first `len` of some bytes. Most parts are so short that a call to a function that
+    /// copies memory would take longer than copying a fixed number of bytes.
+    #[inline]
+    pub(crate) fn part(&mut self, bytes: &[u8], len: usize) {
+        let room = &mut self.bytes[self.at..];
+        match (room.first_chunk_mut::<SHORT_PART>(), bytes.first_chunk()) {
+            (Some(room), Some(more)) if len <= SHORT_PART => *room = *more,
+            _ => room[..len].copy_from_slice(&bytes[..len]),
+        }
+        self.at += len;
+    }
 }
 
 /// Reads packed numbers one after the other.
@@ -123,7 +174,22 @@ impl<'a> Unpacker<'a> {
 mod tests {
     use alloc::vec::Vec;
 
-    use super::{Unpacker, put, put_signed};
+    use super::{Packer, Unpacker, put, put_signed};
+
+    #[test]
+    fn a_packer_writes_the_same_bytes_in_exactly_as_much_room() {
+        let text: Vec<u8> = (0..=u8::MAX).collect();
+        for len in 0..text.len() {
+            let (number, mut expected, mut found) = (1 << (len % 64), [7].to_vec(), [7].to_vec());
+            put(&mut expected, number);
+            expected.extend_from_slice(&text[..len]);
+            Packer::append(&mut found, expected.len() - 1, |out| {
+                out.number(number);
+                out.part(&text, len);
+            });
+            assert_eq!(found, expected);
+        }
+    }
 
     #[test]
     fn numbers_come_back_as_they_were() {

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use twox_hash::XxHash64;
 
-use crate::hashed::{Hashed, TOUCHED_TOGETHER};
+use crate::hashed::{Hashed, TOUCHED_TOGETHER, mix};
 use crate::json::starts_with;
 use crate::pages::List;
 
@@ -79,7 +79,7 @@ impl Texts {
 
     /// Returns the code of a text in bytes, which has this hash.
     #[inline]
-    pub(crate) fn find_hashed(&self, hash: u32, text: &[u8]) -> Option<usize> {
+    fn find_hashed(&self, hash: u32, text: &[u8]) -> Option<usize> {
         let own = || Some(self.shared.len() + self.own.find(hash, text)?);
         self.shared.find(hash, text).or_else(own)
     }
@@ -94,7 +94,8 @@ impl Texts {
     pub(crate) fn touch_all<'a>(&self, texts: impl Iterator<Item = &'a str>) {
         let mut hashes = [0; TOUCHED_TOGETHER];
         hashes.iter_mut().zip(texts).for_each(|(place, text)| *place = hash(text.as_bytes()));
-        core::hint::black_box(hashes.iter().fold(0, |touched, hash| touched ^ self.touch(*hash)));
+        self.shared.codes.touch_all(&hashes);
+        self.own.codes.touch_all(&hashes);
     }
 
     /// Returns the code of a text, which gets one if it has none.
@@ -104,10 +105,10 @@ impl Texts {
             .unwrap_or_else(|| self.shared.len() + self.own.add(hash, text))
     }
 
-    /// Does the same for a text in bytes. Bytes that are not UTF-8 count as an empty text.
+    /// Does the same for a text in bytes, which has this hash. Bytes that are not UTF-8 count as an
+    /// empty text.
     #[inline]
-    pub(crate) fn add_bytes(&mut self, text: &[u8]) -> usize {
-        let hash = hash(text);
+    pub(crate) fn add_hashed(&mut self, hash: u32, text: &[u8]) -> usize {
         self.find_hashed(hash, text).unwrap_or_else(|| {
             self.shared.len() + self.own.add(hash, core::str::from_utf8(text).unwrap_or_default())
         })
@@ -265,7 +266,6 @@ pub(crate) fn hash(text: &[u8]) -> u32 {
             }
             _ => return hash_any(text) as u32,
         };
-    let mix = |word: u64| (word ^ word >> 32).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     (mix(mix(mix(first).wrapping_add(last).wrapping_add(text.len() as u64))) >> 32) as u32
 }
 

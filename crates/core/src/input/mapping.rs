@@ -3,6 +3,7 @@
 use alloc::borrow::Cow;
 use alloc::format;
 use alloc::string::{String, ToString as _};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Range;
 
@@ -145,7 +146,7 @@ pub(crate) const DEFAULT_TYPE: &str = "record";
 /// A mapping with its fields as paths, and what was found in the records so far.
 #[derive(Debug, Clone)]
 pub(super) struct Roles {
-    paths: EnvelopePaths,
+    paths: Arc<EnvelopePaths>,
     /// The fields of the last record in their order, because the next record mostly has the same.
     /// Each is written as in the record, with its comma and colon. The bits are the roles whose
     /// path begins with this field.
@@ -177,10 +178,10 @@ impl Role {
 impl Roles {
     fn new(paths: EnvelopePaths) -> Self {
         let (shape, times) = (Vec::new(), Times::default());
-        Self { paths, shape, is_open: false, found: 0, example: None, times }
+        Self { paths: paths.into(), shape, is_open: false, found: 0, example: None, times }
     }
 
-    pub(super) const fn paths(&self) -> &EnvelopePaths {
+    pub(super) const fn paths(&self) -> &Arc<EnvelopePaths> {
         &self.paths
     }
 
@@ -197,16 +198,17 @@ impl Roles {
     pub(super) fn complete(&mut self, first: Option<Json<'_>>) {
         self.is_open = false;
         let Some(first) = first else { return };
-        for path in self.paths.iter_mut().flatten().filter(|path| path.len() > 1) {
+        let paths = Arc::make_mut(&mut self.paths);
+        for path in paths.iter_mut().flatten().filter(|path| path.len() > 1) {
             let name = path.join(".");
             if first.get(&path[0]).is_none() && first.get(&name).is_some() {
                 *path = [name].into();
             }
         }
         let needed = [Role::Id, Role::Source, Role::Type];
-        let is_complete = needed.iter().all(|role| self.paths[*role as usize].is_some());
+        let is_complete = needed.iter().all(|role| paths[*role as usize].is_some());
         if !is_complete && first.get("specversion").is_some() {
-            for (path, name) in self.paths.iter_mut().zip(CLOUD_EVENT_FIELDS) {
+            for (path, name) in paths.iter_mut().zip(CLOUD_EVENT_FIELDS) {
                 path.get_or_insert_with(|| [name.to_string()].into());
             }
         }
@@ -214,7 +216,7 @@ impl Roles {
 
     /// Ignores the times of records from now on.
     pub(super) fn forget_time(&mut self) {
-        self.paths[Role::Time as usize] = None;
+        Arc::make_mut(&mut self.paths)[Role::Time as usize] = None;
     }
 
     /// Checks a record and reads its envelope. `input` is the name of the input, and `number` the

@@ -3,6 +3,7 @@
 use alloc::borrow::Cow;
 
 use super::{Json, MAX_DEPTH};
+use crate::simd::{self, LANES};
 
 /// A text that is not valid JSON. Nothing was read from it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -377,22 +378,16 @@ pub(crate) fn plain_ascii(bytes: &[u8]) -> usize {
     plain_run::<true>(bytes)
 }
 
-/// Looks at eight bytes at a time, because most bytes of a text are plain.
 #[inline]
 fn plain_run<const ONLY_ASCII: bool>(bytes: &[u8]) -> usize {
-    const ONES: u64 = 0x0101_0101_0101_0101;
-    let (words, rest) = bytes.as_chunks();
+    let (all, rest) = bytes.as_chunks();
     let mut at = 0;
-    for word in words.iter().copied().map(u64::from_le_bytes) {
-        // With its second bit flipped, a quote comes right after the control characters. The lowest
-        // mark is always right. A higher one may come from a borrow.
-        let marks = (word ^ (ONES * 2)).wrapping_sub(ONES * 0x21)
-            | (word ^ (ONES * 0x5c)).wrapping_sub(ONES);
-        let marks = if ONLY_ASCII { marks | word } else { marks & !word } & (ONES * 0x80);
-        if marks != 0 {
-            return at + marks.trailing_zeros() as usize / 8;
+    for lanes in all {
+        let plain = simd::plain(lanes, ONLY_ASCII);
+        if plain < LANES {
+            return at + plain;
         }
-        at += 8;
+        at += LANES;
     }
     let is_plain =
         |byte: &&u8| !matches!(byte, b'"' | b'\\' | 0..0x20) && (byte.is_ascii() || !ONLY_ASCII);

@@ -7,11 +7,12 @@
 use alloc::vec::Vec;
 use core::hint::black_box;
 
-use super::append::name;
-use super::shape::{HoleSpan, KindCode};
+use super::shape::{HoleKind, HoleSpan, KindCode};
 use super::{EventKey, Log, Seen};
 use crate::hashed::TOUCHED_TOGETHER;
+use crate::pack::LENGTH_BYTES;
 use crate::text::hash;
+use crate::{TimeFormat, Timestamp};
 
 /// The records that were looked up and not yet taken.
 #[derive(Debug, Clone, Default)]
@@ -28,6 +29,8 @@ pub(crate) struct Ahead {
     pub(crate) shape: usize,
     /// The length of the record in bytes.
     pub(crate) len: usize,
+    /// The most bytes that it takes in a segment: its values with their lengths, and its shape's number.
+    pub(super) most_bytes: usize,
     /// The record's address, and the number of bytes from there to the end of the input. Only both
     /// together identify it: the record may also be passed alone, and another input may have as
     /// many bytes left.
@@ -37,11 +40,10 @@ pub(crate) struct Ahead {
     /// The key by which it is recognised when it is repeated, if its id stands in a hole without
     /// escapes.
     pub(super) key: Option<EventKey>,
-    /// The place of its stream's name in the record, and the hash of the name.
-    name: Option<HoleSpan>,
-    subject_hash: u32,
-    /// The number of its stream, if the log already had it.
-    pub(super) subject: Option<u32>,
+    /// The hash of its stream's name, if that stands in a hole without escapes.
+    pub(super) subject_hash: Option<u32>,
+    /// Its time, if it has one in a usual form.
+    pub(super) time: Option<Timestamp>,
 }
 
 impl Ahead {
@@ -96,24 +98,18 @@ impl Log {
             let Some(found) = shapes.find(kind, rest, &mut ahead.spans) else { break };
             let Some(shape) = shapes.get(found.shape) else { break };
             let spans = &ahead.spans[first..];
-            let seed = seeds[shape.source as usize];
-            let key = shape
-                .id
-                .and_then(|hole| name(shape, hole, rest, spans))
-                .map(|id| Seen::key(seed, id));
-            let subject = shape.subject.and_then(|hole| name(shape, hole, rest, spans));
-            let record = Ahead {
+            let name = |hole: Option<usize>| name(spans.get(hole?)?, rest);
+            ahead.records.push(Ahead {
                 shape: found.shape,
                 len: found.len,
+                most_bytes: found.len - shape.shared_bytes() + LENGTH_BYTES * (spans.len() + 1),
                 address: rest.as_ptr().addr(),
                 rest: rest.len(),
                 spans: (first, ahead.spans.len()),
-                key,
-                name: subject.and(shape.subject).map(|hole| spans[hole]),
-                subject_hash: subject.map_or(0, hash),
-                subject: None,
-            };
-            ahead.records.push(record);
+                key: name(shape.id).map(|id| Seen::key(seeds[shape.source as usize], id)),
+                subject_hash: name(shape.subject).map(hash),
+                time: shape.time.and_then(|hole| time(spans.get(hole)?, rest, shape.times)),
+            });
             match rest.get(found.len) {
                 Some(b'\n') => at += found.len + 1,
                 _ => break,
@@ -122,13 +118,32 @@ impl Log {
         // None of these lookups waits for another one.
         let touched = ahead.records.iter().fold(0, |touched, record| {
             let key = record.key.map_or(0, |key| seen.touch(key));
-            touched ^ key ^ subjects.touch(record.subject_hash)
+            touched ^ key ^ record.subject_hash.map_or(0, |hash| subjects.touch(hash))
         });
         black_box(touched);
-        for record in &mut ahead.records {
-            let subject = record.name.map(|name| name.of(&bytes[bytes.len() - record.rest..]));
-            let code = |subject| subjects.code_of_hashed(record.subject_hash, subject);
-            record.subject = subject.and_then(code);
+    }
+}
+
+/// Returns the text in a hole if it has no escapes, or the number or boolean as written.
+#[inline]
+pub(super) fn name<'a>(span: &HoleSpan, bytes: &'a [u8]) -> Option<&'a [u8]> {
+    let is_name = match span.kind {
+        HoleKind::Text | HoleKind::Time | HoleKind::Subject => !span.escaped,
+        HoleKind::Scalar => span.of(bytes) != b"null",
+        HoleKind::Array => false,
+    };
+    is_name.then(|| span.of(bytes))
+}
+
+/// Returns the time in a hole, if it has one of the usual forms.
+#[inline]
+fn time(span: &HoleSpan, bytes: &[u8], times: TimeFormat) -> Option<Timestamp> {
+    let value = name(span, bytes)?;
+    match span.kind {
+        HoleKind::Scalar => {
+            let number = core::str::from_utf8(value).ok()?.parse().ok()?;
+            if times.suits(number) { times.read_integer(number) } else { None }
         }
+        _ => Timestamp::from_plain(value).or_else(|| times.read_written(value).ok()),
     }
 }

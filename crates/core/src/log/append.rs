@@ -5,17 +5,18 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 
-use super::ahead::Ahead;
+use super::ahead::{Ahead, name};
 use super::parts::last_of;
-use super::segment::Entry;
-use super::shape::{EnvelopePaths, HoleKind, HoleSpan, KindCode, Shape};
+use super::segment::{Entry, SEGMENT_BYTES};
+use super::shape::{EnvelopePaths, HoleSpan, KindCode, Shape};
 use super::{
     AppendError, EventIndex, EventKey, Gap, Log, MOST_EVENTS, NameTable, Recognition, Record, Seen,
     index_of, sequence_after, version_bits,
 };
 use crate::json::Json;
 use crate::pages::List;
-use crate::{Epoch, NewEvent, Position, Timestamp};
+use crate::text::hash;
+use crate::{Epoch, NewEvent, Position};
 
 /// The parts of an event that decide whether it is accepted.
 struct Claim<'a> {
@@ -75,8 +76,8 @@ impl Log {
     }
 
     /// Returns the kind of the records of an input that are read by these paths.
-    pub(crate) fn kind(&mut self, paths: &EnvelopePaths, input: &str) -> KindCode {
-        self.shapes.kind(paths, input)
+    pub(crate) fn kind(&mut self, paths: &Arc<EnvelopePaths>, input: &str) -> KindCode {
+        self.shapes.kind_of_reader(paths, input)
     }
 
     /// Returns the prefix of the ids that are numbers of records.
@@ -119,37 +120,27 @@ impl Log {
             return (0, 0);
         }
         let Some(segment) = last_of(&mut self.parts) else { return (0, 0) };
-        let mut rest = bytes;
-        for found in self.ahead.records[self.ahead.taken..].iter().take(room) {
+        let (records, spans) = (&self.ahead.records[self.ahead.taken..], &self.ahead.spans);
+        let (mut rest, mut packed) = (bytes, segment.bytes.len());
+        for found in records.iter().take(room) {
             let (Some(shape), Some(key)) = (self.shapes.get(found.shape), found.key) else { break };
             let is_usual = shape.is_line && shape.sequence.is_none() && shape.closed.is_none();
-            if !is_usual
-                || longest < found.len
-                || rest.get(found.len) != Some(&b'\n')
-                || segment.room() == 0
-            {
+            let Some([b'\n', behind @ ..]) = rest.get(found.len..) else { break };
+            let Some(stream) = stream_of((found, shape), (rest, spans), &self.sources) else {
                 break;
-            }
-            let spans = found.of(&self.ahead.spans);
-            let time = shape.time.and_then(|hole| time(shape, hole, rest, spans));
-            let stream = match (found.subject, shape.subject) {
-                (Some(_), _) => Some(&[][..]),
-                (None, Some(hole)) => name(shape, hole, rest, spans),
-                (None, None) => Some(self.sources.name(shape.source).as_bytes()),
             };
-            let Some(stream) = stream else { break };
-            if time.is_some() != shape.time.is_some() || !self.seen.add(key) {
+            if !is_usual || longest < found.len || SEGMENT_BYTES <= packed || !self.seen.add(key) {
                 break;
             }
-            let subject = found.subject.unwrap_or_else(|| self.subjects.add_bytes(stream, 0));
+            let subject = self.subjects.add_hashed(stream);
             self.types.add_one(shape.event_type);
             self.sources.add_one(shape.source);
-            self.chronology.note(time);
+            self.chronology.note(found.time);
             self.len += 1;
-            let entry = link(&mut self.subjects, &mut self.latest, subject, self.len);
-            segment.push(entry, (found.shape, shape), (rest, spans), time);
-            rest = &rest[found.len + 1..];
+            segment.entries.push(link(&mut self.subjects, &mut self.latest, subject, self.len));
+            (rest, packed) = (behind, packed + found.most_bytes);
         }
+        segment.pack(&records[..self.len - first], spans, bytes);
         self.ahead.taken += self.len - first;
         ((self.len - first) as u64, bytes.len() - rest.len())
     }
@@ -162,35 +153,14 @@ impl Log {
         found: &Ahead,
         (bytes, unnamed): (&[u8], Unnamed<'_>),
     ) -> Option<Result<Option<Gap>, AppendError>> {
-        let spans = core::mem::take(&mut self.ahead.spans);
-        let result = self.append_spans(epoch, found, (bytes, unnamed), found.of(&spans));
-        self.ahead.spans = spans;
-        result
-    }
-
-    fn append_spans(
-        &mut self,
-        epoch: Epoch,
-        found: &Ahead,
-        (bytes, unnamed): (&[u8], Unnamed<'_>),
-        spans: &[HoleSpan],
-    ) -> Option<Result<Option<Gap>, AppendError>> {
         let shape = self.shapes.get(found.shape)?;
-        let name = |hole: usize| name(shape, hole, bytes, spans);
+        let name = |hole: usize| name(found.of(&self.ahead.spans).get(hole)?, bytes);
         let sequence = match shape.sequence {
             None => None,
             Some(hole) => core::str::from_utf8(name(hole)?).ok()?.parse().ok(),
         };
-        let time = match shape.time {
-            None => None,
-            Some(hole) => Some(time(shape, hole, bytes, spans)?),
-        };
+        stream_of((found, shape), (bytes, &self.ahead.spans), &self.sources)?;
         let (event_type, source) = (shape.event_type, shape.source);
-        // A record without a stream belongs to the stream with the name of its source.
-        let subject = match (found.subject, shape.subject) {
-            (None, Some(hole)) => Some(name(hole)?),
-            _ => None,
-        };
         let given = shape.id.is_none().then(|| unnamed.id());
         let id = match (&given, shape.id) {
             (None, Some(hole)) => name(hole)?,
@@ -201,16 +171,15 @@ impl Log {
             Ok(gap) => gap,
             Err(error) => return Some(Err(error)),
         };
-        let subject = found.subject.unwrap_or_else(|| {
-            let subject = subject.unwrap_or(self.sources.name(source).as_bytes());
-            self.subjects.add_bytes(subject, 0)
-        });
+        let shape = self.shapes.get(found.shape)?;
+        let stream = stream_of((found, shape), (bytes, &self.ahead.spans), &self.sources)?;
+        let subject = self.subjects.add_hashed(stream);
         let place = self.place(subject, (event_type, source));
-        self.chronology.note(time);
-        let Self { parts, shapes, .. } = self;
-        if let (Some(segment), Some(shape)) = (last_of(parts), shapes.get(found.shape)) {
-            segment.push(place, (found.shape, shape), (bytes, spans), time);
-            if shape.id.is_none() {
+        self.chronology.note(found.time);
+        if let Some(segment) = last_of(&mut self.parts) {
+            segment.entries.push(place);
+            segment.pack(core::slice::from_ref(found), &self.ahead.spans, bytes);
+            if given.is_some() {
                 segment.push_id(id);
             }
         }
@@ -335,32 +304,21 @@ fn link(
     Entry { start: 0, subject, version, back }
 }
 
-/// Returns the text in a hole if it has no escapes, or the number or boolean as written.
+/// Returns the name of a record's stream and its hash, unless the record must be parsed for its
+/// stream or its time.
 #[inline]
-pub(super) fn name<'a>(
-    shape: &Shape,
-    hole: usize,
-    bytes: &'a [u8],
-    spans: &[HoleSpan],
-) -> Option<&'a [u8]> {
-    let span = spans.get(hole)?;
-    let is_name = match shape.holes[hole].kind {
-        HoleKind::Text | HoleKind::Time | HoleKind::Subject => !span.escaped,
-        HoleKind::Scalar => span.of(bytes) != b"null",
-        HoleKind::Array => false,
-    };
-    is_name.then(|| span.of(bytes))
-}
-
-/// Returns the time in a hole, if it has one of the usual forms.
-#[inline]
-fn time(shape: &Shape, hole: usize, bytes: &[u8], spans: &[HoleSpan]) -> Option<Timestamp> {
-    let (value, times) = (name(shape, hole, bytes, spans)?, shape.times);
-    match shape.holes[hole].kind {
-        HoleKind::Scalar => {
-            let number = core::str::from_utf8(value).ok()?.parse().ok()?;
-            if times.suits(number) { times.read_integer(number) } else { None }
-        }
-        _ => Timestamp::from_plain(value).or_else(|| times.read_written(value).ok()),
+fn stream_of<'a>(
+    (found, shape): (&Ahead, &Shape),
+    (bytes, spans): (&'a [u8], &[HoleSpan]),
+    sources: &'a NameTable,
+) -> Option<(u32, &'a [u8])> {
+    if found.time.is_some() != shape.time.is_some() {
+        return None;
     }
+    let Some(hole) = shape.subject else {
+        // A record without a stream belongs to the stream with the name of its source.
+        let source = sources.name(shape.source).as_bytes();
+        return Some((hash(source), source));
+    };
+    Some((found.subject_hash?, found.of(spans).get(hole)?.of(bytes)))
 }

@@ -2,7 +2,7 @@
 
 use crate::hashed::TOUCHED_TOGETHER;
 use crate::pages::List;
-use crate::text::{self, Texts};
+use crate::text::Texts;
 
 /// A table of names, numbered from 0 in the order of their first appearance.
 #[derive(Debug, Clone, Default)]
@@ -19,19 +19,16 @@ impl NameTable {
     /// Adds to the count of a name, and returns its number.
     pub(crate) fn add(&mut self, name: &str, count: u64) -> u32 {
         let code = self.texts.add(name);
-        self.counted(code, count)
-    }
-
-    /// Does the same for a name in bytes.
-    #[inline]
-    pub(crate) fn add_bytes(&mut self, name: &[u8], count: u64) -> u32 {
-        let code = self.texts.add_bytes(name);
-        self.counted(code, count)
-    }
-
-    fn counted(&mut self, code: usize, count: u64) -> u32 {
         *self.counts.covered(code) += count;
         // More than 2^32 of them do not fit into memory by far.
+        u32::try_from(code).unwrap_or(u32::MAX)
+    }
+
+    /// Returns the number of a name in bytes, which has this hash. Adds it if it is new.
+    #[inline]
+    pub(crate) fn add_hashed(&mut self, (hash, name): (u32, &[u8])) -> u32 {
+        let code = self.texts.add_hashed(hash, name);
+        self.counts.cover(code + 1);
         u32::try_from(code).unwrap_or(u32::MAX)
     }
 
@@ -76,13 +73,7 @@ impl NameTable {
     }
 
     pub(crate) fn code(&self, name: &str) -> Option<u32> {
-        self.code_of_hashed(text::hash(name.as_bytes()), name.as_bytes())
-    }
-
-    /// Returns the number of a name in bytes, which has this hash.
-    #[inline]
-    pub(crate) fn code_of_hashed(&self, hash: u32, name: &[u8]) -> Option<u32> {
-        self.texts.find_hashed(hash, name).and_then(|code| u32::try_from(code).ok())
+        self.texts.find(name).and_then(|code| u32::try_from(code).ok())
     }
 
     /// Fetches the entry of a hash into the processor's cache, see [`Texts::touch`].

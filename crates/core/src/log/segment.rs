@@ -6,12 +6,13 @@ use alloc::vec::Vec;
 use core::cell::OnceCell;
 use core::fmt::Write as _;
 
+use super::ahead::Ahead;
 use super::shape::{HoleKind, HoleSpan, Shape};
 use super::{EventIndex, Record};
 use crate::Timestamp;
 use crate::cold::{ColdStorage, Extent};
 use crate::json::Json;
-use crate::pack::{self, Unpacker, fold_sign, unfold_sign};
+use crate::pack::{self, Packer, Unpacker, fold_sign, unfold_sign};
 use crate::time::TEXT_BYTES;
 
 /// The most events in a segment. It is small in tests, so that short logs have several segments.
@@ -98,8 +99,8 @@ impl Segment {
         if let Some(bytes) = Rc::get_mut(last).and_then(|last| Rc::get_mut(&mut last.bytes)) {
             bytes.shrink_to_fit();
         }
-        // Without some room, every other segment would be moved once it is almost full.
-        let bytes = Vec::with_capacity(last.bytes.len() + last.bytes.len() / 64).into();
+        // Without room for packing, a segment would be moved once it is almost full.
+        let bytes = Vec::with_capacity(last.bytes.len() + last.bytes.len() / 16).into();
         Self { bytes, entries: Vec::with_capacity(SEGMENT_EVENTS), ..Self::default() }
     }
 
@@ -126,43 +127,26 @@ impl Segment {
         bytes
     }
 
-    /// Adds an event with a shape, whose number comes before it. If the shape has no hole for an
-    /// id, [`Segment::push_id`] has to follow.
-    pub(super) fn push(
-        &mut self,
-        place: Entry,
-        (number, shape): (usize, &Shape),
-        (record, spans): (&[u8], &[HoleSpan]),
-        time: Option<Timestamp>,
-    ) {
-        if self.entries.is_empty() {
-            self.base = time.map_or(0, Timestamp::millis);
+    /// Adds the bytes of the last entries, which are those of these records. They are lines at the
+    /// start of `bytes`. If a shape has no hole for an id, [`Segment::push_id`] has to follow.
+    #[inline(never)]
+    pub(super) fn pack(&mut self, records: &[Ahead], spans: &[HoleSpan], bytes: &[u8]) {
+        let first = self.entries.len() - records.len();
+        if let (0, [record, ..]) = (first, records) {
+            self.base = record.time.map_or(0, Timestamp::millis);
         }
-        let base = self.base;
-        let out = self.begin(place);
-        pack::put(out, number as u64 + 1);
-        for (hole, span) in shape.holes.iter().zip(spans) {
-            let value = span.of(record);
-            let number = match hole.kind {
-                HoleKind::Subject => continue,
-                HoleKind::Time => {
-                    time.filter(|time| is_as_printed(*time, value)).map(|time| time.millis() - base)
+        let (base, most) = (self.base, records.iter().map(|record| record.most_bytes).sum());
+        Packer::append(Rc::make_mut(&mut self.bytes), most, |out| {
+            let mut rest = bytes;
+            for (record, entry) in records.iter().zip(&mut self.entries[first..]) {
+                entry.start = u32::try_from(out.position()).unwrap_or(u32::MAX);
+                out.number(record.shape as u64 + 1);
+                for span in record.of(spans) {
+                    pack_hole(out, (*span, rest), (record.time, base));
                 }
-                HoleKind::Scalar => integer(value),
-                HoleKind::Text | HoleKind::Array => None,
-            };
-            if let Some(number) = number {
-                pack::put(out, fold_sign(number) << 1);
-                continue;
+                rest = rest.get(record.len + 1..).unwrap_or_default();
             }
-            let is_flagged = match hole.kind {
-                HoleKind::Text => span.escaped,
-                HoleKind::Array => false,
-                HoleKind::Time | HoleKind::Scalar | HoleKind::Subject => true,
-            };
-            pack::put(out, (value.len() as u64) << 1 | u64::from(is_flagged));
-            pack::put_part(out, record, span.start..span.end);
-        }
+        });
     }
 
     /// Adds an id that stands in no hole, after the event that was pushed last.
@@ -281,6 +265,32 @@ impl Segment {
         };
         Some((entry, kept))
     }
+}
+
+/// Packs the value in a hole of a record. Its time is stored relative to `base`.
+#[inline]
+fn pack_hole(
+    out: &mut Packer<'_>,
+    (span, record): (HoleSpan, &[u8]),
+    (time, base): (Option<Timestamp>, i64),
+) {
+    let number = |number| fold_sign(number) << 1;
+    let is_flagged = match span.kind {
+        HoleKind::Subject => return,
+        HoleKind::Text => span.escaped,
+        HoleKind::Array => false,
+        HoleKind::Time => match time.filter(|time| is_as_printed(*time, span.of(record))) {
+            Some(time) => return out.number(number(time.millis() - base)),
+            None => true,
+        },
+        HoleKind::Scalar => match integer(span.of(record)) {
+            Some(integer) => return out.number(number(integer)),
+            None => true,
+        },
+    };
+    let len = span.end - span.start;
+    out.number((len as u64) << 1 | u64::from(is_flagged));
+    out.part(&record[span.start..], len);
 }
 
 #[cold]

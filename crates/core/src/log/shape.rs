@@ -116,6 +116,11 @@ impl Shape {
         self.holes.iter().map(|hole| hole.kind)
     }
 
+    /// Returns the length of a record without the values in its holes.
+    pub(super) const fn shared_bytes(&self) -> usize {
+        self.text.len()
+    }
+
     /// Returns the piece of text before a hole, or the one after the last hole.
     fn piece(&self, hole: usize) -> &str {
         let start = hole.checked_sub(1).map_or(0, |before| self.holes[before].piece_end);
@@ -193,6 +198,8 @@ pub(crate) struct Shapes {
     /// The kinds of records. Each mapping and input has its own.
     kinds: Vec<RecordKind>,
     own: Option<KindCode>,
+    /// The paths of the latest reader, and their kind. Live events come one to a chunk.
+    reading: Option<(Arc<EnvelopePaths>, KindCode)>,
 }
 
 /// Records that are read from one input by the same paths.
@@ -287,6 +294,18 @@ impl Shapes {
             self.kinds.len() - 1
         });
         KindCode(code)
+    }
+
+    /// Does the same, without comparing the paths if they are those of the last call.
+    pub(super) fn kind_of_reader(&mut self, paths: &Arc<EnvelopePaths>, input: &str) -> KindCode {
+        if let Some((known, kind)) = &self.reading
+            && Arc::ptr_eq(known, paths)
+            && self.kinds[kind.0].input == input
+        {
+            return *kind;
+        }
+        let kind = self.kind(paths, input);
+        self.reading.insert((Arc::clone(paths), kind)).1
     }
 
     /// Returns the paths by which the records of a kind are read, and the name of their input.

@@ -20,7 +20,7 @@ use super::Slot;
 use super::away::{AnyBlock, Away};
 use crate::cell::Cell;
 use crate::cold::ColdStorage;
-use crate::pack::{self, Unpacker};
+use crate::pack::{LENGTH_BYTES, Packer, Unpacker};
 use crate::pages::List;
 
 /// The least and the most changes in a block. To read one of them, the changes before it have to be
@@ -118,28 +118,30 @@ impl History {
         for of_row in changes.chunk_by(|a, b| a.slot == b.slot && a.index < b.index) {
             let slot = of_row[0].slot;
             let before = self.link(slot);
-            let out = &mut self.open;
-            if out.is_empty() {
+            if self.open.is_empty() {
                 self.starts.push(Start { change: self.len, event });
                 self.last = (event, 0);
             }
             let since = event.wrapping_sub(self.last.0);
-            pack::put(out, since.into());
-            pack::put_signed(out, i64::from(slot) - i64::from(self.last.1));
-            pack::put(out, before.into());
-            let mut at = 0;
             let mut content = i64::from(slot) << 16 ^ i64::from(since);
-            for run in of_row.chunk_by(|a, b| a.index + 1 == b.index) {
-                pack::put(out, run.len() as u64);
-                pack::put(out, (run[0].index - at) as u64);
-                for change in run {
-                    let difference = change.after.minus(change.before);
-                    pack::put_signed(out, difference);
-                    content ^= difference;
+            // The row takes four short numbers, and each cell at most two and a long one.
+            Packer::append(&mut self.open, 4 * LENGTH_BYTES * (1 + of_row.len()), |out| {
+                out.number(since.into());
+                out.signed(i64::from(slot) - i64::from(self.last.1));
+                out.number(before.into());
+                let mut at = 0;
+                for run in of_row.chunk_by(|a, b| a.index + 1 == b.index) {
+                    out.number(run.len() as u64);
+                    out.number((run[0].index - at) as u64);
+                    for change in run {
+                        let difference = change.after.minus(change.before);
+                        out.signed(difference);
+                        content ^= difference;
+                    }
+                    at = run[0].index + run.len();
                 }
-                at = run[0].index + run.len();
-            }
-            pack::put(out, 0);
+                out.number(0);
+            });
             self.last = (event, slot);
             self.end = event;
             self.len += 1;
@@ -167,16 +169,21 @@ impl History {
         self.applied = applied;
     }
 
+    /// Returns true if the table includes all changes, and none is after `event`.
+    const fn is_at(&self, event: u32) -> bool {
+        self.applied == self.len && self.end <= event
+    }
+
     /// Reads back the blocks on the way to the table's state after `event`. Returns false if one
     /// cannot be read.
     pub(crate) fn fetch(&mut self, event: u32) -> bool {
-        self.away.fetch(self.place(self.applied).0, event)
+        self.is_at(event) || self.away.fetch(self.place(self.applied).0, event)
     }
 
     /// Moves a table to its state after `event`. `change` adds a difference to a cell. The blocks
     /// on the way must have been fetched.
     pub(crate) fn seek(&mut self, event: u32, mut change: impl FnMut(Slot, usize, i64)) {
-        if self.applied == self.len && self.end <= event {
+        if self.is_at(event) {
             return;
         }
         let mut unpacked = core::mem::take(&mut self.unpacked);

@@ -1,12 +1,10 @@
 //! The slots of keys.
 
-use core::hash::BuildHasher as _;
-
-use foldhash::fast::FixedState;
 use hashbrown::HashTable;
 
 use super::Slot;
 use crate::cell::Cell;
+use crate::hashed::mix;
 use crate::pages::List;
 
 #[derive(Debug, Clone, Default)]
@@ -63,8 +61,10 @@ fn text_code(cells: &[Cell]) -> Option<usize> {
     }
 }
 
+/// The usual hashers multiply 128 bits, which is a call in WebAssembly.
 fn hash(key: &[Cell]) -> u64 {
-    FixedState::with_seed(0).hash_one(key)
+    let hash = key.iter().fold(0, |hash, cell| mix(mix(hash ^ cell.bits())));
+    hash ^ hash >> 32
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use super::HoleKind;
 use super::learn::DEEPEST;
 use crate::json::{MAX_DEPTH, Scanner, is_inside_of_string, plain_ascii, plain_bytes, starts_with};
+use crate::simd::{self, LANES, Lanes};
 
 /// Shapes by the pieces of their text. Common beginnings are stored once.
 #[derive(Debug, Clone, Default)]
@@ -29,8 +30,8 @@ impl Default for NodeIndex {
 /// A piece of text and what follows it.
 #[derive(Debug, Clone)]
 struct TrieNode {
-    /// The first bytes of the piece, and a mask for those that it has.
-    head: [[u8; HEAD_BYTES]; 2],
+    /// The first bytes of the piece, and a bit for each that it has.
+    head: ([Lanes; 2], u32),
     start: usize,
     len: usize,
     after: PieceEnd,
@@ -41,13 +42,15 @@ struct TrieNode {
 }
 
 /// Most pieces are not longer, and are compared without a loop.
-const HEAD_BYTES: usize = 32;
+const HEAD_BYTES: usize = 2 * LANES;
 
-fn head_of(piece: &[u8]) -> [[u8; HEAD_BYTES]; 2] {
-    let (mut head, len) = ([[0; HEAD_BYTES]; 2], piece.len().min(HEAD_BYTES));
-    head[0][..len].copy_from_slice(&piece[..len]);
-    head[1][..len].fill(u8::MAX);
-    head
+/// A short piece and a short value behind it are read with one check of bounds.
+const WINDOW_BYTES: usize = 2 * HEAD_BYTES;
+
+fn head_of(piece: &[u8]) -> ([Lanes; 2], u32) {
+    let (mut head, len) = ([[0; LANES]; 2], piece.len().min(HEAD_BYTES));
+    head.as_flattened_mut()[..len].copy_from_slice(&piece[..len]);
+    (head, (0..len).map(|bit| 1 << bit).sum())
 }
 
 /// The part of a record after a piece of text.
@@ -61,8 +64,9 @@ enum PieceEnd {
 }
 
 /// The value in a hole, by its offsets in the record.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct HoleSpan {
+    pub(crate) kind: HoleKind,
     pub(crate) start: usize,
     pub(crate) end: usize,
     /// True if it has escapes.
@@ -70,6 +74,7 @@ pub(crate) struct HoleSpan {
 }
 
 impl HoleSpan {
+    #[inline]
     pub(crate) fn of(self, bytes: &[u8]) -> &[u8] {
         &bytes[self.start..self.end]
     }
@@ -174,61 +179,69 @@ impl Trie {
     /// `spans`.
     #[inline(never)]
     pub(super) fn find(&self, bytes: &[u8], spans: &mut Vec<HoleSpan>) -> Option<FoundShape> {
-        let (mut link, mut rest) = (self.first, bytes);
+        let (mut link, mut at) = (self.first, 0);
         loop {
             let node = self.nodes.get(link.0)?;
             link = node.other;
-            let Some(behind) = self.behind(node, rest) else { continue };
-            let start = bytes.len() - behind.len();
+            let window = bytes.get(at..).and_then(<[u8]>::first_chunk::<WINDOW_BYTES>);
+            let first = match window {
+                Some(window) if node.len <= HEAD_BYTES => {
+                    let equal =
+                        |at: usize| simd::equal(&window.as_chunks().0[at], &node.head.0[at]);
+                    if (equal(0) | equal(1) << LANES) & node.head.1 != node.head.1 {
+                        continue;
+                    }
+                    window[node.len..].first_chunk()
+                }
+                _ if self.fits(node, &bytes[at..]) => bytes[at + node.len..].first_chunk(),
+                _ => continue,
+            };
+            let start = at + node.len;
             match node.after {
                 PieceEnd::End(shape) => return Some(FoundShape { shape, len: start }),
-                PieceEnd::Text => rest = behind,
+                PieceEnd::Text => at = start,
                 PieceEnd::Hole(kind) => {
-                    let Some((len, escaped)) = fill(kind, behind) else { continue };
-                    spans.push(HoleSpan { start, end: start + len, escaped });
-                    rest = &behind[len..];
+                    let short = first.and_then(|first| Some((short_value(kind, first)?, false)));
+                    let Some((len, escaped)) = short.or_else(|| fill(kind, &bytes[start..])) else {
+                        continue;
+                    };
+                    at = start + len;
+                    spans.push(HoleSpan { kind, start, end: at, escaped });
                 }
             }
             link = node.next;
         }
     }
 
-    /// Returns the bytes behind the piece of a node, if they begin with it.
-    #[inline]
-    fn behind<'a>(&self, node: &TrieNode, bytes: &'a [u8]) -> Option<&'a [u8]> {
-        if let Some(found) = bytes.first_chunk::<HEAD_BYTES>() {
-            let word =
-                |bytes: &[u8; HEAD_BYTES], at: usize| u64::from_ne_bytes(bytes.as_chunks().0[at]);
-            let differing =
-                |at| word(found, at) & word(&node.head[1], at) ^ word(&node.head[0], at);
-            if differing(0) | differing(1) != 0 || 16 < node.len && differing(2) | differing(3) != 0
-            {
-                return None;
-            }
-            if node.len <= HEAD_BYTES {
-                return bytes.get(node.len..);
-            }
-        }
-        self.behind_any(node, bytes)
-    }
-
-    #[cold]
+    /// Returns true if some bytes begin with the piece of a node.
     #[inline(never)]
-    fn behind_any<'a>(&self, node: &TrieNode, bytes: &'a [u8]) -> Option<&'a [u8]> {
-        starts_with(bytes, &self.text[node.start..][..node.len]).then(|| &bytes[node.len..])
+    fn fits(&self, node: &TrieNode, bytes: &[u8]) -> bool {
+        starts_with(bytes, &self.text[node.start..][..node.len])
+    }
+}
+
+/// Returns the length of a plain text or a count, if it fits the hole and ends within these bytes.
+#[inline]
+fn short_value(kind: HoleKind, bytes: &[u8; HEAD_BYTES]) -> Option<usize> {
+    match kind {
+        HoleKind::Text | HoleKind::Time | HoleKind::Subject => {
+            Some(plain_ascii(bytes)).filter(|len| bytes.get(*len) == Some(&b'"'))
+        }
+        HoleKind::Scalar => count(bytes),
+        HoleKind::Array => None,
     }
 }
 
 /// Returns the length of the value at the start of `rest` and whether it has escapes, if it fits the
 /// hole.
-#[inline]
+#[inline(never)]
 fn fill(kind: HoleKind, rest: &[u8]) -> Option<(usize, bool)> {
     Some(match kind {
         HoleKind::Text | HoleKind::Time | HoleKind::Subject => match plain_ascii(rest) {
             len if rest.get(len) == Some(&b'"') => (len, false),
             _ => unusual_text(rest).filter(|(_, escaped)| !escaped || kind != HoleKind::Subject)?,
         },
-        HoleKind::Scalar => (scalar(rest)?, false),
+        HoleKind::Scalar => (count(rest).or_else(|| scalar(rest))?, false),
         HoleKind::Array => (any_value(rest)?, false),
     })
 }
@@ -258,19 +271,16 @@ fn unusual_text(bytes: &[u8]) -> Option<(usize, bool)> {
     (!escaped || is_inside_of_string(text)).then_some((len, escaped))
 }
 
-/// Returns the length of a number or literal.
+/// Returns the length of an integer without a sign.
 #[inline]
-fn scalar(bytes: &[u8]) -> Option<usize> {
+fn count(bytes: &[u8]) -> Option<usize> {
     let digits = bytes.iter().take_while(|byte| byte.is_ascii_digit()).count();
     let is_end = matches!(bytes.get(digits)?, b',' | b'}' | b']');
-    if is_end && digits > 0 && (bytes[0] != b'0' || digits == 1) {
-        return Some(digits);
-    }
-    other_scalar(bytes)
+    (is_end && digits > 0 && (bytes[0] != b'0' || digits == 1)).then_some(digits)
 }
 
-#[inline(never)]
-fn other_scalar(bytes: &[u8]) -> Option<usize> {
+/// Returns the length of any number or literal.
+fn scalar(bytes: &[u8]) -> Option<usize> {
     let is_end = |byte: &u8| matches!(byte, b',' | b'}' | b']' | b' ' | b'\t' | b'\n' | b'\r');
     let len = bytes.iter().position(is_end)?;
     match &bytes[..len] {

@@ -6,6 +6,7 @@ use crate::json::{MAX_DEPTH, Scanner, is_inside_of_string, plain_ascii, plain_by
 use crate::log::segment::{Entry, SEGMENT_BYTES};
 use crate::log::shape::{HoleKind, Shape, Shapes};
 use crate::pack::Unpacker;
+use crate::simd::LANES;
 
 /// Checks the events of each shape.
 #[derive(Debug)]
@@ -93,9 +94,9 @@ impl<'a> Checks<'a> {
                 let is_right = match hole {
                     HoleKind::Text if is_flagged => is_escaped(content),
                     HoleKind::Text | HoleKind::Time | HoleKind::Subject => {
-                        // Whole words are faster to look at.
-                        let words = bytes.get(start..start + content.len().next_multiple_of(8));
-                        content.len() <= words.map_or(0, plain_ascii) || is_plain(content)
+                        // Whole lanes are faster to look at.
+                        let lanes = bytes.get(start..start + content.len().next_multiple_of(LANES));
+                        content.len() <= lanes.map_or(0, plain_ascii) || is_plain(content)
                     }
                     HoleKind::Scalar => {
                         begins(content, |first| !b"\"[{".contains(&first)) && is_value(content)

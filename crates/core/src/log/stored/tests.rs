@@ -280,7 +280,7 @@ fn a_source_that_has_come_to_the_last_number_is_read_back() {
 fn a_log_that_read_very_many_inputs_is_read_back() {
     let mut log = Log::new();
     for number in 0..=MOST_SHAPES {
-        log.kind(&EnvelopePaths::default(), &format!("/{number}"));
+        log.shapes.kind(&EnvelopePaths::default(), &format!("/{number}"));
     }
     log.append(Epoch::new(1), &event(1, "a", "{}")).unwrap();
     log.append(Epoch::new(1), &event(2, "a", "{}")).unwrap();

@@ -1,0 +1,134 @@
+//! Looks at 16 bytes at once: with `simd128` in WebAssembly, with SSE2 on x86-64, and as one large
+//! number elsewhere.
+
+/// The bytes that are looked at together.
+pub(crate) type Lanes = [u8; LANES];
+
+pub(crate) const LANES: usize = 16;
+
+/// Returns a bit for each of the leading bytes that are equal in both, from the lowest bit on. The bit
+/// of the first other byte is 0, and later ones mean nothing.
+#[inline]
+pub(crate) fn equal(a: &Lanes, b: &Lanes) -> u32 {
+    target::equal(a, b)
+}
+
+/// Returns the number of leading bytes that need no escape in a JSON string.
+#[inline]
+pub(crate) fn plain(bytes: &Lanes, only_ascii: bool) -> usize {
+    target::plain(bytes, only_ascii) as usize
+}
+
+cfg_select! {
+    all(target_arch = "wasm32", target_feature = "simd128") => {
+        use wasm as target;
+    }
+    all(target_arch = "x86_64", target_feature = "sse2") => {
+        use sse2 as target;
+    }
+    _ => {
+        use portable as target;
+    }
+}
+
+#[cfg(all(target_arch = "wasm32", target_feature = "simd128"))]
+mod wasm {
+    use core::arch::wasm32::{
+        i8x16_bitmask, i8x16_eq, i8x16_lt, u8x16_lt, u8x16_splat, u64x2, v128, v128_or,
+    };
+
+    use super::Lanes;
+
+    /// The compiler makes one load of this.
+    #[inline]
+    fn load(bytes: &Lanes) -> v128 {
+        let half = |at: usize| u64::from_le_bytes(bytes.as_chunks().0[at]);
+        u64x2(half(0), half(1))
+    }
+
+    #[inline]
+    pub(super) fn equal(a: &Lanes, b: &Lanes) -> u32 {
+        i8x16_bitmask(i8x16_eq(load(a), load(b))).into()
+    }
+
+    #[inline]
+    pub(super) fn plain(bytes: &Lanes, only_ascii: bool) -> u32 {
+        let bytes = load(bytes);
+        let is = |byte| i8x16_eq(bytes, u8x16_splat(byte));
+        // With a sign, bytes above ASCII are less than a space.
+        let is_less = if only_ascii { i8x16_lt } else { u8x16_lt };
+        let marks = v128_or(is_less(bytes, u8x16_splat(b' ')), v128_or(is(b'"'), is(b'\\')));
+        (u32::from(i8x16_bitmask(marks)) | 1 << 16).trailing_zeros()
+    }
+}
+
+#[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
+mod sse2 {
+    use safe_arch::{cmp_eq_mask_i8_m128i, cmp_lt_mask_i8_m128i, move_mask_i8_m128i};
+
+    use super::Lanes;
+
+    #[inline]
+    pub(super) fn equal(a: &Lanes, b: &Lanes) -> u32 {
+        move_mask_i8_m128i(cmp_eq_mask_i8_m128i((*a).into(), (*b).into())).cast_unsigned()
+    }
+
+    #[inline]
+    pub(super) fn plain(bytes: &Lanes, only_ascii: bool) -> u32 {
+        let bytes = (*bytes).into();
+        let is = |byte: u8| cmp_eq_mask_i8_m128i(bytes, [byte; 16].into());
+        // With a sign, bytes above ASCII are less than a space.
+        let marks = cmp_lt_mask_i8_m128i(bytes, [b' '; 16].into()) | is(b'"') | is(b'\\');
+        let allowed = if only_ascii { 0 } else { move_mask_i8_m128i(bytes) };
+        (move_mask_i8_m128i(marks) & !allowed | 1 << 16).trailing_zeros()
+    }
+}
+
+#[allow(dead_code, reason = "it is compiled everywhere, so that it is tested")]
+mod portable {
+    use super::Lanes;
+
+    #[inline]
+    pub(super) fn equal(a: &Lanes, b: &Lanes) -> u32 {
+        (1 << ((u128::from_le_bytes(*a) ^ u128::from_le_bytes(*b)).trailing_zeros() / 8)) - 1
+    }
+
+    #[inline]
+    pub(super) fn plain(bytes: &Lanes, only_ascii: bool) -> u32 {
+        const ONES: u128 = u128::MAX / 0xff;
+        let bytes = u128::from_le_bytes(*bytes);
+        // With its second bit flipped, a quote comes right after the control characters. The lowest
+        // mark is always right. A higher one may come from a borrow.
+        let marks = (bytes ^ (ONES * 2)).wrapping_sub(ONES * 0x21)
+            | (bytes ^ (ONES * 0x5c)).wrapping_sub(ONES);
+        let marks = if only_ascii { marks | bytes } else { marks & !bytes };
+        (marks & (ONES * 0x80)).trailing_zeros() / 8
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{LANES, equal, plain, portable};
+
+    #[test]
+    fn every_byte_is_found_in_every_lane() {
+        for at in 0..LANES {
+            for byte in 0..=u8::MAX {
+                let (same, mut bytes) = ([b'a'; LANES], [b'a'; LANES]);
+                bytes[at] = byte;
+                let is_plain = b' ' <= byte && !b"\"\\".contains(&byte);
+                let expected = [byte == b'a', is_plain, is_plain && byte.is_ascii()]
+                    .map(|goes_on| if goes_on { LANES } else { at });
+                let common = equal(&same, &bytes).trailing_ones() as usize;
+                let found = [common, plain(&bytes, false), plain(&bytes, true)];
+                assert_eq!(found, expected);
+                let found = [
+                    portable::equal(&same, &bytes).trailing_ones(),
+                    portable::plain(&bytes, false),
+                    portable::plain(&bytes, true),
+                ];
+                assert_eq!(found.map(|len| len as usize), expected);
+            }
+        }
+    }
+}
