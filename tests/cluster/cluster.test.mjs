@@ -126,6 +126,34 @@ test("no request fails while the lead is handed over, and a reader never gets it
   await incident(a, /B handed over/);
 });
 
+// NEXT may name the command of another version.
+test("nodes are upgraded one after the other while commands are answered", async (context) => {
+  const cluster = await started(context, stores.JetStream(), { options: PASSIVE });
+  const clients = await loaded(context, cluster);
+  await clients.during(async () => {
+    for (const node of cluster.nodes) {
+      await node.kill("SIGTERM");
+      await clients.answered();
+      node.command[0] = process.env.NEXT ?? process.env.EVERVIEW;
+      await cluster.mend();
+    }
+  });
+  await cluster.agree(clients.followers);
+
+  assert.deepEqual(await clients.violations(), []);
+});
+
+test("a node that meets a newer format keeps its views, takes no writes and says why", async (context) => {
+  const { nodes: [node], store } = await started(context, new Postgres(), { count: 1 });
+  await node.append("kept", "1", {});
+  store.sql(0, "INSERT INTO everview_log SELECT max(number) + 1, '\\x020000' FROM everview_log");
+  const { status, text } = await node.append("refused", "2", {});
+
+  assert.equal(status, 503);
+  assert.match(text, /update Everview/);
+  assert.match((await node.ask("/views/orders")).text, /kept/);
+});
+
 /** Writes an event, lets `lose` drop it from the store, and expects every node and a follower to give it back. */
 async function givesBack(context, cluster, lose) {
   const [a, b] = cluster.nodes;
