@@ -112,8 +112,8 @@ fn only_what_is_changed_is_folded_again() {
     let before = engine.memory().history;
     engine.define(&views("2")).unwrap();
     assert_eq!(rows(&engine, "count"), ["a 2", "b 2", "c 2", "d 2"]);
-    let orders = self::engine(&definitions(&[("orders", orders())]), &EVENTS).memory().history;
-    assert!(engine.memory().history < before + orders, "that of `orders` is there once");
+    let new = self::engine(&definitions(&[("count", count("2"))]), &EVENTS).memory().history;
+    assert_eq!(engine.memory().history, before + new, "that of `orders` is there once");
 
     engine
         .begin_define(&definitions(&[("count", count("2")), ("n", query("SELECT n FROM count"))]))
