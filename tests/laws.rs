@@ -195,7 +195,7 @@ pub(crate) fn seen(engine: &Engine) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 400, ..ProptestConfig::default() })]
+    #![proptest_config(crate::cases(400))]
 
     #[test]
     fn any_position_is_the_fold_up_to_it(

@@ -88,7 +88,7 @@ fn parsed(line: &str) -> Map<String, Value> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(300))]
+    #![proptest_config(crate::cases(300))]
 
     #[test]
     fn every_record_comes_back_as_it_was_written(lines in records(), chunk in 1_usize..4_000) {

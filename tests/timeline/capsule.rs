@@ -49,6 +49,8 @@ prop_compose! {
 }
 
 proptest! {
+    #![proptest_config(crate::cases(256))]
+
     #[test]
     fn a_capsule_is_read_as_it_was_written(capsule in capsule()) {
         let bytes = capsule.to_bytes();

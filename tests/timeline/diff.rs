@@ -27,7 +27,7 @@ fn require_diff(world: &World, engine: &mut Engine, from: usize, to: usize) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 150, ..ProptestConfig::default() })]
+    #![proptest_config(crate::cases(150))]
 
     #[test]
     fn a_diff_makes_the_rows_at_one_position_those_at_the_other(

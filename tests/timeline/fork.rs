@@ -119,7 +119,7 @@ fn require_diff(a: &mut Engine, b: &mut Engine, from: usize, to: usize) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 80, ..ProptestConfig::default() })]
+    #![proptest_config(crate::cases(80))]
 
     #[test]
     fn a_fork_is_the_fold_of_its_log_and_differs_as_told(

@@ -43,7 +43,7 @@ fn is_same(a: &Written, b: &Written) -> bool {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 100, ..ProptestConfig::default() })]
+    #![proptest_config(crate::cases(100))]
 
     #[test]
     fn the_history_of_a_row_is_what_each_event_made_of_it(

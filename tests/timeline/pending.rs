@@ -302,7 +302,7 @@ fn fold(log: &Log, upto: Position) -> Engine {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 150, ..ProptestConfig::default() })]
+    #![proptest_config(crate::cases(150))]
 
     #[test]
     fn after_any_predictions_and_decisions_the_views_are_the_fold_of_the_log(

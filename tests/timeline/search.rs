@@ -102,7 +102,7 @@ fn require_searches(world: &World, engine: &mut Engine, from: usize, to: usize) 
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 60, ..ProptestConfig::default() })]
+    #![proptest_config(crate::cases(60))]
 
     #[test]
     fn a_search_finds_what_a_look_at_every_position_finds(

@@ -241,7 +241,7 @@ fn more() -> Vec<NewEvent> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
+    #![proptest_config(crate::cases(24))]
 
     #[test]
     fn a_spilled_engine_answers_as_one_that_holds_everything(

@@ -51,7 +51,7 @@ const SUMS: [(&str, &str); 7] = [
 ];
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
+    #![proptest_config(crate::cases(300))]
 
     #[test]
     fn causes_lead_to_the_value_of_a_cell_and_contributions_add_up_to_it(world in world()) {
