@@ -2,22 +2,18 @@
 
 use core::alloc::{GlobalAlloc, Layout};
 use core::cell::UnsafeCell;
-use core::ops::RangeInclusive;
 
 use dlmalloc::Dlmalloc;
 
-/// The least that is asked from the host at once: a sixteenth of the memory, within these bounds.
-const STEP_BYTES: RangeInclusive<usize> = 4 << 20..=16 << 20;
-
-/// The size from which an allocation adjusts the step. Some come every few thousand events.
-const LARGE_BYTES: usize = 1 << 16;
+/// The least that is asked from the host at once.
+const STEP_BYTES: usize = 4 << 20;
 
 #[global_allocator]
 static HEAP: Heap = Heap(UnsafeCell::new(stepping()));
 
 const fn stepping() -> Dlmalloc {
     let mut heap = Dlmalloc::new();
-    assert!(heap.set_granularity(*STEP_BYTES.start()), "steps are a power of two");
+    assert!(heap.set_granularity(STEP_BYTES), "steps are a power of two");
     heap
 }
 
@@ -31,13 +27,7 @@ unsafe impl Sync for Heap {}
 unsafe impl GlobalAlloc for Heap {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         // SAFETY: as above.
-        let heap = unsafe { &mut *self.0.get() };
-        if LARGE_BYTES <= layout.size() {
-            let sixteenth = (core::arch::wasm32::memory_size(0) << 12).next_power_of_two();
-            heap.set_granularity(sixteenth.clamp(*STEP_BYTES.start(), *STEP_BYTES.end()));
-        }
-        // SAFETY: as above.
-        unsafe { heap.malloc(layout.size(), layout.align()) }
+        unsafe { (*self.0.get()).malloc(layout.size(), layout.align()) }
     }
 
     unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {

@@ -1,7 +1,7 @@
 //! The allocator of a WebAssembly module, which grows its memory in large steps.
 //!
 //! A module that links this crate uses the same allocator as the standard library, but asks the
-//! host for 4 to 16 MiB at a time instead of 64 KiB. Each time a memory grows, JavaScript gets a new
+//! host for 4 MiB at a time instead of 64 KiB. Each time a memory grows, JavaScript gets a new
 //! `ArrayBuffer` and V8 collects garbage, which takes a millisecond and more: a tenth of the time
 //! in which a million events are read. On other targets the crate does nothing.
 //!
