@@ -41,6 +41,9 @@ impl Digest {
 
 impl fmt::Display for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:032x}", self.0)
+        // Formatting a number of 128 bits is slow in WebAssembly.
+        let digit = |bits: u8| b"0123456789abcdef"[usize::from(bits & 0xf)];
+        let digits = self.0.to_be_bytes().map(|byte| [digit(byte >> 4), digit(byte)]);
+        f.write_str(core::str::from_utf8(digits.as_flattened()).map_err(|_| fmt::Error)?)
     }
 }

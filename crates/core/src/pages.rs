@@ -26,6 +26,10 @@ impl<T: Copy + Default> Pages<T> {
         Self { width, all: Vec::new(), blank: None }
     }
 
+    pub(crate) const fn width(&self) -> usize {
+        self.width
+    }
+
     /// Returns a row, if there is a page for it.
     #[inline]
     pub(crate) fn get(&self, row: usize) -> Option<&[T]> {

@@ -2,6 +2,7 @@
 
 mod aside;
 mod away;
+mod digest;
 mod history;
 mod recorder;
 mod retention;
@@ -10,7 +11,7 @@ mod slots;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::cell::{Cell as Changing, OnceCell};
+use core::cell::{OnceCell, RefCell};
 use core::cmp::Ordering;
 use core::ops::Range;
 
@@ -20,6 +21,7 @@ use crate::pages::{List, Pages};
 use crate::sorted::Sorted;
 use crate::{Digest, Key, Position, Row, Value};
 use aside::Aside;
+use digest::RowsDigest;
 pub(crate) use history::{CellChange, History};
 pub(crate) use recorder::Recorder;
 pub(crate) use retention::{Clock, Moment, Retention};
@@ -82,14 +84,14 @@ pub(crate) struct Table {
     is_touched: List<bool>,
     /// The number of rows at the last settling.
     len: usize,
-    /// All slots in the order of their keys. It is built when it is first needed, and kept up to
-    /// date from then on. Rows that are added or removed do not change it.
+    /// All slots in the order of their keys, once that is needed. Rows that are added or removed do
+    /// not change it.
     every: OnceCell<Sorted<Slot>>,
+    /// The same from before the latest slots were added.
+    earlier: RefCell<Sorted<Slot>>,
     /// The slots that had rows at the last settling. It is only used if they are few.
     order: KeyOrder,
-    /// The digest of the rows at the last settling. It is computed and kept up to date like the
-    /// order.
-    digest: Changing<Option<Digest>>,
+    digest: RefCell<RowsDigest>,
     pub(crate) aside: Aside,
     /// The rule by which old rows are removed, if there is one.
     pub(crate) retention: Option<Retention>,
@@ -113,32 +115,17 @@ impl TableState {
         self.cells.share(&other.cells);
     }
 
-    /// Computes the digest if there is none. If another state is given, which must have one, only
-    /// the pages that are not shared with it are read.
-    pub(crate) fn with_digest(mut self, other: Option<&Self>, dictionary: &Dictionary) -> Self {
-        let mut buffer = Vec::new();
-        let mut of = |row: Option<&[Cell]>| match row.and_then(present) {
-            Some(row) => row_digest(row, dictionary, &mut buffer),
-            None => Digest::default(),
-        };
-        let digest = self.digest.unwrap_or_else(|| match other {
-            None => {
-                self.cells.rows().map(|row| of(Some(row))).fold(Digest::default(), Digest::with)
+    /// Computes the digest if there is none. If another state has one, only the pages that are not
+    /// shared with it are read.
+    pub(crate) fn complete(&mut self, other: Option<&Self>, dictionary: &Dictionary) {
+        let cells = &self.cells;
+        self.digest.get_or_insert_with(|| match other {
+            Some(Self { cells: before, digest: Some(known), .. }) => {
+                let mut rows = cells.unshared(before).map(|row| (before.get(row), cells.get(row)));
+                digest::changed(*known, &mut rows, dictionary)
             }
-            Some(other) => {
-                let rows = self
-                    .cells
-                    .unshared(&other.cells)
-                    .map(|row| (other.cells.get(row), self.cells.get(row)));
-                let changed = rows.filter(|(before, after)| before != after);
-                let known = other.digest.unwrap_or_default();
-                changed.fold(known, |digest, (before, after)| {
-                    digest.without(of(before)).with(of(after))
-                })
-            }
+            _ => digest::of(cells, dictionary),
         });
-        self.digest = Some(digest);
-        self
     }
 }
 
@@ -180,6 +167,18 @@ impl Changes {
         self.slots.clear();
         self.before.clear();
     }
+
+    /// Removes all rows, so that they can be noted again.
+    fn forget(&mut self, is_there: &mut List<bool>) {
+        for slot in &self.slots {
+            is_there[*slot as usize] = false;
+        }
+        self.clear();
+    }
+
+    fn memory(&self) -> usize {
+        self.slots.capacity() * size_of::<Slot>() + self.before.capacity() * size_of::<Cell>()
+    }
 }
 
 /// Returns the columns of a row's cells, if the row exists.
@@ -207,8 +206,9 @@ impl Table {
             is_touched: List::default(),
             len: 0,
             every: OnceCell::new(),
+            earlier: RefCell::default(),
             order: OnceCell::new(),
-            digest: Changing::new(Some(Digest::default())),
+            digest: RefCell::default(),
             aside: Aside::default(),
             retention: None,
         }
@@ -257,6 +257,9 @@ impl Table {
         self.keys.get_mut(next as usize).copy_from_slice(key_cells);
         self.is_touched.push(false);
         self.cells.cover(self.is_touched.len());
+        if let Some(every) = self.every.take() {
+            self.earlier = every.into();
+        }
         next
     }
 
@@ -349,8 +352,10 @@ impl Table {
     }
 
     /// Returns the rows as the last settling left them. Copies share what neither of them changes.
-    pub(crate) fn checkpoint(&self) -> TableState {
-        let (cells, digest) = (self.cells.clone(), self.digest.get());
+    pub(crate) fn checkpoint(&self, dictionary: &Dictionary) -> TableState {
+        debug_assert!(self.touched.slots.is_empty(), "the table is settled");
+        let cells = self.cells.clone();
+        let digest = self.digest.borrow_mut().kept(&cells, dictionary);
         TableState { cells, len: self.len, digest, applied: self.history.applied() }
     }
 
@@ -370,14 +375,11 @@ impl Table {
             self.cells = cells;
             return;
         }
-        for slot in &self.touched.slots {
-            self.is_touched[*slot as usize] = false;
-        }
-        self.touched.clear();
+        self.touched.forget(&mut self.is_touched);
         self.settled.clear();
         self.order = OnceCell::new();
         (self.cells, self.len) = (cells, kept.len);
-        self.digest.set(kept.digest);
+        self.digest.get_mut().set(kept.digest);
     }
 
     /// Shares equal data with another table, apart from the rows.
@@ -399,15 +401,12 @@ impl Table {
         self.touched.note(slot, &mut self.is_touched, &self.cells);
     }
 
-    /// Finds the net changes since the last settling, and brings the order and the digest up to
-    /// date.
+    /// Finds the net changes since the last settling.
     pub(crate) fn settle(&mut self, dictionary: &Dictionary) {
         let stride = self.stride();
         let Self { touched, settled, is_touched, cells, len, .. } = self;
         settled.clear();
-        if touched.slots.is_empty()
-            && self.every.get().is_none_or(|every| every.len() == is_touched.len())
-        {
+        if touched.slots.is_empty() {
             return;
         }
         let mut moved = 0;
@@ -423,20 +422,14 @@ impl Table {
             moved += usize::from(was != is);
         }
         touched.clear();
-        self.settle_order(moved, dictionary);
-        self.settle_digest(dictionary);
+        self.digest.get_mut().follow(settled, stride, *len);
+        if moved > 0 && self.order.get().is_some() {
+            self.settle_order(moved, dictionary);
+        }
     }
 
+    #[inline(never)]
     fn settle_order(&mut self, moved: usize, dictionary: &Dictionary) {
-        if let Some(mut every) = self.every.take() {
-            let (known, count) = (every.len(), self.is_touched.len());
-            if !is_bulk(count - known, known) {
-                for slot in slots(known..count) {
-                    self.put_in_order(&mut every, slot, dictionary);
-                }
-                self.every = every.into();
-            }
-        }
         if is_bulk(moved, self.len) {
             self.order = OnceCell::new();
         }
@@ -467,23 +460,6 @@ impl Table {
         orders.into_iter().find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
     }
 
-    fn settle_digest(&mut self, dictionary: &Dictionary) {
-        if self.settled.slots.is_empty() {
-            return;
-        }
-        let kept = self.digest.get().filter(|_| !is_bulk(self.settled.slots.len(), self.len));
-        self.digest.set(kept.map(|digest| {
-            let mut buffer = Vec::new();
-            let mut of = |row: Option<&[Cell]>| match row {
-                Some(row) => row_digest(row, dictionary, &mut buffer),
-                None => Digest::default(),
-            };
-            self.changes().fold(digest, |digest, (_, before, after)| {
-                digest.without(of(before)).with(of(after))
-            })
-        }));
-    }
-
     /// Returns the net changes that the last settling found: the slot, the row before and the row
     /// after.
     #[inline]
@@ -506,21 +482,26 @@ impl Table {
 
     /// Returns the digest of the rows at the last settling.
     pub(crate) fn digest(&self, dictionary: &Dictionary) -> Digest {
-        if let Some(digest) = self.digest.get() {
-            return digest;
-        }
-        let mut buffer = Vec::new();
-        let rows = self.cells.rows().filter_map(present);
-        let of = |row| row_digest(row, dictionary, &mut buffer);
-        let digest = rows.map(of).fold(Digest::default(), Digest::with);
-        self.digest.set(Some(digest));
-        digest
+        debug_assert!(self.touched.slots.is_empty(), "the table is settled");
+        let mut known = self.digest.borrow_mut();
+        known.kept(&self.cells, dictionary).unwrap_or_else(|| {
+            let digest = digest::of(&self.cells, dictionary);
+            known.set(Some(digest));
+            digest
+        })
     }
 
     /// Returns the rows at the last settling, in the order of their keys.
     pub(crate) fn ordered(&self, dictionary: &Dictionary) -> impl Iterator<Item = Slot> {
         let every = self.every.get_or_init(|| {
-            let mut every: Vec<Slot> = slots(0..self.is_touched.len()).collect();
+            let (mut earlier, count) = (self.earlier.take(), self.is_touched.len());
+            if !is_bulk(count - earlier.len(), earlier.len()) {
+                for slot in slots(earlier.len()..count) {
+                    self.put_in_order(&mut earlier, slot, dictionary);
+                }
+                return earlier;
+            }
+            let mut every: Vec<Slot> = slots(0..count).collect();
             order::sort(&mut every, |a, b| self.by_key(*a, *b, dictionary));
             every.into_iter().collect()
         });
@@ -537,16 +518,13 @@ impl Table {
 
     /// Returns the memory of its rows in bytes.
     pub(crate) fn memory(&self) -> usize {
-        let changes = |changes: &Changes| {
-            changes.slots.capacity() * size_of::<Slot>()
-                + changes.before.capacity() * size_of::<Cell>()
-        };
         self.keys.memory()
             + self.cells.memory()
             + self.slots.memory()
             + self.is_touched.memory()
-            + changes(&self.touched)
-            + changes(&self.settled)
+            + self.touched.memory()
+            + self.settled.memory()
+            + self.digest.borrow().memory()
     }
 
     /// Returns the memory of a state's rows that neither the table nor a later state shares, in
@@ -562,15 +540,10 @@ impl Table {
     }
 }
 
-fn row_digest(row: &[Cell], dictionary: &Dictionary, buffer: &mut Vec<u8>) -> Digest {
-    buffer.clear();
-    for cell in row {
-        dictionary.encode(*cell, buffer);
-    }
-    Digest::of(buffer)
-}
-
 /// Returns the slots with these numbers. There are fewer than 2^32.
 fn slots(numbers: Range<usize>) -> impl Iterator<Item = Slot> {
     numbers.map(|number| Slot::try_from(number).unwrap_or(Slot::MAX))
 }
+
+#[cfg(test)]
+mod tests;

@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 
 use super::{Engine, Fold, Index, Timeline, ViewState, Views};
 use crate::Position;
+use crate::cell::Dictionary;
 use crate::query::QueryState;
 use crate::table::TableState;
 
@@ -55,6 +56,18 @@ impl Checkpoints {
         }
     }
 
+    /// Computes the digests that are missing, so that reading after a seek is quick. They wait for the
+    /// first seek, since many programs never go back.
+    pub(super) fn complete(&mut self, dictionary: &Dictionary) {
+        let mut before: &[ViewCheckpoint] = &[];
+        for views in self.all.values_mut() {
+            for (index, view) in views.iter_mut().enumerate() {
+                view.table.complete(before.get(index).map(|view| &view.table), dictionary);
+            }
+            before = views;
+        }
+    }
+
     /// Returns the nearest checkpoints before and after an event, or twice the one at the event.
     fn around(&self, event: u32) -> impl Iterator<Item = u32> {
         let before = self.all.range(..=event).next_back();
@@ -62,14 +75,11 @@ impl Checkpoints {
         before.into_iter().chain(after).map(|(place, _)| *place)
     }
 
-    fn closest(&self, event: u32) -> Option<u32> {
-        self.around(event).min_by_key(|place| place.abs_diff(event))
-    }
-
     /// Returns the checkpoint nearest to an event, if it is clearly nearer than `here`.
     pub(super) fn nearest(&self, event: u32, here: u32) -> Option<u32> {
         let farthest = here.abs_diff(event).checked_sub(self.apart / 32 + 1)?;
-        self.closest(event).filter(|nearest| nearest.abs_diff(event) <= farthest)
+        let closest = self.around(event).min_by_key(|place| place.abs_diff(event));
+        closest.filter(|nearest| nearest.abs_diff(event) <= farthest)
     }
 
     /// Returns the first place on the way between two events that should have a checkpoint and has
@@ -184,8 +194,8 @@ impl Views {
     /// Shares equal data with `others`, which are the same views in another engine.
     pub(super) fn share(&mut self, others: &Self) {
         for (view, other) in self.all.iter_mut().zip(&others.all) {
-            let mut kept = view.checkpoint();
-            kept.share(&other.checkpoint());
+            let mut kept = view.checkpoint(&self.dictionary);
+            kept.share(&other.checkpoint(&others.dictionary));
             view.restore(&kept, false);
             view.table.share(&other.table);
         }
@@ -194,19 +204,13 @@ impl Views {
 
     /// Makes a checkpoint after an event. The views must be settled.
     fn keep_checkpoint(&mut self, event: u32) {
-        let other =
-            self.checkpoints.closest(event).and_then(|place| self.checkpoints.all.get(&place));
-        let keep = |(index, view): (usize, &ViewState)| {
-            let ViewCheckpoint { table, query } = view.checkpoint();
-            let other = other.map(|views| &views[index].table);
-            ViewCheckpoint { table: table.with_digest(other, &self.dictionary), query }
-        };
-        let views = self.all.iter().enumerate().map(keep).collect();
+        let views = self.all.iter().map(|view| view.checkpoint(&self.dictionary)).collect();
         self.checkpoints.add(event, views);
     }
 
     /// Takes the views to a checkpoint, and settles them.
     fn restore_checkpoint(&mut self, event: u32, is_followed: impl Fn(usize) -> bool) {
+        self.checkpoints.complete(&self.dictionary);
         let Some(checkpoint) = self.checkpoints.all.get(&event) else { return };
         for (index, (view, kept)) in self.all.iter_mut().zip(checkpoint).enumerate() {
             let is_followed = is_followed(index) || view.indexes.iter().any(Index::is_made);
@@ -220,6 +224,7 @@ impl Views {
 
     /// Takes one view of an excursion to a checkpoint. It is not settled if its changes are needed.
     pub(super) fn restore_alone(&mut self, view: usize, event: u32, is_followed: bool) {
+        self.checkpoints.complete(&self.dictionary);
         if let Some(checkpoint) = self.checkpoints.all.get(&event) {
             self.all[view].restore(&checkpoint[view], is_followed);
         }
@@ -228,12 +233,12 @@ impl Views {
 
 impl ViewState {
     /// Returns the view as its last settling left it.
-    pub(super) fn checkpoint(&self) -> ViewCheckpoint {
+    pub(super) fn checkpoint(&self, dictionary: &Dictionary) -> ViewCheckpoint {
         let query = match &self.fold {
             Fold::Query { query, .. } => Some(query.checkpoint()),
             Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => None,
         };
-        ViewCheckpoint { table: self.table.checkpoint(), query }
+        ViewCheckpoint { table: self.table.checkpoint(dictionary), query }
     }
 
     /// Takes the view back to an earlier state.

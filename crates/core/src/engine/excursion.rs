@@ -70,7 +70,8 @@ impl Engine {
         let Self { views, timeline, .. } = self;
         let is_away = views.basis(view);
         let away = |(view, state): (usize, &mut ViewState)| {
-            is_away[view].then(|| (view, state.checkpoint(), state.table.take_order()))
+            is_away[view]
+                .then(|| (view, state.checkpoint(&views.dictionary), state.table.take_order()))
         };
         let kept: Vec<_> = views.all.iter_mut().enumerate().filter_map(away).collect();
         let at = timeline.event(timeline.position);

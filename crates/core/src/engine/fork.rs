@@ -175,6 +175,10 @@ impl Engine {
         self.log.check()?;
         checked?;
         self.views.dictionary.share();
+        if last < self.head() {
+            // Otherwise each fork would do it for itself.
+            self.views.checkpoints.complete(&self.views.dictionary);
+        }
         let mut fork = Self {
             log: self.log.fork(),
             limits: self.limits,

@@ -463,8 +463,11 @@ fn a_fork_shares_the_rows_that_its_edits_do_not_change() {
         engine.views.all.iter().map(|view| view.table.memory()).sum()
     };
     let beside = |engine: &Engine, fork: &Engine| -> usize {
+        let dictionary = &fork.views.dictionary;
         let views = engine.views.all.iter().zip(&fork.views.all);
-        views.map(|(view, fork)| view.table.memory_beside(&fork.table.checkpoint(), None)).sum()
+        views
+            .map(|(view, fork)| view.table.memory_beside(&fork.table.checkpoint(dictionary), None))
+            .sum()
     };
     let edits = [
         Edit::drop(Position::new(3_000)),

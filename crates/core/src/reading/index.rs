@@ -94,7 +94,7 @@ impl Index {
 
     /// Applies the changes that the table's last settling found.
     pub(crate) fn follow(&mut self, table: &Table, dictionary: &Dictionary) {
-        let Some(mut made) = self.made.take() else { return };
+        let Some(mut made) = self.made.take_if(|_| table.has_changes()) else { return };
         if is_bulk(table.changes().count(), table.len()) {
             return;
         }

@@ -1,0 +1,87 @@
+//! The digest of a table's rows. It is brought up to date when it is read, so events do not wait for it.
+
+use alloc::vec::Vec;
+
+use super::{Changes, is_bulk, present};
+use crate::Digest;
+use crate::cell::{Cell, Dictionary};
+use crate::pages::{List, Pages};
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct RowsDigest {
+    /// The digest at an earlier settling, unless it is quicker to begin anew.
+    known: Option<Digest>,
+    /// The rows that changed since, as they were then.
+    since: Changes,
+    is_noted: List<bool>,
+}
+
+impl RowsDigest {
+    /// Replaces the digest, because the table has other rows now.
+    pub(super) fn set(&mut self, digest: Option<Digest>) {
+        self.since.forget(&mut self.is_noted);
+        self.known = digest;
+    }
+
+    /// Notes the net changes of a settling, after which the table has so many rows.
+    pub(super) fn follow(&mut self, changes: &Changes, stride: usize, rows: usize) {
+        if self.known.is_none() || is_bulk(self.since.slots.len() + changes.slots.len(), rows) {
+            return self.set(None);
+        }
+        for (slot, before) in changes.iter(stride) {
+            if !core::mem::replace(self.is_noted.covered(slot as usize), true) {
+                self.since.add(slot, before);
+            }
+        }
+    }
+
+    /// Returns the digest of the settled rows, if it follows from an earlier one.
+    pub(super) fn kept(&mut self, cells: &Pages<Cell>, dictionary: &Dictionary) -> Option<Digest> {
+        let rows = self.since.iter(cells.width());
+        let mut changes = rows.map(|(slot, before)| (Some(before), cells.get(slot as usize)));
+        let digest = changed(self.known?, &mut changes, dictionary);
+        drop(changes);
+        self.set(Some(digest));
+        self.known
+    }
+
+    pub(super) fn memory(&self) -> usize {
+        self.since.memory() + self.is_noted.memory()
+    }
+}
+
+/// Returns the digest of all rows.
+pub(super) fn of(cells: &Pages<Cell>, dictionary: &Dictionary) -> Digest {
+    changed(Digest::default(), &mut cells.rows().map(|row| (None, Some(row))), dictionary)
+}
+
+/// The cells of a row before and after, if its page exists.
+type Change<'a> = (Option<&'a [Cell]>, Option<&'a [Cell]>);
+
+/// Returns a digest after changes.
+pub(super) fn changed(
+    digest: Digest,
+    changes: &mut dyn Iterator<Item = Change<'_>>,
+    dictionary: &Dictionary,
+) -> Digest {
+    let mut buffer = Vec::new();
+    let mut of = |row: Option<&[Cell]>| {
+        row.and_then(present)
+            .map_or_else(Digest::default, |row| of_row(row, dictionary, &mut buffer))
+    };
+    let changes = changes.filter(|(before, after)| before != after);
+    changes.fold(digest, |digest, (before, after)| digest.without(of(before)).with(of(after)))
+}
+
+#[inline(never)]
+fn of_row(row: &[Cell], dictionary: &Dictionary, buffer: &mut Vec<u8>) -> Digest {
+    buffer.clear();
+    buffer.reserve(row.len() * USUAL_CELL_BYTES);
+    for cell in row {
+        dictionary.encode(*cell, buffer);
+    }
+    Digest::of(buffer)
+}
+
+/// Most cells take less when they are encoded.
+const USUAL_CELL_BYTES: usize = 40;
