@@ -3,71 +3,52 @@
 /** The tags on the tape, which `values.rs` writes. */
 const [NULL, FALSE, TRUE, NUMBER, TEXT, BIGINT, LIST, OBJECT] = [0, 1, 2, 3, 4, 5, 6, 7];
 
-class Tape {
-  #text;
-  #numbers;
-  #at = 0;
-  #from = 0;
-  /** The field names that were read, each once. */
-  #names = [];
+/** The field names by their numbers. */
+const names = [];
 
-  constructor(text, numbers) {
-    this.#text = text;
-    this.#numbers = numbers;
-  }
+/** The places in the tape and in the text that are being read. */
+let at = 0;
+let from = 0;
 
-  #number() {
-    return this.#numbers[this.#at++];
-  }
-
-  #slice() {
-    const from = this.#from;
-    this.#from += this.#number();
-    return this.#text.slice(from, this.#from);
-  }
-
-  #name() {
-    const number = this.#number();
-    if (number === this.#names.length) {
-      this.#names.push(this.#slice());
-    }
-    return this.#names[number];
-  }
-
-  value() {
-    switch (this.#number()) {
-      case NULL:
-        return null;
-      case FALSE:
-        return false;
-      case TRUE:
-        return true;
-      case NUMBER:
-        return this.#number();
-      case TEXT:
-        return this.#slice();
-      case BIGINT:
-        return BigInt(this.#slice());
-      case LIST: {
-        const list = new Array(this.#number());
-        for (let index = 0; index < list.length; index += 1) {
-          list[index] = this.value();
-        }
-        return list;
+function value(text, numbers) {
+  switch (numbers[at++]) {
+    case NUMBER:
+      return numbers[at++];
+    case TEXT:
+      return text.slice(from, (from += numbers[at++]));
+    case LIST: {
+      const list = new Array(numbers[at++]);
+      for (let index = 0; index < list.length; index += 1) {
+        list[index] = value(text, numbers);
       }
-      case OBJECT: {
-        const object = {};
-        for (let left = this.#number(); left > 0; left -= 1) {
-          const name = this.#name();
-          object[name] = this.value();
-        }
-        return object;
-      }
+      return list;
     }
+    case OBJECT: {
+      const object = {};
+      for (let left = numbers[at++]; left > 0; left -= 1) {
+        const name = names[numbers[at++]];
+        object[name] = value(text, numbers);
+      }
+      return object;
+    }
+    case BIGINT:
+      return BigInt(text.slice(from, (from += numbers[at++])));
+    case NULL:
+      return null;
+    case FALSE:
+      return false;
+    case TRUE:
+      return true;
   }
+}
+
+/** Gives a field name the next number. */
+export function addName(name) {
+  names.push(name);
 }
 
 /** Returns the value that a tape holds. */
 export function valueOf(text, numbers) {
-  return new Tape(text, numbers).value();
+  at = from = 0;
+  return value(text, numbers);
 }

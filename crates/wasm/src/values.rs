@@ -1,6 +1,7 @@
 //! Results for the program. They are written as one text and a tape of numbers, from which
 //! JavaScript makes values in one call. A call for each value costs many times as much.
 
+use std::cell::RefCell;
 use std::fmt::{Error, Write as _};
 
 use everview_protocol::javascript::Cell;
@@ -16,7 +17,18 @@ use crate::error::{Code, with_code};
 extern "C" {
     #[wasm_bindgen(js_name = valueOf)]
     fn value_of(text: &str, numbers: &[f64]) -> JsValue;
+
+    #[wasm_bindgen(js_name = addName)]
+    fn add_name(name: &str);
 }
+
+thread_local! {
+    /// The field names that JavaScript has. They cross once, since a new text is slow as a key.
+    static NAMES: RefCell<Vec<&'static str>> = const { RefCell::new(Vec::new()) };
+}
+
+/// The room that a tape begins with, in bytes of text and in numbers. It is enough for ten rows.
+const FIRST_ROOM: usize = 256;
 
 /// The tags on the tape, which `values.js` reads.
 #[derive(Debug, Clone, Copy)]
@@ -33,20 +45,19 @@ enum Tag {
 
 /// Converts a Rust value to a JavaScript value.
 pub(crate) fn out<T: Tsify + Serialize>(value: &T) -> Result<Ts<T>, JsValue> {
-    let mut tape = Tape::default();
+    let mut tape =
+        Tape { text: String::with_capacity(FIRST_ROOM), numbers: Vec::with_capacity(FIRST_ROOM) };
     value.serialize(&mut tape).map_err(with_code(Code::ArgumentInvalid))?;
     Ok(Ts::new_unchecked(value_of(&tape.text, &tape.numbers)))
 }
 
 /// A value in the form that JavaScript reads.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Tape {
     /// All texts, one after the other.
     text: String,
     /// Tags, each followed by its numbers. The lengths of texts are in UTF-16 units.
     numbers: Vec<f64>,
-    /// The field names that the text already contains.
-    names: Vec<&'static str>,
 }
 
 impl Tape {
@@ -71,6 +82,17 @@ impl Tape {
                 self.numbers.push(length(self.text.len() - from));
             }
         }
+    }
+
+    fn name(&mut self, name: &'static str) {
+        let number = NAMES.with_borrow_mut(|names| {
+            names.iter().position(|known| std::ptr::eq(*known, name)).unwrap_or_else(|| {
+                add_name(name);
+                names.push(name);
+                names.len() - 1
+            })
+        });
+        self.numbers.push(length(number));
     }
 
     fn text(&mut self, text: &str) {
@@ -235,12 +257,7 @@ impl SerializeStruct for &mut Tape {
         name: &'static str,
         value: &T,
     ) -> Result<(), Error> {
-        let known = self.names.iter().position(|known| *known == name);
-        self.numbers.push(length(known.unwrap_or(self.names.len())));
-        if known.is_none() {
-            self.names.push(name);
-            self.text(name);
-        }
+        self.name(name);
         value.serialize(&mut **self)
     }
 
