@@ -168,7 +168,7 @@ pub(crate) struct DictionaryMark {
 impl Dictionary {
     /// Prepares for texts that are soon added, see [`Texts::touch_all`].
     pub(crate) fn expect<'a>(&self, texts: impl Iterator<Item = &'a str>) {
-        self.texts.touch_all(texts);
+        self.texts.touch_all(texts.map(str::as_bytes));
     }
 
     /// Lets copies share the current texts.

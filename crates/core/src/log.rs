@@ -415,6 +415,11 @@ impl Log {
             + self.sequenced.capacity() * size_of::<(usize, u32, Option<u64>)>()
     }
 
+    /// Makes room for the keys of so many events in all.
+    pub(crate) fn expect(&mut self, events: usize) {
+        self.seen.reserve(events);
+    }
+
     pub(crate) fn seen(&self) -> &Seen {
         &self.seen
     }

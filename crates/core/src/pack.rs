@@ -5,6 +5,7 @@
 //! checks them as a whole first.
 
 use alloc::vec::Vec;
+use core::num::NonZeroU32;
 
 /// Appends a number.
 #[inline]
@@ -72,19 +73,48 @@ impl Packer<'_> {
     }
 
     #[inline]
-    pub(crate) fn number(&mut self, mut number: u64) {
-        while number >= 0x80 {
-            self.bytes[self.at] = number.to_le_bytes()[0] | 0x80;
+    pub(crate) fn number(&mut self, number: u64) {
+        if number < 0x80 {
+            self.bytes[self.at] = number.to_le_bytes()[0];
             self.at += 1;
-            number >>= 7;
+        } else {
+            self.at = put_at(self.bytes, self.at, number);
         }
-        self.bytes[self.at] = number.to_le_bytes()[0];
-        self.at += 1;
+    }
+
+    /// Writes three numbers, at once if they are small.
+    #[inline]
+    pub(crate) fn numbers(&mut self, numbers: [u32; 3]) {
+        let [a, b, c] = numbers;
+        if a | b | c < 0x80 {
+            self.bytes[self.at..][..3]
+                .copy_from_slice(&numbers.map(|number| number.to_le_bytes()[0]));
+            self.at += 3;
+        } else {
+            self.at =
+                numbers.iter().fold(self.at, |at, number| put_at(self.bytes, at, (*number).into()));
+        }
+    }
+
+    /// Writes a number of any size. It has no branch for each byte, which processors would guess wrong.
+    #[inline]
+    pub(crate) fn any(&mut self, number: u64) {
+        let room = self.bytes.get_mut(self.at..).and_then(<[u8]>::first_chunk_mut);
+        let (Some(room), 0) = (room, number >> 56) else {
+            self.at = put_at(self.bytes, self.at, number);
+            return;
+        };
+        let spread = |bits: u64, low: u64, by: u32| bits & low | (bits & !low) << by;
+        let bits = spread(number, 0x0fff_ffff, 4);
+        let bits = spread(spread(bits, 0x3fff_0000_3fff, 2), 0x007f_007f_007f_007f, 1);
+        let more = (bits | 1).ilog2() / 8;
+        *room = (bits | 0x8080_8080_8080_8080 & ((1 << (8 * more)) - 1)).to_le_bytes();
+        self.at += more as usize + 1;
     }
 
     #[inline]
     pub(crate) fn signed(&mut self, number: i64) {
-        self.number(fold_sign(number));
+        self.any(fold_sign(number));
     }
 
     /// Writes the first `len` of some bytes. Most parts are so short that a call to a function that
@@ -98,6 +128,18 @@ impl Packer<'_> {
         }
         self.at += len;
     }
+}
+
+/// Writes a number at an offset, and returns the offset after it.
+#[inline(never)]
+fn put_at(bytes: &mut [u8], mut at: usize, mut number: u64) -> usize {
+    while number >= 0x80 {
+        bytes[at] = number.to_le_bytes()[0] | 0x80;
+        at += 1;
+        number >>= 7;
+    }
+    bytes[at] = number.to_le_bytes()[0];
+    at + 1
 }
 
 /// Reads packed numbers one after the other.
@@ -134,6 +176,30 @@ impl<'a> Unpacker<'a> {
             }
         }
         number
+    }
+
+    /// Returns the next number if it has at most four bytes, and the reader after it. It has no branch
+    /// for each byte.
+    #[inline]
+    pub(crate) fn short(self) -> Option<(u32, Self)> {
+        let word = u32::from_le_bytes(*self.rest().first_chunk()?);
+        let ends = NonZeroU32::new(!word & 0x8080_8080)?;
+        let bits = word & (ends.get() ^ (ends.get() - 1));
+        let number =
+            bits & 0x7f | bits >> 1 & 0x3f80 | bits >> 2 & 0x1f_c000 | bits >> 3 & 0x0fe0_0000;
+        Some((number, self.after(ends.trailing_zeros() as usize / 8 + 1)))
+    }
+
+    /// Returns the bytes that are not read yet.
+    #[inline]
+    pub(crate) fn rest(self) -> &'a [u8] {
+        self.bytes.get(self.at..).unwrap_or_default()
+    }
+
+    /// Returns the reader so many bytes further on.
+    #[inline]
+    pub(crate) const fn after(self, count: usize) -> Self {
+        Self { at: self.at + count, ..self }
     }
 
     /// Reads a number that comes from outside. Returns none if it is cut off.
@@ -188,6 +254,21 @@ mod tests {
                 out.part(&text, len);
             });
             assert_eq!(found, expected);
+        }
+    }
+
+    #[test]
+    fn numbers_without_branches_have_the_same_bytes() {
+        let near = |bit: u32| [1 << bit, (1 << bit) - 1, 0x5a5a_a5a5_3c3c_c3c3 >> bit];
+        for number in (0..64).flat_map(near) {
+            let (mut expected, mut found) = (Vec::new(), Vec::new());
+            put(&mut expected, number);
+            Packer::append(&mut found, 10, |out| out.any(number));
+            assert_eq!(found, expected);
+            found.extend([0xff; 3]);
+            let short = Unpacker::new(&found, 0).short();
+            let short = short.map(|(number, after)| (number.into(), after.position()));
+            assert_eq!(short, (expected.len() <= 4).then_some((number, expected.len())));
         }
     }
 

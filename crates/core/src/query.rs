@@ -62,6 +62,8 @@ struct Branch {
     joins: Vec<Join>,
     plan: ResultPlan,
     items: Items,
+    /// The keys and aggregates of the group that is being computed.
+    group_row: Vec<Cell>,
     prefix: Vec<Cell>,
     key_width: usize,
     /// The number of its first stage, under which errors are noted.
@@ -105,6 +107,7 @@ impl QueryContext<'_> {
     }
 
     #[cold]
+    #[inline(never)]
     fn note(&mut self, stage: u16, error: Option<EvaluateError>, key: &[&[Cell]]) {
         let key: Vec<Cell> = key.concat();
         let place = (stage, self.dictionary.values(&key));
@@ -329,14 +332,13 @@ impl Branch {
     /// Computes the rows of the groups that changed.
     fn finish(&mut self, result: &mut ResultRows, context: &mut QueryContext<'_>) {
         let ResultPlan::Group(group) = &mut self.plan else { return };
-        let mut row = Vec::new();
+        let row = &mut self.group_row;
         while let Some(slot) = group.next_changed() {
             let dictionary = &mut *context.dictionary;
-            let computed =
-                group.result(slot, context.table, dictionary, &mut row).and_then(|is_seen| {
-                    let mut scope = RowScope { row: &row, dictionary };
-                    Ok(is_seen && self.items.compute(&mut scope).map(|()| true)?)
-                });
+            let computed = group.result(slot, context.table, dictionary, row).and_then(|is_seen| {
+                let mut scope = RowScope { row, dictionary };
+                Ok(is_seen && self.items.compute(&mut scope).map(|()| true)?)
+            });
             let (is_there, error) = apart(computed);
             let row = is_there.then(|| self.items.row());
             result.put(self.items.branch, slot, row, context);

@@ -91,11 +91,26 @@ impl Texts {
     }
 
     /// Fetches the entries of texts that are soon added.
-    pub(crate) fn touch_all<'a>(&self, texts: impl Iterator<Item = &'a str>) {
+    pub(crate) fn touch_all<'a>(&self, texts: impl Iterator<Item = &'a [u8]>) {
         let mut hashes = [0; TOUCHED_TOGETHER];
-        hashes.iter_mut().zip(texts).for_each(|(place, text)| *place = hash(text.as_bytes()));
-        self.shared.codes.touch_all(&hashes);
-        self.own.codes.touch_all(&hashes);
+        let count = hashes.iter_mut().zip(texts).map(|(place, text)| *place = hash(text)).count();
+        self.shared.codes.touch_all(&hashes[..count]);
+        self.own.codes.touch_all(&hashes[..count]);
+    }
+
+    /// Adds a text that is not there, which is not found until [`Texts::put_index`].
+    pub(crate) fn push(&mut self, text: &str) {
+        self.own.places.push(store(&mut self.own.chunks, text));
+    }
+
+    /// Returns the index of texts that were never shared.
+    pub(crate) fn into_index(self) -> Hashed {
+        self.own.codes
+    }
+
+    /// Takes the index of the same texts.
+    pub(crate) fn put_index(&mut self, index: Hashed) {
+        self.own.codes = index;
     }
 
     /// Returns the code of a text, which gets one if it has none.

@@ -10,8 +10,11 @@ use crate::order;
 use crate::projection::{
     BATCH_EVENTS, BatchEvent, BatchSource, Batched, EventScope, KindOf, PendingEvent,
 };
-use crate::table::Recorder;
+use crate::table::{Clock, Recorder};
 use crate::{Event, Log, Position, ProjectError};
+
+/// Events that views refused, each with the index of the view.
+type Refusals = Vec<(Position, usize, ProjectError)>;
 
 impl Views {
     pub(super) fn reads(&self, event_type: &str) -> bool {
@@ -27,6 +30,25 @@ impl Views {
         let last = last.min(Position::new(timeline.folded.get() + BATCH_EVENTS));
         let Some(last) = log.fetch(timeline.folded, last) else { return timeline.folded };
         self.read_batch(log, timeline.folded, last);
+        let mut refused = self.unlifted();
+        for index in 0..self.all.len() {
+            match self.all[index].fold {
+                Fold::Query { .. } => {}
+                Fold::Batched(_) => self.fold_together(index, log, timeline, &mut refused),
+                Fold::Declared(_) | Fold::Projector(_) => {
+                    self.fold_view(index, log, timeline, &mut refused);
+                }
+            }
+        }
+        self.retaining.pass(&self.batch.columns().events);
+        if !refused.is_empty() {
+            self.set_aside(refused);
+        }
+        last
+    }
+
+    /// Returns the events of the batch that could not be upcast, for each view that would read them.
+    fn unlifted(&self) -> Refusals {
         let mut refused = Vec::new();
         for (event_type, position, error) in self.batch.unlifted() {
             let ends = self.upcasters.ends(event_type);
@@ -36,20 +58,16 @@ impl Views {
                 }
             }
         }
-        for index in 0..self.all.len() {
-            if matches!(self.all[index].fold, Fold::Batched(_)) {
-                self.fold_together(index, log, timeline, &mut refused);
-            } else {
-                self.fold_view(index, log, timeline, &mut refused);
-            }
-        }
-        self.retaining.pass(&self.batch.columns().events);
+        refused
+    }
+
+    #[inline(never)]
+    fn set_aside(&mut self, mut refused: Refusals) {
         order::sort(&mut refused, |(a, ..), (b, ..)| a.cmp(b));
         for (position, index, error) in refused {
             let ViewState { quarantine, name, .. } = &mut self.all[index];
             quarantine.add(position, name, error, self.kept);
         }
-        last
     }
 
     pub(super) fn read_batch(&mut self, log: &Log, after: Position, last: Position) {
@@ -71,59 +89,77 @@ impl Views {
         batch.read(&mut { reading }, after, last);
     }
 
-    fn fold_view(
+    fn fold_view(&mut self, index: usize, log: &Log, timeline: &Timeline, refused: &mut Refusals) {
+        let (mut clock, mut text) = (self.retaining.clock(), EventText::default());
+        let mut next = 0;
+        while let Some(number) = self.fold_flat(index, next, timeline) {
+            self.fold_event((index, number), (log, timeline), (&mut clock, &mut text), refused);
+            next = number + 1;
+        }
+    }
+
+    /// Folds the events of the batch from one on, as long as flat steps do. Returns the first other one.
+    ///
+    /// Browsers compile a busy function again as a whole, so the rest is in another one.
+    #[inline(never)]
+    fn fold_flat(&mut self, index: usize, first: usize, timeline: &Timeline) -> Option<usize> {
+        let Self { all, kinds, paths, batch, changes, .. } = self;
+        let (ViewState { fold, table, .. }, columns) = (&mut all[index], batch.columns());
+        for (number, event) in (first..).zip(columns.events.get(first..)?) {
+            let (Fold::Declared(declared), None) = (&*fold, &table.retention) else {
+                return Some(number);
+            };
+            let Some(plan) = kinds.clauses(event.kind, index) else { continue };
+            let values = columns.values(number, paths);
+            if declared.fold_flat(plan, (event, values), table, changes).is_none() {
+                return Some(number);
+            }
+            table.history.push(timeline.event(event.position), changes);
+        }
+        None
+    }
+
+    /// Folds an event of the batch into a view.
+    #[inline(never)]
+    fn fold_event(
         &mut self,
-        index: usize,
-        log: &Log,
-        timeline: &Timeline,
-        refused: &mut Vec<(Position, usize, ProjectError)>,
+        (index, number): (usize, usize),
+        (log, timeline): (&Log, &Timeline),
+        (clock, text): (&mut Clock, &mut EventText),
+        refused: &mut Refusals,
     ) {
         let Self { all, kinds, upcasters, paths, dictionary, batch, scratch, changes, .. } = self;
-        let ViewState { fold, table, .. } = &mut all[index];
-        if matches!(fold, Fold::Query { .. }) {
-            return;
+        let (ViewState { fold, table, .. }, columns) = (&mut all[index], batch.columns());
+        let event = &columns.events[number];
+        let (clauses, event_number) =
+            (kinds.clauses(event.kind, index), timeline.event(event.position));
+        if table.retention.is_some() {
+            retaining::begin(table, event, clock);
         }
-        let (columns, mut clock) = (batch.columns(), self.retaining.clock());
-        let mut text = EventText::default();
-        for (number, event) in columns.events.iter().enumerate() {
-            let (clauses, event_number) =
-                (kinds.clauses(event.kind, index), timeline.event(event.position));
-            if let (Fold::Declared(declared), Some(plan)) = (&*fold, clauses)
-                && declared
-                    .fold_flat(plan, (event, columns.values(number, paths)), table, changes)
-                    .is_some()
-            {
-                table.history.push(event_number, changes);
-                continue;
+        changes.clear();
+        let mut recorder = Recorder { table, changes };
+        let result = match (&mut *fold, clauses) {
+            (Fold::Declared(declared), Some(clauses)) => {
+                let mut scope = EventScope { event, number, columns, paths, log, dictionary };
+                declared.fold(clauses, &mut scope, scratch, &mut recorder)
             }
-            if table.retention.is_some() {
-                retaining::begin(table, event, &mut clock);
+            (Fold::Projector(projector), Some(_)) => {
+                let Some(stored) = log.read(event.position, text) else { return };
+                let lifted = upcasters.lift(&stored).ok().flatten();
+                let seen = match &lifted {
+                    Some(lifted) => lifted.event(&stored),
+                    None => stored,
+                };
+                projector.fold(&seen, event.stream, dictionary, &mut recorder)
             }
-            changes.clear();
-            let mut recorder = Recorder { table, changes };
-            let result = match (&mut *fold, clauses) {
-                (Fold::Declared(declared), Some(clauses)) => {
-                    let mut scope = EventScope { event, number, columns, paths, log, dictionary };
-                    declared.fold(clauses, &mut scope, scratch, &mut recorder)
-                }
-                (Fold::Projector(projector), Some(_)) => {
-                    let Some(stored) = log.read(event.position, &mut text) else { continue };
-                    let lifted = upcasters.lift(&stored).ok().flatten();
-                    let seen = match &lifted {
-                        Some(lifted) => lifted.event(&stored),
-                        None => stored,
-                    };
-                    projector.fold(&seen, event.stream, dictionary, &mut recorder)
-                }
-                _ => Ok(()),
-            };
-            match result {
-                Ok(()) => table.history.push(event_number, changes),
-                Err(error) => refused.push((event.position, index, error)),
-            }
-            if table.retention.is_some() {
-                retaining::remove_due(table, event_number, changes);
-            }
+            _ => Ok(()),
+        };
+        match result {
+            Ok(()) => table.history.push(event_number, changes),
+            Err(error) => refused.push((event.position, index, error)),
+        }
+        if table.retention.is_some() {
+            retaining::remove_due(table, event_number, changes);
         }
     }
 
@@ -134,7 +170,7 @@ impl Views {
         index: usize,
         log: &Log,
         timeline: &Timeline,
-        refused: &mut Vec<(Position, usize, ProjectError)>,
+        refused: &mut Refusals,
     ) {
         let Self { all, kinds, upcasters, dictionary, batch, changes, .. } = self;
         let ViewState { fold: Fold::Batched(projector), table, .. } = &mut all[index] else {

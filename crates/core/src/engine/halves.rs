@@ -16,7 +16,6 @@ pub struct LogHalf {
     engine: Engine,
     sent: Transferred,
     drops: bool,
-    has_dropped: bool,
 }
 
 /// The complete log of a [`LogHalf`], on its way to [`ViewsHalf::join`].
@@ -56,12 +55,7 @@ pub struct ViewsHalf {
 impl LogHalf {
     /// Creates the half for an engine with these limits.
     pub fn new(limits: Limits) -> Self {
-        Self {
-            engine: Engine::new(limits),
-            sent: Transferred::default(),
-            drops: false,
-            has_dropped: false,
-        }
+        Self { engine: Engine::new(limits), sent: Transferred::default(), drops: false }
     }
 
     /// Drops events once they are handed on, for a program that reads only the last rows of views. It
@@ -75,11 +69,16 @@ impl LogHalf {
     /// out of order.
     #[doc(hidden)]
     pub const fn misses_events(&self) -> bool {
-        self.has_dropped && self.needs_events()
+        self.sent.has_dropped && self.needs_events()
     }
 
     const fn needs_events(&self) -> bool {
         0 < self.engine.intake.duplicates || !self.engine.log.is_in_order()
+    }
+
+    /// Makes room for about so many events in all, which is quicker than growing step by step.
+    pub fn expect(&mut self, events: u64) {
+        self.engine.log.expect(usize::try_from(events).unwrap_or(usize::MAX));
     }
 
     /// Returns an engine without views that has the events so far.
@@ -99,12 +98,8 @@ impl LogHalf {
 
     /// Returns the next stretches that are ready to be folded.
     pub fn stretches(&mut self) -> impl Iterator<Item = Stretch> {
-        core::iter::from_fn(|| {
-            let stretch = self.engine.log.next_stretch(&mut self.sent, false)?;
-            self.has_dropped |=
-                self.drops && !self.needs_events() && self.engine.log.drop_sent(&self.sent);
-            Some(stretch)
-        })
+        let drops = self.drops && !self.needs_events();
+        core::iter::from_fn(move || self.engine.log.next_stretch(&mut self.sent, drops))
     }
 
     /// Ends the reading.
@@ -210,6 +205,7 @@ mod tests {
             for chunk in first.as_bytes().chunks(3_001) {
                 whole.read(&mut readers[0], chunk);
                 log.receive(&mut readers[1], chunk);
+                log.expect(rng.below(1_000));
                 log.stretches().for_each(|stretch| views.fold(stretch));
             }
             let told = [whole, views.join(log.end())].map(|mut engine| {

@@ -174,6 +174,9 @@ impl SeenTimes {
     }
 
     fn add_text(&mut self, text: &[u8]) {
+        if Timestamp::from_plain(text).is_some() {
+            return;
+        }
         if let Some(number) = number_in(text) {
             return self.numbers.add(number);
         }

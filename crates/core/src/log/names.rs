@@ -1,6 +1,6 @@
 //! Names that recur, stored once and counted.
 
-use crate::hashed::TOUCHED_TOGETHER;
+use crate::hashed::Hashed;
 use crate::pages::List;
 use crate::text::Texts;
 
@@ -32,14 +32,24 @@ impl NameTable {
         u32::try_from(code).unwrap_or(u32::MAX)
     }
 
-    /// Adds names without counts. Their entries are fetched together, see [`Texts::touch`].
-    pub(crate) fn add_all(&mut self, names: &[&str]) {
-        for some in names.chunks(TOUCHED_TOGETHER) {
-            self.texts.touch_all(some.iter().copied());
-            for name in some {
-                self.add(name, 0);
-            }
-        }
+    /// Prepares for names that are soon added, see [`Texts::touch_all`].
+    pub(crate) fn expect<'a>(&self, names: impl Iterator<Item = &'a [u8]>) {
+        self.texts.touch_all(names);
+    }
+
+    /// Adds a name that is not there, which is not found until [`NameTable::put_index`].
+    pub(crate) fn push(&mut self, name: &str) {
+        self.texts.push(name);
+        self.counts.push(0);
+    }
+
+    pub(crate) fn into_index(self) -> Hashed {
+        self.texts.into_index()
+    }
+
+    /// Takes the index of a table with the same names.
+    pub(crate) fn put_index(&mut self, index: Hashed) {
+        self.texts.put_index(index);
     }
 
     /// Lets copies share the names that are there now.

@@ -68,6 +68,11 @@ impl Seen {
         self.window
     }
 
+    /// Makes room for so many keys in all, as far as the window takes them.
+    pub(crate) fn reserve(&mut self, keys: usize) {
+        self.places.reserve(keys.min(self.window), |place| self.keys[place as usize].hash());
+    }
+
     /// Returns the seed for the keys of a source.
     pub(crate) fn seed(source: &str) -> u64 {
         XxHash64::oneshot(0, source.as_bytes())

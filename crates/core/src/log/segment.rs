@@ -274,20 +274,19 @@ fn pack_hole(
     (span, record): (HoleSpan, &[u8]),
     (time, base): (Option<Timestamp>, i64),
 ) {
-    let number = |number| fold_sign(number) << 1;
-    let is_flagged = match span.kind {
+    let (number, is_flagged) = match span.kind {
         HoleKind::Subject => return,
-        HoleKind::Text => span.escaped,
-        HoleKind::Array => false,
-        HoleKind::Time => match time.filter(|time| is_as_printed(*time, span.of(record))) {
-            Some(time) => return out.number(number(time.millis() - base)),
-            None => true,
-        },
-        HoleKind::Scalar => match integer(span.of(record)) {
-            Some(integer) => return out.number(number(integer)),
-            None => true,
-        },
+        HoleKind::Text => (None, span.escaped),
+        HoleKind::Array => (None, false),
+        HoleKind::Time => {
+            let time = time.filter(|time| is_as_printed(*time, span.of(record)));
+            (time.map(|time| time.millis() - base), true)
+        }
+        HoleKind::Scalar => (integer(span.of(record)), true),
     };
+    if let Some(number) = number {
+        return out.any(fold_sign(number) << 1);
+    }
     let len = span.end - span.start;
     out.number((len as u64) << 1 | u64::from(is_flagged));
     out.part(&record[span.start..], len);
@@ -333,6 +332,30 @@ impl<'a> Holes<'a> {
             HoleKind::Time => HoleValue::Text(self.bytes(content), false),
             _ => HoleValue::Json(self.bytes(content)),
         }
+    }
+
+    /// Reads the next hole, which holds a text, if that is short and has no escapes.
+    #[inline]
+    pub(crate) fn short_text(&mut self) -> Option<&'a [u8]> {
+        let (head, rest) = self.unpacker.rest().split_first()?;
+        let text = rest.get(..usize::from(head >> 1)).filter(|_| head & 0x81 == 0)?;
+        self.unpacker = self.unpacker.after(1 + text.len());
+        Some(text)
+    }
+
+    /// Reads the next hole, which holds a scalar, if that is a small integer.
+    #[inline]
+    pub(crate) fn short_integer(&mut self) -> Option<i64> {
+        let (number, after) = self.unpacker.short().filter(|(number, _)| number & 1 == 0)?;
+        self.unpacker = after;
+        Some(unfold_sign((number >> 1).into()))
+    }
+
+    /// Reads the next hole, which holds a time, if that is usual and near the others.
+    #[inline]
+    pub(crate) fn short_moment(&mut self) -> Option<Timestamp> {
+        let since = self.short_integer()?;
+        Some(Timestamp::from_millis(self.base.wrapping_add(since)))
     }
 
     /// Skips the first `count` holes.

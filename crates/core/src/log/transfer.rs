@@ -1,7 +1,8 @@
 //! Moves a log to another thread while it grows.
 //!
 //! The other thread gets a copy of each segment to fold, and drops it. It builds the tables of names
-//! and streams itself, since theirs cannot cross threads. In the end it gets the segments themselves.
+//! and streams itself, since theirs cannot cross threads. In the end it gets the segments themselves,
+//! and the index of the streams.
 
 use alloc::rc::Rc;
 use alloc::string::String;
@@ -10,6 +11,7 @@ use alloc::vec::Vec;
 use super::parts::SegmentLocation;
 use super::segment::{Entry, Kept, Segment};
 use super::{Chronology, Log, NameTable, Recognition, Shape, Shapes};
+use crate::hashed::Hashed;
 
 /// The number of first segments that are never dropped. Most inputs show by then whether they repeat
 /// events or go back in time.
@@ -43,6 +45,8 @@ pub(crate) struct Transferred {
     segments: usize,
     shapes: usize,
     names: [usize; 3],
+    /// True if only the other thread had some segment.
+    pub(crate) has_dropped: bool,
 }
 
 /// The parts of a log that the other thread does not build itself.
@@ -51,6 +55,7 @@ pub(crate) struct LogRemains {
     stretches: Vec<Stretch>,
     segments: Vec<LooseSegment>,
     shapes: Shapes,
+    streams: Hashed,
     /// The numbers of events of each type, and of each source.
     counts: [Vec<(String, u64)>; 2],
     sequences: Vec<Option<u64>>,
@@ -99,50 +104,53 @@ impl LogRemains {
 }
 
 impl Log {
-    /// Returns the next segment, if it is full or the log is complete.
-    pub(crate) fn next_stretch(
-        &self,
-        sent: &mut Transferred,
-        is_complete: bool,
-    ) -> Option<Stretch> {
-        let is_ready = is_complete || sent.segments + 1 < self.parts.len();
-        let part = self.parts.get(sent.segments).filter(|_| is_ready)?;
+    /// Returns the next segment, if it is full. With `drops`, this log does not keep it, unless something
+    /// may still read it.
+    pub(crate) fn next_stretch(&mut self, sent: &mut Transferred, drops: bool) -> Option<Stretch> {
+        if sent.segments + 1 < self.parts.len() { self.stretch(sent, drops) } else { None }
+    }
+
+    fn stretch(&mut self, sent: &mut Transferred, drops: bool) -> Option<Stretch> {
+        let part = self.parts.get_mut(sent.segments)?;
+        let segment = part.place.read()?;
         sent.segments += 1;
+        // The search for misspelt fields reads records without a shape.
+        let is_shaped = |index| matches!(segment.open(index), Some((_, Kept::Shaped(..))));
+        if drops && ALWAYS_KEPT < sent.segments && (0..segment.len()).all(is_shaped) {
+            part.place = SegmentLocation::Here(Rc::default());
+            sent.has_dropped = true;
+        }
         let tables = [&self.types, &self.sources, &self.subjects];
         Some(Stretch {
             first: part.first,
-            segment: LooseSegment::of(part.place.read()?),
+            segment: LooseSegment::of(segment),
             names: core::array::from_fn(|at| NewNames::of(tables[at], &mut sent.names[at])),
             shapes: self.shapes.since(core::mem::replace(&mut sent.shapes, self.shapes.count())),
         })
     }
 
-    /// Drops the segment that was sent last, unless something may still read it. Returns true if it did.
-    pub(crate) fn drop_sent(&mut self, sent: &Transferred) -> bool {
-        let Some(part) = self.parts[..sent.segments].last_mut() else { return false };
-        // The search for misspelt fields reads records without a shape.
-        let is_shaped = |segment: Rc<Segment>| {
-            (0..segment.len())
-                .all(|index| matches!(segment.open(index), Some((_, Kept::Shaped(..)))))
-        };
-        let is_dropped = ALWAYS_KEPT < sent.segments && part.place.read().is_some_and(is_shaped);
-        if is_dropped {
-            part.place = SegmentLocation::Here(Rc::default());
-        }
-        is_dropped
-    }
-
-    pub(crate) fn into_remains(self, mut sent: Transferred) -> LogRemains {
-        let stretches = core::iter::from_fn(|| self.next_stretch(&mut sent, true)).collect();
+    pub(crate) fn into_remains(mut self, mut sent: Transferred) -> LogRemains {
+        let stretches = core::iter::from_fn(|| self.stretch(&mut sent, false)).collect();
         let Self { parts, shapes, types, sources, sequences, sequenced, chronology, .. } = self;
+        let streams = self.subjects.into_index();
         let segments =
             parts.into_iter().filter_map(|part| part.place.read()).map(LooseSegment::of).collect();
         let counts = [types, sources]
             .map(|table| table.iter().map(|(name, count)| (name.into(), count)).collect());
-        LogRemains { stretches, segments, shapes, counts, sequences, sequenced, chronology }
+        LogRemains {
+            stretches,
+            segments,
+            shapes,
+            streams,
+            counts,
+            sequences,
+            sequenced,
+            chronology,
+        }
     }
 
-    /// Appends a stretch. Until [`Log::take_remains`], the events before it cannot be read.
+    /// Appends a stretch. Until [`Log::take_remains`], the events before it cannot be read, and
+    /// streams are not found by their names.
     pub(crate) fn take_stretch(&mut self, stretch: Stretch) {
         let Stretch { first, segment, names: [types, sources, subjects], shapes } = stretch;
         assert_eq!(first, self.len, "the stretches of one log are folded in their order");
@@ -152,7 +160,9 @@ impl Log {
         for name in sources.iter() {
             self.source(name);
         }
-        self.subjects.add_all(&subjects.iter().collect::<Vec<_>>());
+        for name in subjects.iter() {
+            self.subjects.push(name);
+        }
         self.shapes.extend(shapes);
         for entry in &segment.entries {
             self.next_of(entry.subject);
@@ -176,6 +186,7 @@ impl Log {
             let code = self.source(&name);
             self.sources.add_count(code, count);
         }
+        self.subjects.put_index(remains.streams);
         (self.shapes, self.chronology) = (remains.shapes, remains.chronology);
         (self.sequences, self.sequenced) = (remains.sequences, remains.sequenced);
         self.recognition = Recognition::Later;

@@ -95,6 +95,19 @@ struct HolePlan {
     is_time: bool,
     /// The slots that get its value.
     slots: Vec<usize>,
+    usual: UsualHole,
+}
+
+/// The use of a hole, if its usual values can be read in a quicker way.
+#[derive(Debug, Clone, Copy)]
+enum UsualHole {
+    UnusedText,
+    Moment,
+    /// A text for this slot.
+    Text(usize),
+    /// An integer for this slot.
+    Integer(usize),
+    Other,
 }
 
 /// The sources from which a batch is read.
@@ -171,6 +184,7 @@ impl EventBatch {
 
     /// Reads an event by searching its text.
     #[cold]
+    #[inline(never)]
     fn read_text(&mut self, from: &mut BatchSource<'_>, position: Position) -> Option<()> {
         let codes = from.log.glance(position)?;
         let event = from.log.read(position, &mut self.text)?;
@@ -211,6 +225,7 @@ impl ShapePlan {
             kind,
             is_time: shape.time == Some(number),
             slots: Vec::new(),
+            usual: UsualHole::Other,
         };
         let mut plan = Self {
             kind: (from.kind_of)(from.log.type_name(shape.event_type)),
@@ -238,6 +253,16 @@ impl ShapePlan {
         plan.holes.retain(|hole| {
             hole.kind != HoleKind::Subject || hole.is_time || !hole.slots.is_empty()
         });
+        for hole in &mut plan.holes {
+            hole.usual = match (hole.kind, hole.is_time, &hole.slots[..]) {
+                (_, _, [slot]) if from.paths.is_json(*slot) => UsualHole::Other,
+                (HoleKind::Text, false, []) => UsualHole::UnusedText,
+                (HoleKind::Time, true, []) => UsualHole::Moment,
+                (HoleKind::Text, false, [slot]) => UsualHole::Text(*slot),
+                (HoleKind::Scalar, false, [slot]) => UsualHole::Integer(*slot),
+                _ => UsualHole::Other,
+            };
+        }
         plan
     }
 }
@@ -311,41 +336,51 @@ impl BatchColumns {
         }
         let mut time = None;
         for hole in &plan.holes {
-            let held = holes.next_of(hole.kind);
-            if hole.is_time {
-                time = if let HoleValue::Moment(time) = held {
-                    Some(time)
-                } else {
-                    held.time(plan.times)
-                };
-            }
-            for slot in &hole.slots {
-                self.cells[start + slot] = if from.paths.is_json(*slot) {
-                    self.keep_json(held)
-                } else {
-                    self.cell(held, subject, (start + slot, *slot), from)
-                };
+            let is_read = match hole.usual {
+                UsualHole::UnusedText => holes.short_text().map(drop),
+                UsualHole::Moment => holes.short_moment().map(|moment| time = Some(moment)),
+                UsualHole::Text(slot) => holes
+                    .short_text()
+                    .map(|text| self.cells[start + slot] = from.dictionary.text_bytes(text)),
+                UsualHole::Integer(slot) => holes
+                    .short_integer()
+                    .and_then(Cell::of_small_integer)
+                    .map(|cell| self.cells[start + slot] = cell),
+                UsualHole::Other => None,
+            };
+            if is_read.is_none() {
+                let held;
+                (held, holes) = self.take_any(hole, holes, subject, from);
+                if hole.is_time {
+                    time = held.time(plan.times);
+                }
             }
         }
         time
     }
 
-    #[inline]
-    fn cell(
+    /// Reads any value in a hole into its slots. Returns it, and the holes after it.
+    #[inline(never)]
+    fn take_any<'h>(
         &mut self,
-        held: HoleValue<'_>,
+        hole: &HolePlan,
+        mut holes: Holes<'h>,
         subject: Cell,
-        place: (usize, usize),
         from: &mut BatchSource<'_>,
-    ) -> Cell {
-        match held {
-            HoleValue::Text(bytes, false) => from.dictionary.text_bytes(bytes),
-            HoleValue::Text(bytes, true) => from.dictionary.text(&unescape(text(bytes))),
-            HoleValue::Moment(time) => Dictionary::moment(time),
-            HoleValue::Integer(number) => from.dictionary.integer(number),
-            HoleValue::Subject => subject,
-            HoleValue::Json(bytes) => self.value_of(json(bytes), place, from),
+    ) -> (HoleValue<'h>, Holes<'h>) {
+        let (held, start) = (holes.next_of(hole.kind), self.next_cell(from.paths));
+        for &slot in &hole.slots {
+            self.cells[start + slot] = match held {
+                _ if from.paths.is_json(slot) => self.keep_json(held),
+                HoleValue::Text(bytes, false) => from.dictionary.text_bytes(bytes),
+                HoleValue::Text(bytes, true) => from.dictionary.text(&unescape(text(bytes))),
+                HoleValue::Moment(time) => Dictionary::moment(time),
+                HoleValue::Integer(number) => from.dictionary.integer(number),
+                HoleValue::Subject => subject,
+                HoleValue::Json(bytes) => self.value_of(json(bytes), (start + slot, slot), from),
+            };
         }
+        (held, holes)
     }
 
     /// Returns the cell of a JSON value for a place in the columns.

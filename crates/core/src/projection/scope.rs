@@ -107,14 +107,17 @@ impl NameCells {
     /// Returns the cell of a stream's name.
     #[inline]
     pub(crate) fn subject(&mut self, code: u32, log: &Log, dictionary: &mut Dictionary) -> Cell {
-        cell(&mut self.subjects, code, || {
-            // New streams come in the order of their codes.
-            if (code as usize).is_multiple_of(TOUCHED_TOGETHER) {
-                dictionary.expect(log.subject_names(code));
-            }
-            dictionary.text(log.subject_name(code))
-        })
+        cell(&mut self.subjects, code, || new_subject(code, log, dictionary))
     }
+}
+
+#[inline(never)]
+fn new_subject(code: u32, log: &Log, dictionary: &mut Dictionary) -> Cell {
+    // New streams come in the order of their codes.
+    if (code as usize).is_multiple_of(TOUCHED_TOGETHER) {
+        dictionary.expect(log.subject_names(code));
+    }
+    dictionary.text(log.subject_name(code))
 }
 
 #[inline]

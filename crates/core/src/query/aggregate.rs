@@ -255,11 +255,21 @@ impl Aggregates {
 
     /// Computes the contribution of a row, for [`Aggregates::add`].
     pub(super) fn compute(&mut self, scope: &mut RowScope<'_>) -> Result<(), EvaluateError> {
-        let AggregateInput { sums, cells } = &mut self.parts;
+        let sums = &mut self.parts.sums;
         sums.clear();
         for (argument, is_number) in &self.summed {
             sums.push(part(argument.evaluate(scope)?, *is_number, scope.dictionary)?);
         }
+        if self.bagged.is_empty() && self.counted.is_empty() {
+            Ok(())
+        } else {
+            self.compute_cells(scope)
+        }
+    }
+
+    #[inline(never)]
+    fn compute_cells(&mut self, scope: &mut RowScope<'_>) -> Result<(), EvaluateError> {
+        let cells = &mut self.parts.cells;
         cells.clear();
         for argument in &self.bagged {
             cells.push(argument.evaluate(scope)?);
@@ -277,8 +287,15 @@ impl Aggregates {
 
     /// Adds the computed contribution to a group. With a sign of -1, removes it.
     pub(super) fn add(&mut self, group: Slot, sign: i64, dictionary: &Dictionary) {
-        let AggregateState { sums, bags, sets } = &mut self.held;
-        sums.add(group, sign, &self.parts.sums);
+        self.held.sums.add(group, sign, &self.parts.sums);
+        if !self.parts.cells.is_empty() {
+            self.add_cells(group, sign, dictionary);
+        }
+    }
+
+    #[inline(never)]
+    fn add_cells(&mut self, group: Slot, sign: i64, dictionary: &Dictionary) {
+        let AggregateState { bags, sets, .. } = &mut self.held;
         let mut cells = self.parts.cells.iter().copied();
         for (bag, cell) in bags.iter_mut().zip(&mut cells) {
             if !cell.is_null() {

@@ -220,8 +220,16 @@ fn bind_select(
     };
     let items = Items::new(exprs, canonical_from, 0);
     let prefix = Vec::new();
-    let mut branch =
-        Branch { reads: Vec::new(), joins: Vec::new(), plan, items, prefix, key_width, stage: 0 };
+    let mut branch = Branch {
+        reads: Vec::new(),
+        joins: Vec::new(),
+        plan,
+        items,
+        group_row: Vec::new(),
+        prefix,
+        key_width,
+        stage: 0,
+    };
     joins.finish(&mut branch, shapes);
     Ok(BoundSelect { branch, columns, qualify, overs, terms })
 }

@@ -232,6 +232,7 @@ impl Group {
 }
 
 /// Adds the starts of all windows that a time lies in. For NULL that is NULL.
+#[inline(never)]
 fn windows(
     hop: Function,
     moment: Cell,

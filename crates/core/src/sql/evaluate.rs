@@ -172,6 +172,7 @@ fn truth(
 
 /// Evaluates `AND` or `OR`, with NULL as "unknown". The right side is not evaluated if the left
 /// side decides the result.
+#[inline(never)]
 fn logic<L>(
     operator: Operator,
     a: &Expr<L>,

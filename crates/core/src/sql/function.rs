@@ -221,6 +221,16 @@ impl Function {
         arguments: &[Cell],
         dictionary: &mut Dictionary,
     ) -> Result<Cell, EvaluateError> {
+        self.of_moment_text(arguments, dictionary)
+            .map_or_else(|| self.of_cells(arguments, dictionary), Ok)
+    }
+
+    #[inline(never)]
+    fn of_cells(
+        self,
+        arguments: &[Cell],
+        dictionary: &mut Dictionary,
+    ) -> Result<Cell, EvaluateError> {
         if self == Self::NullIf {
             let [a, b] = *arguments else { return Ok(Cell::NULL) };
             let is_equal = || compare(&dictionary.value(a), &dictionary.value(b)).is_eq();
@@ -242,9 +252,6 @@ impl Function {
             return Ok(Cell::NULL);
         }
         if let Some(cell) = self.of_moment(arguments, dictionary)? {
-            return Ok(cell);
-        }
-        if let Some(cell) = self.of_moment_text(arguments, dictionary) {
             return Ok(cell);
         }
         let result = self.of_values(dictionary.values(arguments))?;

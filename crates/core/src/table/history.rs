@@ -28,6 +28,9 @@ use crate::pages::List;
 const LEAST: usize = 64;
 const MOST: usize = 192;
 
+/// The most cells of a change after its first one. A wider row has several changes.
+const WIDEST: usize = u32::BITS as usize;
+
 /// On average, one in this many changes ends a block that has enough of them.
 const ENDS: u32 = 64;
 
@@ -115,43 +118,63 @@ impl History {
         if self.unpacked.block == Some(self.full()) {
             self.unpacked.block = None;
         }
-        for of_row in changes.chunk_by(|a, b| a.slot == b.slot && a.index < b.index) {
-            let slot = of_row[0].slot;
-            let before = self.link(slot);
-            if self.open.is_empty() {
-                self.starts.push(Start { change: self.len, event });
-                self.last = (event, 0);
-            }
-            let since = event.wrapping_sub(self.last.0);
-            let mut content = i64::from(slot) << 16 ^ i64::from(since);
-            // The row takes four short numbers, and each cell at most two and a long one.
-            Packer::append(&mut self.open, 4 * LENGTH_BYTES * (1 + of_row.len()), |out| {
-                out.number(since.into());
-                out.signed(i64::from(slot) - i64::from(self.last.1));
-                out.number(before.into());
-                let mut at = 0;
-                for run in of_row.chunk_by(|a, b| a.index + 1 == b.index) {
-                    out.number(run.len() as u64);
-                    out.number((run[0].index - at) as u64);
-                    for change in run {
-                        let difference = change.after.minus(change.before);
-                        out.signed(difference);
-                        content ^= difference;
-                    }
-                    at = run[0].index + run.len();
+        let mut rest = changes;
+        while let [first, later @ ..] = rest {
+            // A bit for each of the later cells that belong to the same change.
+            let (mut others, mut count) = (0_u32, 1);
+            for cell in later {
+                let bit = cell.index.wrapping_sub(first.index + 1);
+                if cell.slot != first.slot || WIDEST <= bit || others >> bit != 0 {
+                    break;
                 }
-                out.number(0);
-            });
-            self.last = (event, slot);
-            self.end = event;
-            self.len += 1;
-            let count = self.len - self.starts.last().map_or(0, |start| start.change);
-            if count == MOST || count >= LEAST && is_end(content) {
-                self.blocks.push(self.open.as_slice().into());
-                self.open.clear();
+                (others, count) = (others | 1 << bit, count + 1);
             }
+            let cells;
+            (cells, rest) = rest.split_at(count);
+            self.push_change(event, cells, others);
         }
         self.applied = self.len;
+    }
+
+    #[inline]
+    fn push_change(&mut self, event: u32, cells: &[CellChange], others: u32) {
+        let CellChange { slot, index, .. } = cells[0];
+        let before = self.link(slot);
+        if self.open.is_empty() {
+            self.begin_block(event);
+        }
+        let since = event.wrapping_sub(self.last.0);
+        let mut content = i64::from(slot) << 16 ^ i64::from(since);
+        // The row takes five short numbers, and each cell a long one.
+        Packer::append(&mut self.open, LENGTH_BYTES * (5 + 2 * cells.len()), |out| {
+            out.numbers([since, u32::try_from(index).unwrap_or(u32::MAX), others]);
+            out.any(before.into());
+            out.signed(i64::from(slot) - i64::from(self.last.1));
+            for cell in cells {
+                let difference = cell.after.minus(cell.before);
+                out.signed(difference);
+                content ^= difference;
+            }
+        });
+        self.last = (event, slot);
+        self.end = event;
+        self.len += 1;
+        let count = self.len - self.starts.last().map_or(0, |start| start.change);
+        if count == MOST || count >= LEAST && is_end(content) {
+            self.end_block();
+        }
+    }
+
+    #[inline(never)]
+    fn begin_block(&mut self, event: u32) {
+        self.starts.push(Start { change: self.len, event });
+        self.last = (event, 0);
+    }
+
+    #[inline(never)]
+    fn end_block(&mut self) {
+        self.blocks.push(self.open.as_slice().into());
+        self.open.clear();
     }
 
     /// Notes that a slot has a change in the open block. Returns the distance to its previous
@@ -450,22 +473,16 @@ impl<'a> BlockReader<'a> {
     /// Reads the next change. Returns its event and slot, and calls `cell` for each of its cells.
     fn change(&mut self, cell: &mut impl FnMut(usize, i64)) -> (u32, Slot) {
         let number = |number: u64| u32::try_from(number).unwrap_or(u32::MAX);
-        let event = self.last.0.wrapping_add(number(self.unpacker.number()));
+        let [since, first, others, link] = [(); 4].map(|()| number(self.unpacker.number()));
         let slot = i64::from(self.last.1).wrapping_add(self.unpacker.signed());
-        self.last = (event, Slot::try_from(slot).unwrap_or(Slot::MAX));
-        self.link = number(self.unpacker.number());
-        let mut at = 0;
-        loop {
-            let run = self.unpacker.index();
-            if run == 0 {
-                return self.last;
-            }
-            at += self.unpacker.index();
-            for _ in 0..run {
-                cell(at, self.unpacker.signed());
-                at += 1;
-            }
+        self.last = (self.last.0.wrapping_add(since), Slot::try_from(slot).unwrap_or(Slot::MAX));
+        self.link = link;
+        let mut bits = u64::from(others) << 1 | 1;
+        while bits != 0 {
+            cell(first as usize + bits.trailing_zeros() as usize, self.unpacker.signed());
+            bits &= bits - 1;
         }
+        self.last
     }
 }
 

@@ -1,6 +1,7 @@
 //! Finds the shape of a record in one pass over its bytes.
 
 use alloc::vec::Vec;
+use core::ops::ControlFlow::{self, Break, Continue};
 
 use super::HoleKind;
 use super::learn::DEEPEST;
@@ -177,64 +178,90 @@ impl Trie {
 
     /// Returns the shape of the record at the start of `bytes`. Adds the values in its holes to
     /// `spans`.
-    #[inline(never)]
+    #[inline]
     pub(super) fn find(&self, bytes: &[u8], spans: &mut Vec<HoleSpan>) -> Option<FoundShape> {
-        let (mut link, mut at) = (self.first, 0);
+        let mut place = (self.first, 0);
         loop {
-            let node = self.nodes.get(link.0)?;
-            link = node.other;
-            let window = bytes.get(at..).and_then(<[u8]>::first_chunk::<WINDOW_BYTES>);
-            let first = match window {
-                Some(window) if node.len <= HEAD_BYTES => {
-                    let equal =
-                        |at: usize| simd::equal(&window.as_chunks().0[at], &node.head.0[at]);
-                    if (equal(0) | equal(1) << LANES) & node.head.1 != node.head.1 {
-                        continue;
-                    }
-                    window[node.len..].first_chunk()
-                }
-                _ if self.fits(node, &bytes[at..]) => bytes[at + node.len..].first_chunk(),
-                _ => continue,
+            let step = match self.pass_usual(place, bytes, spans) {
+                Continue(place) => self.pass_any(place, bytes, spans)?,
+                found => found,
             };
+            match step {
+                Continue(next) => place = next,
+                Break(found) => return Some(found),
+            }
+        }
+    }
+
+    /// Passes short pieces with short values. It calls nothing, so its variables stay in registers.
+    #[inline(never)]
+    fn pass_usual(
+        &self,
+        (mut link, mut at): Place,
+        bytes: &[u8],
+        spans: &mut Vec<HoleSpan>,
+    ) -> Step {
+        while let Some(node) = self.nodes.get(link.0)
+            && let Some(window) = bytes.get(at..).and_then(<[u8]>::first_chunk::<WINDOW_BYTES>)
+            && let Some(value) = window.get(node.len..).and_then(<[u8]>::first_chunk)
+        {
+            let equal = |at: usize| simd::equal(&window.as_chunks().0[at], &node.head.0[at]);
+            if (equal(0) | equal(1) << LANES) & node.head.1 != node.head.1 {
+                link = node.other;
+                continue;
+            }
             let start = at + node.len;
             match node.after {
-                PieceEnd::End(shape) => return Some(FoundShape { shape, len: start }),
+                PieceEnd::End(shape) => return Break(FoundShape { shape, len: start }),
                 PieceEnd::Text => at = start,
                 PieceEnd::Hole(kind) => {
-                    let short = first.and_then(|first| Some((short_value(kind, first)?, false)));
-                    let Some((len, escaped)) = short.or_else(|| fill(kind, &bytes[start..])) else {
-                        continue;
-                    };
+                    let Some(len) = short_value(kind, value) else { break };
+                    if spans.len() == spans.capacity() {
+                        break;
+                    }
                     at = start + len;
-                    spans.push(HoleSpan { kind, start, end: at, escaped });
+                    spans.push(HoleSpan { kind, start, end: at, escaped: false });
                 }
             }
             link = node.next;
         }
+        Continue((link, at))
     }
 
-    /// Returns true if some bytes begin with the piece of a node.
+    /// Passes one piece with its value. Returns none if no node is left to try.
     #[inline(never)]
-    fn fits(&self, node: &TrieNode, bytes: &[u8]) -> bool {
-        starts_with(bytes, &self.text[node.start..][..node.len])
+    fn pass_any(&self, (link, at): Place, bytes: &[u8], spans: &mut Vec<HoleSpan>) -> Option<Step> {
+        let node = self.nodes.get(link.0)?;
+        let (start, other) = (at + node.len, Continue((node.other, at)));
+        Some(match node.after {
+            _ if !starts_with(&bytes[at..], self.text(link.0)) => other,
+            PieceEnd::End(shape) => Break(FoundShape { shape, len: start }),
+            PieceEnd::Text => Continue((node.next, start)),
+            PieceEnd::Hole(kind) => fill(kind, &bytes[start..]).map_or(other, |(len, escaped)| {
+                spans.push(HoleSpan { kind, start, end: start + len, escaped });
+                Continue((node.next, start + len))
+            }),
+        })
     }
 }
+
+/// The node to try next, and the offset in the record.
+type Place = (NodeIndex, usize);
+
+type Step = ControlFlow<FoundShape, Place>;
 
 /// Returns the length of a plain text or a count, if it fits the hole and ends within these bytes.
 #[inline]
 fn short_value(kind: HoleKind, bytes: &[u8; HEAD_BYTES]) -> Option<usize> {
-    match kind {
-        HoleKind::Text | HoleKind::Time | HoleKind::Subject => {
-            Some(plain_ascii(bytes)).filter(|len| bytes.get(*len) == Some(&b'"'))
-        }
-        HoleKind::Scalar => count(bytes),
-        HoleKind::Array => None,
+    if kind == HoleKind::Scalar {
+        return count(bytes);
     }
+    Some(plain_ascii(bytes)).filter(|len| kind != HoleKind::Array && bytes.get(*len) == Some(&b'"'))
 }
 
 /// Returns the length of the value at the start of `rest` and whether it has escapes, if it fits the
 /// hole.
-#[inline(never)]
+#[inline]
 fn fill(kind: HoleKind, rest: &[u8]) -> Option<(usize, bool)> {
     Some(match kind {
         HoleKind::Text | HoleKind::Time | HoleKind::Subject => match plain_ascii(rest) {

@@ -8,7 +8,7 @@ use crate::Digest;
 use crate::pack::Unpacker;
 
 /// A reader of stored events.
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 pub(super) struct StoredReader<'a> {
     /// The content without the checksum.
     bytes: &'a [u8],

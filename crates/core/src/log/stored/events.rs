@@ -44,6 +44,7 @@ impl<'a> Checks<'a> {
     /// Checks that some bytes begin with these events, or with as many of them as a segment takes,
     /// and sets the offset of each. Returns how many those are and where they end, or where the
     /// problem is. `plain` tells for each stream if its name may stand in a string as it is.
+    #[inline(never)]
     pub(super) fn events(
         &mut self,
         bytes: &[u8],
@@ -59,7 +60,7 @@ impl<'a> Checks<'a> {
             }
             entry.start = u32::try_from(start).unwrap_or(u32::MAX);
             let is_plain = plain.get(entry.subject as usize) == Some(&true);
-            self.event(&mut unpacker, bytes, is_plain)
+            self.event(&mut unpacker, is_plain)
                 .map_err(|problem| (unpacker.position(), problem))?;
         }
         Ok((count, unpacker.position()))
@@ -69,11 +70,12 @@ impl<'a> Checks<'a> {
     fn event(
         &mut self,
         unpacker: &mut Unpacker<'_>,
-        bytes: &[u8],
         is_plain_subject: bool,
     ) -> Result<(), Problem> {
         let number = unpacker.checked_number().ok_or(CUT)?;
-        let Some(number) = number.checked_sub(1) else { return self.whole_event(unpacker) };
+        let Some(number) = number.checked_sub(1) else {
+            return apart(unpacker, |unpacker| self.whole_event(unpacker));
+        };
         let number = usize::try_from(number).unwrap_or(usize::MAX);
         let check = self.shapes.get_mut(number).ok_or("a shape that is not there")?;
         check.count += 1;
@@ -81,33 +83,9 @@ impl<'a> Checks<'a> {
             return Err("a stream whose name does not fit the shape");
         }
         for hole in &check.holes {
-            let number = unpacker.checked_number().ok_or(CUT)?;
-            let (len, is_flagged) = (number >> 1, number & 1 == 1);
-            let is_bytes = match hole {
-                HoleKind::Text | HoleKind::Array => true,
-                HoleKind::Time | HoleKind::Scalar => is_flagged,
-                HoleKind::Subject => continue,
-            };
-            if is_bytes {
-                let start = unpacker.position();
-                let content = take(unpacker, len)?;
-                let is_right = match hole {
-                    HoleKind::Text if is_flagged => is_escaped(content),
-                    HoleKind::Text | HoleKind::Time | HoleKind::Subject => {
-                        // Whole lanes are faster to look at.
-                        let lanes = bytes.get(start..start + content.len().next_multiple_of(LANES));
-                        content.len() <= lanes.map_or(0, plain_ascii) || is_plain(content)
-                    }
-                    HoleKind::Scalar => {
-                        begins(content, |first| !b"\"[{".contains(&first)) && is_value(content)
-                    }
-                    // Any other value may take the place of an array. The first release also stored
-                    // the space before it.
-                    HoleKind::Array => is_value(content),
-                };
-                if !is_right {
-                    return Err("what does not fit the shape");
-                }
+            match pass_usual(*hole, *unpacker) {
+                Some(after) => *unpacker = after,
+                None => apart(unpacker, |unpacker| pass_any(*hole, unpacker))?,
             }
         }
         if check.has_id {
@@ -119,6 +97,7 @@ impl<'a> Checks<'a> {
 
     /// Checks an event without a shape.
     #[cold]
+    #[inline(never)]
     fn whole_event(&mut self, unpacker: &mut Unpacker<'_>) -> Result<(), Problem> {
         fn number(unpacker: &mut Unpacker<'_>) -> Result<u64, Problem> {
             unpacker.checked_number().ok_or(CUT)
@@ -168,6 +147,47 @@ impl<'a> ShapeCheck<'a> {
             count: 0,
         }
     }
+}
+
+/// Lets a function read from a copy, so that the reader itself can stay in registers.
+#[inline]
+fn apart<T>(unpacker: &mut Unpacker<'_>, read: impl FnOnce(&mut Unpacker<'_>) -> T) -> T {
+    let mut copy = *unpacker;
+    let result = read(&mut copy);
+    *unpacker = copy;
+    result
+}
+
+/// Returns the reader after a hole with a short plain text or a small number.
+#[inline]
+fn pass_usual(hole: HoleKind, unpacker: Unpacker<'_>) -> Option<Unpacker<'_>> {
+    if matches!(hole, HoleKind::Time | HoleKind::Scalar) {
+        return unpacker.short().filter(|(number, _)| number & 1 == 0).map(|(_, after)| after);
+    }
+    let [head, text @ ..] = unpacker.rest().first_chunk::<{ 1 + 3 * LANES }>()?;
+    let len = usize::from(head >> 1);
+    (hole == HoleKind::Text && head & 1 == 0 && len <= plain_ascii(text))
+        .then(|| unpacker.after(1 + len))
+}
+
+/// Checks any value in a hole.
+#[inline(never)]
+fn pass_any(hole: HoleKind, unpacker: &mut Unpacker<'_>) -> Result<(), Problem> {
+    let number = unpacker.checked_number().ok_or(CUT)?;
+    let (len, is_flagged) = (number >> 1, number & 1 == 1);
+    if matches!(hole, HoleKind::Time | HoleKind::Scalar) && !is_flagged {
+        return Ok(());
+    }
+    let content = take(unpacker, len)?;
+    let is_right = match hole {
+        HoleKind::Text if is_flagged => is_escaped(content),
+        HoleKind::Text | HoleKind::Time | HoleKind::Subject => is_plain(content),
+        HoleKind::Scalar => begins(content, |first| !b"\"[{".contains(&first)) && is_value(content),
+        // Any other value may take the place of an array. The first release also stored the space
+        // before it.
+        HoleKind::Array => is_value(content),
+    };
+    if is_right { Ok(()) } else { Err("what does not fit the shape") }
 }
 
 fn take<'a>(unpacker: &mut Unpacker<'a>, len: u64) -> Result<&'a [u8], Problem> {

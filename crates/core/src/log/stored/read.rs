@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use super::StoredError;
 use super::blob::StoredReader;
 use super::events::{Checks, is_plain};
+use crate::hashed::TOUCHED_TOGETHER;
 use crate::json::Json;
 use crate::log::names::NameTable;
 use crate::log::segment::{SEGMENT_EVENTS, Segment};
@@ -161,7 +162,7 @@ fn read_names(
     names.reserve(count.min(blob.left() / 8));
     let mut plain = Vec::with_capacity(count);
     while plain.len() < count {
-        let some = count.min(plain.len() + SEGMENT_EVENTS);
+        let some = count.min(plain.len() + TOUCHED_TOGETHER);
         read_some_names(blob, names, &mut plain, some)?;
     }
     Ok(plain)
@@ -175,6 +176,8 @@ fn read_some_names(
     plain: &mut Vec<bool>,
     count: usize,
 ) -> Result<(), StoredError> {
+    let mut ahead = *blob;
+    names.expect((plain.len()..count).map_while(|_| Some(ahead.bytes().ok()?.0)));
     for code in plain.len()..count {
         let name = blob.text()?;
         blob.require(names.add(name, 0) as usize == code, "a name that was there")?;

@@ -129,7 +129,7 @@ impl Declared {
     }
 
     /// Folds an event with the values in `data`, and lists its changes. Returns none, with all rows
-    /// as they were, if flat steps cannot do it.
+    /// as they were, if flat steps cannot do it. The table must have no retention.
     #[inline]
     pub(crate) fn fold_flat(
         &self,
@@ -140,7 +140,7 @@ impl Declared {
     ) -> Option<()> {
         let plan = self.flat[plan].as_ref()?;
         let key = plan.key.read(event, data);
-        if !key.is_text() && key.small_integer().is_none() || table.retention.is_some() {
+        if !key.is_text() && key.small_integer().is_none() {
             return None;
         }
         let slot = table.slot(&[key]);

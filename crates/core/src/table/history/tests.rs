@@ -6,6 +6,9 @@ use super::{CellChange, History, MOST, RowUpdate};
 use crate::Rng;
 use crate::cell::{Cell, Dictionary};
 
+/// Rows are wider than one change can be.
+const WIDTH: usize = 40;
+
 type Cells = BTreeMap<(u32, usize), Cell>;
 
 fn cell(cells: &Cells, slot: u32, index: usize) -> Cell {
@@ -13,7 +16,7 @@ fn cell(cells: &Cells, slot: u32, index: usize) -> Cell {
 }
 
 fn row(cells: &Cells, slot: u32) -> Vec<Cell> {
-    (0..10).map(|index| cell(cells, slot, index)).collect()
+    (0..WIDTH).map(|index| cell(cells, slot, index)).collect()
 }
 
 /// Returns the cells after each event, and the history of these events.
@@ -25,8 +28,8 @@ fn written(rng: &mut Rng, events: u32) -> (Vec<Cells>, History) {
         let mut changes = Vec::new();
         for _ in 0..rng.below(3) {
             let slot = u32::try_from(rng.below(40)).unwrap();
-            for index in 0..10 {
-                if rng.below(3) == 0 {
+            for index in 0..WIDTH {
+                if rng.below(12) == 0 {
                     let before = cell(&state, slot, index);
                     let number = i64::try_from(rng.below(1 << 40)).unwrap() - (1 << 39);
                     let after =
@@ -68,7 +71,7 @@ fn a_history_leads_to_every_event_and_back() {
 
 /// Returns the changes of a slot by the events up to one, the latest first.
 fn watched(states: &[Cells], slot: u32, event: u32) -> Vec<RowUpdate> {
-    let row = |event: u32| (0..10).map(move |index| cell(&states[event as usize], slot, index));
+    let row = |event: u32| (0..WIDTH).map(move |index| cell(&states[event as usize], slot, index));
     let change = |event| {
         let (before, after) = (row(event - 1).collect(), row(event).collect());
         RowUpdate { event, before, after }
