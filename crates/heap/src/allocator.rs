@@ -2,19 +2,32 @@
 
 use core::alloc::{GlobalAlloc, Layout};
 use core::cell::UnsafeCell;
+use core::sync::atomic::{AtomicBool, Ordering};
 
 use dlmalloc::Dlmalloc;
 
-/// The least that is asked from the host at once.
-const STEP_BYTES: usize = 4 << 20;
+/// The bounds of what is asked from the host at once. Between them it is up to a quarter of the memory.
+const LEAST_STEP: usize = 4 << 20;
+const MOST_STEP: usize = 16 << 20;
+
+/// The size from which an allocation adjusts the step. Some come every few thousand events.
+const LARGE_BYTES: usize = 1 << 16;
+
+pub(super) static IS_SLOW: AtomicBool = AtomicBool::new(false);
 
 #[global_allocator]
 static HEAP: Heap = Heap(UnsafeCell::new(stepping()));
 
 const fn stepping() -> Dlmalloc {
     let mut heap = Dlmalloc::new();
-    assert!(heap.set_granularity(STEP_BYTES), "steps are a power of two");
+    assert!(heap.set_granularity(LEAST_STEP), "steps are a power of two");
     heap
+}
+
+fn step() -> usize {
+    let eighth = core::arch::wasm32::memory_size(0) << 13;
+    let most = if IS_SLOW.load(Ordering::Relaxed) { LEAST_STEP } else { MOST_STEP };
+    eighth.clamp(LEAST_STEP, most).next_power_of_two()
 }
 
 struct Heap(UnsafeCell<Dlmalloc>);
@@ -27,7 +40,12 @@ unsafe impl Sync for Heap {}
 unsafe impl GlobalAlloc for Heap {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         // SAFETY: as above.
-        unsafe { (*self.0.get()).malloc(layout.size(), layout.align()) }
+        let heap = unsafe { &mut *self.0.get() };
+        if LARGE_BYTES <= layout.size() {
+            heap.set_granularity(step());
+        }
+        // SAFETY: as above.
+        unsafe { heap.malloc(layout.size(), layout.align()) }
     }
 
     unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {

@@ -1,7 +1,7 @@
 //! The allocator of a WebAssembly module, which grows its memory in large steps.
 //!
 //! A module that links this crate uses the same allocator as the standard library, but asks the
-//! host for 4 MiB at a time instead of 64 KiB. Each time a memory grows, JavaScript gets a new
+//! host for 4 to 16 MiB at a time instead of 64 KiB. Each time a memory grows, JavaScript gets a new
 //! `ArrayBuffer` and V8 collects garbage, which takes a millisecond and more: a tenth of the time
 //! in which a million events are read. On other targets the crate does nothing.
 //!
@@ -28,8 +28,14 @@ pub fn taken() -> Option<u64> {
     None
 }
 
-/// Asks the host at once for the memory that `bytes` of stored events will need for log, rows and
-/// history: two and a half times as much, less what is free. The host may refuse.
+/// Asks the host for only 4 MiB at a time from now on, for a program that has little memory.
+pub fn grow_slowly() {
+    #[cfg(all(target_arch = "wasm32", not(target_feature = "atomics")))]
+    allocator::IS_SLOW.store(true, core::sync::atomic::Ordering::Relaxed);
+}
+
+/// Asks the host at once for the memory that `bytes` of stored events will need in a log: one and
+/// three quarters times as much, less what is free. The host may refuse.
 ///
 /// ```
 /// let stored = vec![0_u8; 1 << 20];
@@ -40,7 +46,7 @@ pub fn reserve_for_stored(bytes: usize) {
     {
         // The allocator keeps what was allocated once.
         let mut room = alloc::vec::Vec::<u8>::new();
-        let _ = room.try_reserve_exact((bytes / 2).saturating_mul(5));
+        let _ = room.try_reserve_exact((bytes / 4).saturating_mul(7));
         core::hint::black_box(room);
     }
     #[cfg(not(target_arch = "wasm32"))]

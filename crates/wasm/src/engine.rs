@@ -236,9 +236,10 @@ impl Engine {
     ///
     /// Throws `stored-refused`; nothing has changed then.
     #[wasm_bindgen(js_name = readStored)]
-    pub fn read_stored(&mut self, bytes: &[u8]) -> Result<(), JsValue> {
+    pub fn read_stored(&mut self, bytes: Vec<u8>) -> Result<(), JsValue> {
         everview_heap::reserve_for_stored(bytes.len());
-        self.take(|engine| engine.read_stored(bytes))?.map_err(with_code(Code::StoredRefused))?;
+        self.take(|engine| engine.take_stored(bytes.into()))?
+            .map_err(with_code(Code::StoredRefused))?;
         self.fit_budget();
         Ok(())
     }

@@ -107,6 +107,7 @@ impl Engine {
             }
             self.engine().spill_to(&ColdStorage::new(File(file)));
         }
+        everview_heap::grow_slowly();
         self.budget.bytes = bytes.is_finite().then(|| argument::count(bytes));
         self.fit_budget();
         Ok(())

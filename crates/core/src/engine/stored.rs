@@ -1,5 +1,6 @@
 //! Storing events in Everview's own format, and reading them back.
 
+use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
 use super::Engine;
@@ -47,8 +48,19 @@ impl Engine {
     /// [`crate::Limits::input_bytes`], or if the log refuses one of the events. Nothing has changed
     /// then.
     pub fn read_stored(&mut self, bytes: &[u8]) -> Result<(), StoredError> {
+        self.take_stored(Cow::Borrowed(bytes))
+    }
+
+    /// Reads stored events like [`Engine::read_stored`]. Bytes that it owns are freed before the events
+    /// are folded, so the views can use their memory.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::read_stored`].
+    pub fn take_stored(&mut self, bytes: Cow<'_, [u8]>) -> Result<(), StoredError> {
         let follows = self.follows();
-        let taken = self.log.read_stored(bytes, self.limits.input_bytes)?;
+        let taken = self.log.read_stored(&bytes, self.limits.input_bytes)?;
+        drop(bytes);
         self.intake.duplicates += taken.duplicates;
         self.intake.accepted += taken.accepted - taken.gaps.len() as u64;
         for gap in taken.gaps {
