@@ -4,6 +4,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::hint::black_box;
 
+use crate::simd::prefetch;
+
 /// The numbers of items by their hashes, in slots of four bytes.
 ///
 /// A slot also holds some bits of the hash, so an item is hardly ever compared with a wrong one. It
@@ -33,6 +35,14 @@ impl Hashed {
     pub(crate) fn touch(&self, hash: u32) -> u32 {
         let last = self.slots.len().wrapping_sub(1);
         self.slots.get(hash as usize & last).copied().unwrap_or_default()
+    }
+
+    /// Starts to fetch the same slot, while the caller goes on with other work.
+    #[inline]
+    pub(crate) fn prefetch(&self, hash: u32) {
+        if let Some(slot) = self.slots.get(hash as usize & self.slots.len().wrapping_sub(1)) {
+            prefetch(slot);
+        }
     }
 
     /// Fetches the slots of several hashes. None of the reads waits for another one.

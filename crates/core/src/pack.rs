@@ -6,6 +6,7 @@
 
 use alloc::vec::Vec;
 use core::num::NonZeroU32;
+use core::ops::Deref;
 
 /// Appends a number.
 #[inline]
@@ -53,14 +54,8 @@ impl Packer<'_> {
     /// Appends what `write` packs, which is at most `most` bytes.
     #[inline]
     pub(crate) fn append(out: &mut Vec<u8>, most: usize, write: impl FnOnce(&mut Packer<'_>)) {
-        // A fixed number of bytes is written without a call.
-        const FEW: [u8; 128] = [0; 128];
         let at = out.len();
-        if most <= FEW.len() {
-            out.extend_from_slice(&FEW);
-        } else {
-            out.resize(at + most, 0);
-        }
+        out.resize(at + most, 0);
         let mut packer = Packer { bytes: out, at };
         write(&mut packer);
         let end = packer.at;
@@ -127,6 +122,49 @@ impl Packer<'_> {
             _ => room[..len].copy_from_slice(&bytes[..len]),
         }
         self.at += len;
+    }
+}
+
+/// Bytes that get a few more at a time. Their room stays, since filling it is a call in WebAssembly.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Packed {
+    room: Vec<u8>,
+    len: usize,
+}
+
+impl Packed {
+    /// Appends what `write` packs, which is at most `most` bytes.
+    #[inline]
+    pub(crate) fn append(&mut self, most: usize, write: impl FnOnce(&mut Packer<'_>)) {
+        if self.room.len() < self.len + most {
+            self.room.resize(self.len + most, 0);
+        }
+        let mut packer = Packer { bytes: &mut self.room, at: self.len };
+        write(&mut packer);
+        self.len = packer.at;
+    }
+
+    pub(crate) fn truncate(&mut self, len: usize) {
+        self.len = self.len.min(len);
+    }
+
+    pub(crate) const fn memory(&self) -> usize {
+        self.room.capacity()
+    }
+}
+
+impl From<&[u8]> for Packed {
+    fn from(bytes: &[u8]) -> Self {
+        Self { room: bytes.to_vec(), len: bytes.len() }
+    }
+}
+
+impl Deref for Packed {
+    type Target = [u8];
+
+    #[inline]
+    fn deref(&self) -> &[u8] {
+        &self.room[..self.len]
     }
 }
 

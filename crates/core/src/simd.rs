@@ -19,6 +19,15 @@ pub(crate) fn plain(bytes: &Lanes, only_ascii: bool) -> usize {
     target::plain(bytes, only_ascii) as usize
 }
 
+/// Starts to fetch a value into the processor's cache without waiting for it, where that is possible.
+#[inline]
+pub(crate) fn prefetch<T>(value: &T) {
+    cfg_select! {
+        all(target_arch = "x86_64", target_feature = "sse2") => { safe_arch::prefetch_t0(value) }
+        _ => { let _ = value; }
+    }
+}
+
 cfg_select! {
     all(target_arch = "wasm32", target_feature = "simd128") => {
         use wasm as target;

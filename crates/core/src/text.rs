@@ -116,7 +116,8 @@ impl Texts {
     /// Returns the code of a text, which gets one if it has none.
     pub(crate) fn add(&mut self, text: &str) -> usize {
         let hash = hash(text.as_bytes());
-        self.find_hashed(hash, text.as_bytes())
+        self.shared
+            .find(hash, text.as_bytes())
             .unwrap_or_else(|| self.shared.len() + self.own.add(hash, text))
     }
 
@@ -178,11 +179,14 @@ impl Layer {
         Some(self.codes.find(hash, is_it)? as usize)
     }
 
-    /// Adds a text that is not there.
+    /// Returns the code of a text, which gets one if it has none.
     fn add(&mut self, hash: u32, text: &str) -> usize {
         let Self { chunks, places, codes } = self;
-        let next = places.len();
-        codes.add((hash, code(next)), |_| false, |code| hash_at(chunks, places[code as usize]));
+        let (next, bytes) = (places.len(), |code: u32| bytes_at(chunks, places[code as usize]));
+        let is_it = |code| is_same(bytes(code), text.as_bytes());
+        if let Some(known) = codes.add((hash, code(next)), is_it, |code| self::hash(bytes(code))) {
+            return known as usize;
+        }
         places.push(store(chunks, text));
         next
     }

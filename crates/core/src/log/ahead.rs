@@ -99,6 +99,10 @@ impl Log {
             let Some(shape) = shapes.get(found.shape) else { break };
             let spans = &ahead.spans[first..];
             let name = |hole: Option<usize>| name(spans.get(hole?)?, rest);
+            let key = name(shape.id).map(|id| Seen::key(seeds[shape.source as usize], id));
+            if let Some(key) = key {
+                seen.prefetch(key);
+            }
             ahead.records.push(Ahead {
                 shape: found.shape,
                 len: found.len,
@@ -106,7 +110,7 @@ impl Log {
                 address: rest.as_ptr().addr(),
                 rest: rest.len(),
                 spans: (first, ahead.spans.len()),
-                key: name(shape.id).map(|id| Seen::key(seeds[shape.source as usize], id)),
+                key,
                 subject_hash: name(shape.subject).map(hash),
                 time: shape.time.and_then(|hole| time(spans.get(hole)?, rest, shape.times)),
             });

@@ -291,7 +291,8 @@ impl Log {
 }
 
 /// Makes the event with a number the latest of its stream, and returns its entry.
-#[inline]
+#[expect(clippy::inline_always, reason = "returning through memory stalls the processor")]
+#[inline(always)]
 fn link(
     subjects: &mut NameTable,
     latest: &mut List<Option<EventIndex>>,
@@ -306,7 +307,8 @@ fn link(
 
 /// Returns the name of a record's stream and its hash, unless the record must be parsed for its
 /// stream or its time.
-#[inline]
+#[expect(clippy::inline_always, reason = "returning through memory stalls the processor")]
+#[inline(always)]
 fn stream_of<'a>(
     (found, shape): (&Ahead, &Shape),
     (bytes, spans): (&'a [u8], &[HoleSpan]),

@@ -91,6 +91,12 @@ impl Seen {
         self.places.touch(key.hash())
     }
 
+    /// Starts to do so, see [`Hashed::prefetch`].
+    #[inline]
+    pub(crate) fn prefetch(&self, key: EventKey) {
+        self.places.prefetch(key.hash());
+    }
+
     pub(crate) fn contains(&self, key: EventKey) -> bool {
         self.find(key).is_some()
     }

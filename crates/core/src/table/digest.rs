@@ -37,10 +37,9 @@ impl RowsDigest {
 
     /// Returns the digest of the settled rows, if it follows from an earlier one.
     pub(super) fn kept(&mut self, cells: &Pages<Cell>, dictionary: &Dictionary) -> Option<Digest> {
-        let rows = self.since.iter(cells.width());
-        let mut changes = rows.map(|(slot, before)| (Some(before), cells.get(slot as usize)));
-        let digest = changed(self.known?, &mut changes, dictionary);
-        drop(changes);
+        let change = |(slot, before)| (Some(before), cells.get(slot as usize));
+        let digest =
+            changed(self.known?, &mut self.since.iter(cells.width()).map(change), dictionary);
         self.set(Some(digest));
         self.known
     }

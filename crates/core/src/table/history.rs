@@ -20,7 +20,7 @@ use super::Slot;
 use super::away::{AnyBlock, Away};
 use crate::cell::Cell;
 use crate::cold::ColdStorage;
-use crate::pack::{LENGTH_BYTES, Packer, Unpacker};
+use crate::pack::{LENGTH_BYTES, Packed, Unpacker};
 use crate::pages::List;
 
 /// The least and the most changes in a block. To read one of them, the changes before it have to be
@@ -42,7 +42,7 @@ pub(crate) struct History {
     /// The full blocks after them.
     blocks: Vec<Rc<[u8]>>,
     /// The block that is being filled.
-    open: Vec<u8>,
+    open: Packed,
     /// The event and slot of the last change in the open block.
     last: (u32, Slot),
     /// The first change of each block, and of the open one if it has any.
@@ -146,7 +146,7 @@ impl History {
         let since = event.wrapping_sub(self.last.0);
         let mut content = i64::from(slot) << 16 ^ i64::from(since);
         // The row takes five short numbers, and each cell a long one.
-        Packer::append(&mut self.open, LENGTH_BYTES * (5 + 2 * cells.len()), |out| {
+        self.open.append(LENGTH_BYTES * (5 + 2 * cells.len()), |out| {
             out.numbers([since, u32::try_from(index).unwrap_or(u32::MAX), others]);
             out.any(before.into());
             out.signed(i64::from(slot) - i64::from(self.last.1));
@@ -173,8 +173,8 @@ impl History {
 
     #[inline(never)]
     fn end_block(&mut self) {
-        self.blocks.push(self.open.as_slice().into());
-        self.open.clear();
+        self.blocks.push(Rc::from(&*self.open));
+        self.open.truncate(0);
     }
 
     /// Notes that a slot has a change in the open block. Returns the distance to its previous
@@ -321,7 +321,7 @@ impl History {
         self.unpacked.block = None;
         let here = block - self.away.len();
         if here < self.blocks.len() {
-            self.open = self.blocks[here].to_vec();
+            self.open = Packed::from(&*self.blocks[here]);
             self.blocks.truncate(here);
         }
         let mut reading = BlockReader::new(&self.open, self.starts[block].event);
@@ -387,7 +387,7 @@ impl History {
             + self.blocks.capacity() * size_of::<Rc<[u8]>>()
             + self.starts.capacity() * size_of::<Start>()
             + self.away.memory()
-            + self.open.capacity()
+            + self.open.memory()
     }
 
     /// Shares equal blocks with another history.
@@ -408,7 +408,7 @@ impl History {
     fn block(&self, block: usize) -> Option<(AnyBlock<'_>, Start, usize)> {
         let start = *self.starts.get(block)?;
         let bytes = match block.checked_sub(self.away.len()) {
-            Some(here) => AnyBlock::Here(self.blocks.get(here).map_or(&self.open, |block| block)),
+            Some(here) => AnyBlock::Here(self.blocks.get(here).map_or(&*self.open, |block| block)),
             None => self.away.block(block)?,
         };
         let end = self.starts.get(block + 1).map_or(self.len, |next| next.change);
