@@ -107,8 +107,10 @@ impl Engine {
             }
             self.engine().spill_to(&ColdStorage::new(File(file)));
         }
-        everview_heap::grow_slowly();
         self.budget.bytes = bytes.is_finite().then(|| argument::count(bytes));
+        if bytes.is_finite() {
+            everview_heap::grow_slowly();
+        }
         self.fit_budget();
         Ok(())
     }
