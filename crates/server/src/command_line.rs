@@ -39,7 +39,13 @@ enum Command {
 
 /// Runs the command that the process was started with, and returns its exit code.
 pub fn main() -> ExitCode {
-    let result = match Arguments::parse().command {
+    let command = Arguments::parse().command;
+    // Huge pages make a replay quicker, but a follower would take 24 KB instead of 15.
+    #[cfg(target_os = "linux")]
+    if matches!(command, Command::Serve(_)) {
+        let _ = rustix::thread::disable_transparent_huge_pages(true);
+    }
+    let result = match command {
         Command::Serve(options) => serve::run(options).map_err(|error| (error.to_string(), 1)),
         Command::Key(options) => match options.run() {
             Ok(key) => {

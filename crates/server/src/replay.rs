@@ -29,6 +29,9 @@ subject, time, sequence or data, such as type=event_name; may be repeated";
 /// The most stretches of events that are read and not yet folded.
 const STRETCHES: usize = 64;
 
+/// The bytes of a file from which the number of its events is estimated.
+const SAMPLE_BYTES: u64 = 1 << 20;
+
 /// The options of `everview replay`.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Exit codes:
@@ -359,8 +362,14 @@ fn read_events(
     if let Some(format) = options.time_format {
         reader = reader.with_time_format(format);
     }
+    let (before, mut size) =
+        (log.engine().head().get(), path.metadata().ok().map(|file| file.len()));
     while !piece.is_empty() {
         log.receive(&mut reader, piece);
+        // The first records tell about how many the file has.
+        if let Some(size) = size.take_if(|_| SAMPLE_BYTES <= reader.bytes()) {
+            log.expect(before + (log.engine().head().get() - before) * (size / reader.bytes()));
+        }
         hand_on(&name, log)?;
         piece = input.next_piece()?;
     }
