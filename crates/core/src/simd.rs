@@ -23,7 +23,7 @@ pub(crate) fn plain(bytes: &Lanes, only_ascii: bool) -> usize {
 #[inline]
 pub(crate) fn prefetch<T>(value: &T) {
     cfg_select! {
-        all(target_arch = "x86_64", target_feature = "sse2") => { safe_arch::prefetch_t0(value) }
+        all(target_arch = "x86_64", target_feature = "sse2") => { safe_arch::prefetch_t0(value); }
         _ => { let _ = value; }
     }
 }

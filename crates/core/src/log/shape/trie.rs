@@ -184,7 +184,7 @@ impl Trie {
         loop {
             let step = match self.pass_usual(place, bytes, spans) {
                 Continue(place) => self.pass_any(place, bytes, spans)?,
-                found => found,
+                found @ Break(_) => found,
             };
             match step {
                 Continue(next) => place = next,
