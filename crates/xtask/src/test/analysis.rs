@@ -70,7 +70,9 @@ pub(super) fn rules(_: &mut Count) -> Result<()> {
     let Some(program) = find(AST_GREP)? else { return Ok(()) };
     let config = ["--config", "tests/analysis/sgconfig.yml"];
     shell::run(shell::command(&program).args(["test", "--skip-snapshot-tests"]).args(config))?;
-    shell::run(shell::command(&program).args(["scan", "crates", "web"]).args(config))
+    // With several folders at once, it also reads what git ignores, such as the bundles of tests.
+    let scan = |folder| shell::run(shell::command(&program).args(["scan", folder]).args(config));
+    ["crates", "web"].into_iter().try_for_each(scan)
 }
 
 fn find((program, version): (&str, &str)) -> Result<Option<String>> {
