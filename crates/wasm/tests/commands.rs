@@ -76,7 +76,7 @@ fn a_command_is_shown_at_once_and_confirmed_by_the_event_of_the_server() {
     assert_eq!(dispatch(&mut engine, "k1", "a", "me").unwrap(), accepted);
     assert_eq!((seats(&mut engine), engine.confirmed().to_string()), ("a:me".into(), "0".into()));
     let mut other = Engine::new(None).unwrap();
-    other.read_stored(&engine.store(None).unwrap()).unwrap();
+    other.read_stored(engine.store(None).unwrap()).unwrap();
     assert_eq!(other.head().to_string(), "0", "guesses are not stored");
 
     engine.read(&Uint8Array::from(taken("k9", "b", "you").as_bytes()), None).unwrap();

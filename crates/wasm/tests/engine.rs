@@ -219,11 +219,11 @@ fn changes_are_returned_once() {
 fn stored_events_come_back_and_are_taken_once() {
     let mut whole = engine();
     let mut other = Engine::new(Some(DEFINITIONS.to_owned())).unwrap();
-    other.read_stored(&whole.store(None).unwrap()).unwrap();
+    other.read_stored(whole.store(None).unwrap()).unwrap();
     assert_eq!((other.head(), other.digest()), (whole.head(), whole.digest()));
-    other.read_stored(&whole.store(Some(1.0)).unwrap()).unwrap();
+    other.read_stored(whole.store(Some(1.0)).unwrap()).unwrap();
     assert_eq!((other.head(), other.digest()), (whole.head(), whole.digest()));
-    assert_eq!(code(&other.read_stored(b"?").unwrap_err()), "stored-refused");
+    assert_eq!(code(&other.read_stored(b"?".into()).unwrap_err()), "stored-refused");
     assert!(other.memory().unwrap().to_rust().unwrap().log > 0);
 }
 

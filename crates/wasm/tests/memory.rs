@@ -179,7 +179,7 @@ fn unreadable_data_in_a_file_is_reported_and_never_shown() {
             engine.event(5.0).err(),
             engine.store(None).err(),
             engine.snapshot().err(),
-            engine.read_stored(&right.store(None).unwrap()).err(),
+            engine.read_stored(right.store(None).unwrap()).err(),
             engine.fork(edit()).err(),
             engine.diff_with("orders", 5.0, &mut fork, 5.0).err(),
             engine.diff("orders", 5.0, 6.0).err(),
