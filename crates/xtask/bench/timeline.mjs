@@ -58,6 +58,7 @@ export function timeline({ Engine, definitions, bytes, milliseconds }) {
 
   return {
     reopen,
+    "seek-first": seeks[0],
     "seek-p50": at(seeks, 0.5),
     "seek-p99": at(seeks, 0.99),
     "page-p50": at(pages, 0.5),

@@ -74,6 +74,7 @@ pub(crate) fn run(path: &str) -> Result<()> {
         "{}",
         json!({
             "reopen": reopen,
+            "seek-first": seeks[0],
             "seek-p50": at(&mut seeks, 50),
             "seek-p99": at(&mut seeks, 99),
             "page-p50": at(&mut pages, 50),

@@ -13,7 +13,8 @@ use super::{BenchOptions, Size, median};
 use crate::{chromium, node, npm, project, shell};
 
 /// The figures that depend on the length of the log, with their units.
-const OF_A_LOG: [(&str, &str); 5] = [
+const OF_A_LOG: [(&str, &str); 6] = [
+    ("seek-first", "ms"),
     ("seek-p50", "ms"),
     ("seek-p99", "ms"),
     ("page-p50", "ms"),
