@@ -142,7 +142,8 @@ mod tests {
             if let Some(float) = exact_float(number) {
                 prop_assert_eq!(float.to_string(), number.to_string());
             } else {
-                prop_assert!(number.to_string().len() > 16, "{number}");
+                // A float has all numbers of 15 digits.
+                prop_assert!(10_u128.pow(15) <= number.mantissa().unsigned_abs(), "{number}");
             }
         }
     }

@@ -34,7 +34,12 @@ pub(super) fn no_std(_: &mut Count) -> Result<()> {
 
 pub(super) fn test(count: &mut Count) -> Result<()> {
     packages::require("redis-server", "redis-server")?;
-    count.run(Runner::Cargo, &mut shell::cargo(&format!("test {WORKSPACE} --no-fail-fast")))
+    let mut test = shell::cargo(&format!("test {WORKSPACE} --no-fail-fast"));
+    // The same code gives the same result. The full checks try new cases.
+    if !super::is_full() {
+        test.env("PROPTEST_RNG_SEED", "1");
+    }
+    count.run(Runner::Cargo, &mut test)
 }
 
 pub(super) fn simulate(_: &mut Count) -> Result<()> {
