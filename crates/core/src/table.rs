@@ -4,6 +4,7 @@ mod aside;
 mod away;
 mod digest;
 mod history;
+mod key_order;
 mod recorder;
 mod retention;
 mod slots;
@@ -11,18 +12,15 @@ mod slots;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::cell::{OnceCell, RefCell};
-use core::cmp::Ordering;
-use core::ops::Range;
+use core::cell::RefCell;
 
 use crate::cell::{Cell, Dictionary};
-use crate::order;
 use crate::pages::{List, Pages};
-use crate::sorted::Sorted;
 use crate::{Digest, Key, Position, Row, Value};
 use aside::Aside;
 use digest::RowsDigest;
 pub(crate) use history::{CellChange, History};
+use key_order::KeyOrder;
 pub(crate) use recorder::Recorder;
 pub(crate) use retention::{Clock, Moment, Retention};
 use slots::Slots;
@@ -84,12 +82,6 @@ pub(crate) struct Table {
     is_touched: List<bool>,
     /// The number of rows at the last settling.
     len: usize,
-    /// All slots in the order of their keys, once that is needed. Rows that are added or removed do
-    /// not change it.
-    every: OnceCell<Sorted<Slot>>,
-    /// The same from before the latest slots were added.
-    earlier: RefCell<Sorted<Slot>>,
-    /// The slots that had rows at the last settling. It is only used if they are few.
     order: KeyOrder,
     digest: RefCell<RowsDigest>,
     pub(crate) aside: Aside,
@@ -106,9 +98,6 @@ pub(crate) struct TableState {
     /// The number of changes in the history that it includes.
     applied: usize,
 }
-
-/// The slots of rows in the order of their keys, once that was needed.
-type KeyOrder = OnceCell<Sorted<Slot>>;
 
 impl TableState {
     pub(crate) fn share(&mut self, other: &Self) {
@@ -205,9 +194,7 @@ impl Table {
             settled: Changes::default(),
             is_touched: List::default(),
             len: 0,
-            every: OnceCell::new(),
-            earlier: RefCell::default(),
-            order: OnceCell::new(),
+            order: KeyOrder::default(),
             digest: RefCell::default(),
             aside: Aside::default(),
             retention: None,
@@ -257,9 +244,7 @@ impl Table {
         self.keys.get_mut(next as usize).copy_from_slice(key_cells);
         self.is_touched.push(false);
         self.cells.cover(self.is_touched.len());
-        if let Some(every) = self.every.take() {
-            self.earlier = every.into();
-        }
+        self.order.note_new_slot();
         next
     }
 
@@ -341,16 +326,6 @@ impl Table {
         });
     }
 
-    /// Takes away the order of the keys, which is then not kept up to date.
-    pub(crate) fn take_order(&mut self) -> KeyOrder {
-        core::mem::take(&mut self.order)
-    }
-
-    /// Puts the order back. The rows must be the same as when it was taken.
-    pub(crate) fn put_order(&mut self, order: KeyOrder) {
-        self.order = order;
-    }
-
     /// Returns the rows as the last settling left them. Copies share what neither of them changes.
     pub(crate) fn checkpoint(&self, dictionary: &Dictionary) -> TableState {
         debug_assert!(self.touched.slots.is_empty(), "the table is settled");
@@ -377,7 +352,7 @@ impl Table {
         }
         self.touched.forget(&mut self.is_touched);
         self.settled.clear();
-        self.order = OnceCell::new();
+        self.take_order();
         (self.cells, self.len) = (cells, kept.len);
         self.digest.get_mut().set(kept.digest);
     }
@@ -423,41 +398,9 @@ impl Table {
         }
         touched.clear();
         self.digest.get_mut().follow(settled, stride, *len);
-        if moved > 0 && self.order.get().is_some() {
+        if moved > 0 {
             self.settle_order(moved, dictionary);
         }
-    }
-
-    #[inline(never)]
-    fn settle_order(&mut self, moved: usize, dictionary: &Dictionary) {
-        if is_bulk(moved, self.len) {
-            self.order = OnceCell::new();
-        }
-        let Some(mut order) = self.order.take() else { return };
-        for (slot, before, after) in self.changes() {
-            match (before, after) {
-                (None, Some(_)) => self.put_in_order(&mut order, slot, dictionary),
-                (Some(_), None) => {
-                    if let Ok(place) = order.find(|other| self.by_key(other, slot, dictionary)) {
-                        order.remove(place);
-                    }
-                }
-                _ => {}
-            }
-        }
-        self.order = order.into();
-    }
-
-    fn put_in_order(&self, order: &mut Sorted<Slot>, slot: Slot, dictionary: &Dictionary) {
-        if let Err(place) = order.find(|other| self.by_key(other, slot, dictionary)) {
-            order.insert(place, slot);
-        }
-    }
-
-    pub(crate) fn by_key(&self, a: Slot, b: Slot, dictionary: &Dictionary) -> Ordering {
-        let cells = self.key(a).iter().zip(self.key(b));
-        let orders = cells.map(|(a, b)| dictionary.compare(*a, *b));
-        orders.into_iter().find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
     }
 
     /// Returns the net changes that the last settling found: the slot, the row before and the row
@@ -491,31 +434,6 @@ impl Table {
         })
     }
 
-    /// Returns the rows at the last settling, in the order of their keys.
-    pub(crate) fn ordered(&self, dictionary: &Dictionary) -> impl Iterator<Item = Slot> {
-        let every = self.every.get_or_init(|| {
-            let (mut earlier, count) = (self.earlier.take(), self.is_touched.len());
-            if !is_bulk(count - earlier.len(), earlier.len()) {
-                for slot in slots(earlier.len()..count) {
-                    self.put_in_order(&mut earlier, slot, dictionary);
-                }
-                return earlier;
-            }
-            let mut every: Vec<Slot> = slots(0..count).collect();
-            order::sort(&mut every, |a, b| self.by_key(*a, *b, dictionary));
-            every.into_iter().collect()
-        });
-        let is_there = |slot: &Slot| self.row(*slot).is_some();
-        // If most slots have no row, a second list saves going through all of them each time.
-        let is_sparse = self.len < every.len() / 4;
-        let order = if is_sparse {
-            self.order.get_or_init(|| every.iter().filter(is_there).collect())
-        } else {
-            every
-        };
-        order.iter().filter(is_there)
-    }
-
     /// Returns the memory of its rows in bytes.
     pub(crate) fn memory(&self) -> usize {
         self.keys.memory()
@@ -538,11 +456,6 @@ impl Table {
         let cell = |value: &Value| dictionary.find(&value.canonical());
         self.find(&values.iter().map(cell).collect::<Option<Vec<_>>>()?)
     }
-}
-
-/// Returns the slots with these numbers. There are fewer than 2^32.
-fn slots(numbers: Range<usize>) -> impl Iterator<Item = Slot> {
-    numbers.map(|number| Slot::try_from(number).unwrap_or(Slot::MAX))
 }
 
 #[cfg(test)]
