@@ -29,18 +29,23 @@ impl Hashed {
         self.len == 0
     }
 
-    /// Reads the slot where the search for a hash begins, so that the processor's cache has it from
-    /// then on. The result means nothing but must be used, or the compiler leaves out the read.
+    /// Returns the slot where the search for a hash begins.
+    #[inline]
+    fn home(&self, hash: u32) -> Option<&u32> {
+        self.slots.get(hash as usize & self.slots.len().wrapping_sub(1))
+    }
+
+    /// Reads that slot, so that the processor's cache has it from then on. The result means nothing
+    /// but must be used, or the compiler leaves out the read.
     #[inline]
     pub(crate) fn touch(&self, hash: u32) -> u32 {
-        let last = self.slots.len().wrapping_sub(1);
-        self.slots.get(hash as usize & last).copied().unwrap_or_default()
+        self.home(hash).copied().unwrap_or_default()
     }
 
     /// Starts to fetch the same slot, while the caller goes on with other work.
     #[inline]
     pub(crate) fn prefetch(&self, hash: u32) {
-        if let Some(slot) = self.slots.get(hash as usize & self.slots.len().wrapping_sub(1)) {
+        if let Some(slot) = self.home(hash) {
             prefetch(slot);
         }
     }

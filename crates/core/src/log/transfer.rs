@@ -84,7 +84,8 @@ impl NewNames {
     fn of(table: &NameTable, known: &mut usize) -> Self {
         let codes = core::mem::replace(known, table.len())..table.len();
         let names = codes.filter_map(|code| Some(table.name(code.try_into().ok()?)));
-        Self(names.clone().collect(), names.map(str::len).collect())
+        let (text, lens) = names.map(|name| (name, name.len())).unzip();
+        Self(text, lens)
     }
 
     fn iter(&self) -> impl Iterator<Item = &str> {
