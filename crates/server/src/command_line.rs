@@ -40,9 +40,10 @@ enum Command {
 /// Runs the command that the process was started with, and returns its exit code.
 pub fn main() -> ExitCode {
     let command = Arguments::parse().command;
-    // Huge pages make a replay quicker, but a follower would take 24 KB instead of 15.
+    // Huge pages make a large replay quicker. But a small one would take 13 MB more, and a follower 24 KB
+    // instead of 15.
     #[cfg(target_os = "linux")]
-    if matches!(command, Command::Serve(_)) {
+    if !matches!(&command, Command::Replay(options) if options.is_large()) {
         let _ = rustix::thread::disable_transparent_huge_pages(true);
     }
     let result = match command {

@@ -161,6 +161,15 @@ impl ReplayError {
     }
 }
 
+#[cfg(target_os = "linux")]
+impl ReplayOptions {
+    /// Returns true if the files have room for several million events.
+    pub(crate) fn is_large(&self) -> bool {
+        let files = self.sources.files.iter().filter_map(|file| file.metadata().ok());
+        files.map(|file| file.len()).sum::<u64>() >= 1 << 29
+    }
+}
+
 /// Replays the files and writes the views to standard output.
 pub(crate) fn run(options: &ReplayOptions) -> Result<ReplayOutcome, ReplayError> {
     let (_, definitions) = options.sources.definitions()?;
