@@ -75,6 +75,15 @@ impl Engine {
         if batch.deltas.is_empty() { Ok(None) } else { out(&Batch::from(batch)).map(Some) }
     }
 
+    /// Polls a subscription, and returns only whether the answer changed. That is quicker than `poll`
+    /// for a program that then reads the rows again.
+    ///
+    /// Throws as `poll` does.
+    #[wasm_bindgen(js_name = pollChanged)]
+    pub fn poll_changed(&mut self, subscription: f64) -> Result<bool, JsValue> {
+        self.engine().poll_changed(crate::engine::place(subscription).get()).map_err(refused)
+    }
+
     /// Ends a subscription. Returns false if there is none with this number.
     pub fn unsubscribe(&mut self, subscription: f64) -> bool {
         self.engine().unsubscribe(crate::engine::place(subscription).get())

@@ -329,6 +329,11 @@ fn a_query_that_is_followed_gives_what_changed_in_its_answer() {
     assert_eq!(changes(&mut engine), [("a".into(), false, true), ("c".into(), false, true)]);
     engine.seek(2.0).unwrap();
     assert_eq!(changes(&mut engine), [("c".to_owned(), true, false)]);
+    engine.seek(1.0).unwrap();
+    assert!(!engine.poll_changed(subscription).unwrap());
+    engine.seek(0.0).unwrap();
+    assert!(engine.poll_changed(subscription).unwrap());
+    assert!(engine.poll(subscription, None).unwrap().is_none());
     assert!(engine.unsubscribe(subscription));
     assert_eq!(code(&engine.poll(subscription, None).unwrap_err()), "subscription-unknown");
 }

@@ -17,7 +17,7 @@ const definitions = readFileSync(`${events.replace(".batches", "")}.views.toml`,
 
 let engine;
 let tail;
-// A live reader subscribes to its view, and reads the rows again when something changed there.
+// Like the package's live queries, it subscribes to its view and reads the rows again when they changed.
 let followed;
 let best;
 
@@ -38,7 +38,7 @@ await measure({
   apply: (line) => engine.readChunk(tail, line),
   top() {
     followed ??= engine.subscribe({ view: "top_customers" });
-    if (engine.poll(followed)) best = engine.rows("top_customers").rows;
+    if (engine.pollChanged(followed)) best = engine.rows("top_customers").rows;
     return best;
   },
   views: () => Object.fromEntries(engine.views().map(({ name }) => [name, engine.rows(name).rows])),

@@ -28,8 +28,9 @@ impl Engine {
     ///
     /// Returns an error if the query is invalid or its cursor does not fit.
     pub fn query(&mut self, read: &Read, now: Option<Timestamp>) -> Result<Answer, ReadError> {
-        let as_of = self.as_of(&read.view, now)?;
-        self.views.with_source(&read.view, |source, dictionary| {
+        let view = self.views.number(&read.view)?;
+        let as_of = self.as_of(view, now);
+        self.views.with_source(view, |source, dictionary| {
             let (compiled, after, found) = find(read, source, dictionary)?;
             let table = source.table;
             let rows = found.slots.iter().filter_map(|slot| table.row(*slot));
@@ -103,8 +104,9 @@ impl Engine {
         aggregates: &str,
         now: Option<Timestamp>,
     ) -> Result<Answer, ReadError> {
-        let as_of = self.as_of(&read.view, now)?;
-        self.views.with_source(&read.view, |source, dictionary| {
+        let view = self.views.number(&read.view)?;
+        let as_of = self.as_of(view, now);
+        self.views.with_source(view, |source, dictionary| {
             let (_, _, found) = find(read, source, dictionary)?;
             let made = aggregate(aggregates, (source.table, &found.slots), dictionary)?;
             let mut errors = found.errors;
@@ -142,7 +144,7 @@ impl Engine {
     ///
     /// Returns an error if there is no such view.
     pub fn violations(&mut self, view: &str) -> Result<Vec<Violation>, ReadError> {
-        self.views.with_source(view, |source, dictionary| {
+        self.views.with_source(self.views.number(view)?, |source, dictionary| {
             let indexes = source.indexes.iter_mut();
             Ok(indexes.flat_map(|index| index.violations(source.table, dictionary)).collect())
         })
@@ -174,20 +176,24 @@ impl Engine {
     /// Returns an error if there is no subscription with this number, or if its query no longer
     /// fits the current views.
     pub fn poll(&mut self, subscription: u64, now: Option<Timestamp>) -> Result<Batch, ReadError> {
-        let unknown = ReadError::UnknownSubscription { number: subscription };
-        let followed = self.subscriptions.all.get(&subscription).ok_or(unknown)?;
-        let read = followed.read.clone();
-        let as_of = self.as_of(&read.view, now)?;
-        if followed.at.is_none() {
-            let view = self.views.number(&read.view)?;
-            self.views.compile_read(view, &read)?;
-        }
-        let Some(followed) = self.subscriptions.all.get_mut(&subscription) else {
-            return Err(ReadError::UnknownSubscription { number: subscription });
+        let (view, followed) = self.subscriptions.polled(subscription, &mut self.views)?;
+        let deltas =
+            self.views.with_source(view, |source, dictionary| followed.poll(source, dictionary));
+        Ok(Batch { as_of: self.as_of(view, now), deltas })
+    }
+
+    /// Polls a subscription, and returns only whether its rows changed. That is quicker than
+    /// [`Engine::poll`] for a subscriber that then asks the query again.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`Engine::poll`].
+    pub fn poll_changed(&mut self, subscription: u64) -> Result<bool, ReadError> {
+        let (view, followed) = self.subscriptions.polled(subscription, &mut self.views)?;
+        let poll = |source: &mut ReadSource<'_>, dictionary: &mut _| {
+            followed.poll_changed(source, dictionary)
         };
-        self.views.with_source(&read.view, |source, dictionary| {
-            Ok(Batch { as_of, deltas: followed.poll(source, dictionary) })
-        })
+        Ok(self.views.with_source(view, poll))
     }
 
     /// Returns the net changes to the rows of a view since the last call. The first call returns
@@ -201,9 +207,7 @@ impl Engine {
             self.subscriptions.whole.insert(view.to_string(), followed);
         }
         let Some(followed) = self.subscriptions.whole.get_mut(view) else { return Vec::new() };
-        let poll =
-            |source: &mut ReadSource<'_>, dictionary: &mut _| Ok(followed.poll(source, dictionary));
-        self.views.with_source(view, poll).unwrap_or_default()
+        self.views.with_source(number, |source, dictionary| followed.poll(source, dictionary))
     }
 
     /// Returns true if the rows of a subscription may have changed since it was last polled.
@@ -221,19 +225,18 @@ impl Engine {
         self.subscriptions.all.remove(&subscription).is_some()
     }
 
-    fn as_of(&self, view: &str, now: Option<Timestamp>) -> Result<AsOf, ReadError> {
-        let view = self.views.number(view)?;
+    fn as_of(&self, view: usize, now: Option<Timestamp>) -> AsOf {
         let position = self.position();
         let time = self.log.time(position);
         let age = now.zip(time).map(|(now, time)| now.millis_since(time).max(0).unsigned_abs());
-        Ok(AsOf {
+        AsOf {
             position,
             epoch: self.log.epoch_at(position),
             digest: self.views.all[view].table.digest(&self.views.dictionary),
             head: self.head(),
             time,
             age_millis: age,
-        })
+        }
     }
 }
 
@@ -249,6 +252,22 @@ pub(super) struct Subscriptions {
 impl Subscriptions {
     fn each(&mut self) -> impl Iterator<Item = &mut Subscription> {
         self.all.values_mut().chain(self.whole.values_mut())
+    }
+
+    /// Returns a subscription with the number of its view, or the reason why it cannot be polled.
+    fn polled(
+        &mut self,
+        number: u64,
+        views: &mut Views,
+    ) -> Result<(usize, &mut Subscription), ReadError> {
+        let followed =
+            self.all.get_mut(&number).ok_or(ReadError::UnknownSubscription { number })?;
+        if let Some((view, _)) = followed.at {
+            return Ok((view, followed));
+        }
+        let view = views.number(&followed.read.view)?;
+        views.compile_read(view, &followed.read)?;
+        Ok((view, followed))
     }
 
     /// Returns true if there is a subscription to this view.
@@ -306,10 +325,9 @@ impl Views {
     /// Runs a query on a view, and then removes its constants from the dictionary.
     fn with_source<T>(
         &mut self,
-        view: &str,
-        run: impl FnOnce(&mut ReadSource<'_>, &mut Dictionary) -> Result<T, ReadError>,
-    ) -> Result<T, ReadError> {
-        let view = self.number(view)?;
+        view: usize,
+        run: impl FnOnce(&mut ReadSource<'_>, &mut Dictionary) -> T,
+    ) -> T {
         let mark = self.dictionary.mark();
         let result = run(&mut self.all[view].source(), &mut self.dictionary);
         self.dictionary.forget_since(mark);

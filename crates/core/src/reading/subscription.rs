@@ -146,6 +146,28 @@ impl Subscription {
             }
         }
     }
+
+    /// Returns true if [`Subscription::poll`] would return a change, and counts as that poll.
+    pub(crate) fn poll_changed(
+        &mut self,
+        source: &mut ReadSource<'_>,
+        dictionary: &mut Dictionary,
+    ) -> bool {
+        let Some((_, compiled)) = &self.at else { return false };
+        match &mut self.known {
+            KnownRows::Since(known) => core::mem::take(known).into_iter().any(|(slot, before)| {
+                before.as_deref()
+                    != source.table.row(slot).filter(|row| compiled.passes(row, dictionary))
+            }),
+            // The first poll need not read all rows.
+            KnownRows::Rows(known, _) if known.is_empty() && !compiled.is_limited() => {
+                self.known = KnownRows::Since(BTreeMap::new());
+                let mut rows = source.table.rows().filter_map(|(_, _, row)| row);
+                rows.any(|row| compiled.passes(row, dictionary))
+            }
+            KnownRows::Rows(..) => !self.poll(source, dictionary).is_empty(),
+        }
+    }
 }
 
 /// Returns the changes from one answer to the other, in the order of the keys.

@@ -40,7 +40,7 @@ export class Watched {
     const isNew = engine !== this.#engine;
     if (isNew) this.#subscription = engine.subscribe(this.#query);
     this.#engine = engine;
-    if (!engine.poll(this.#subscription) && !isNew) return undefined;
+    if (!engine.pollChanged(this.#subscription) && !isNew) return undefined;
     const { columns, rows } = engine.query(this.#query);
     const hasSameColumns = columns.join("\0") === this.#columns;
     const before = hasSameColumns && this.#rows;

@@ -67,6 +67,7 @@ const calls = {
     nextChange: [["orders", 0, 1], [["o-1"]]],
     nextEvent: [["TRUE", 0, 1]],
     poll: [[1], [1]],
+    pollChanged: [[1]],
     query: [[{ view: "orders" }], [1]],
     queryAt: [[1, { view: "orders" }], [1]],
     read: [[bytes], [{}]],

@@ -247,14 +247,16 @@ proptest! {
         let mut subscriptions = Vec::new();
         for (number, step) in steps.iter().enumerate() {
             if number % 16 == 0 {
-                subscriptions.push((engine.subscribe(&followed).unwrap(), BTreeMap::new()));
+                let both = [(); 2].map(|()| engine.subscribe(&followed).unwrap());
+                subscriptions.push((both, BTreeMap::new()));
             }
             take(&mut engine, step, &indexes());
-            for (index, (subscription, known)) in subscriptions.iter_mut().enumerate() {
+            for (index, ([subscription, twin], known)) in subscriptions.iter_mut().enumerate() {
                 if polls >> ((number * 3 + index) % 64) & 1 == 0 {
                     continue;
                 }
                 let batch = engine.poll(*subscription, None).unwrap();
+                prop_assert_eq!(engine.poll_changed(*twin), Ok(!batch.deltas.is_empty()));
                 prop_assert!(batch.deltas.is_sorted_by(|a, b| a.key < b.key));
                 // `1` and `1.0` are equal, but not the same.
                 let shown = |row: &Option<Row>| alloc::format!("{row:?}");
