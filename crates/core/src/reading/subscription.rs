@@ -159,11 +159,10 @@ impl Subscription {
                 before.as_deref()
                     != source.table.row(slot).filter(|row| compiled.passes(row, dictionary))
             }),
-            // The first poll need not read all rows.
+            // The first poll needs no values of rows.
             KnownRows::Rows(known, _) if known.is_empty() && !compiled.is_limited() => {
                 self.known = KnownRows::Since(BTreeMap::new());
-                let mut rows = source.table.rows().filter_map(|(_, _, row)| row);
-                rows.any(|row| compiled.passes(row, dictionary))
+                !compiled.run(source, None, dictionary).slots.is_empty()
             }
             KnownRows::Rows(..) => !self.poll(source, dictionary).is_empty(),
         }
