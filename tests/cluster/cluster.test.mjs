@@ -281,17 +281,44 @@ test("a node shows its certificate to its store and to the other region", async 
   await assert.rejects(cluster.add("--log-trust", certificate), /unavailable/);
 });
 
+const replaced = (bytes, word, other) => Buffer.from(bytes.toString("latin1").replaceAll(word, other), "latin1");
+
+/** Keeps a node from announcing its entries, so that the others are behind until their next heartbeat. */
+const muted = (bytes) => replaced(bytes, "PUB everview.notices", "PUB everview.unheard");
+
+test("a node that is behind decides again before it rejects a command", async (context) => {
+  let isMuted = false;
+  const change = (bytes) => (isMuted ? muted(bytes) : bytes);
+  const [a, b] = (await started(context, stores.JetStream(), { count: 2, hasLinks: true, change })).nodes;
+  const retries = async () => Number((await b.ask("/metrics")).text.match(/^everview_retries_total (\d+)/m)[1]);
+  const before = await retries();
+  isMuted = true;
+
+  for (let order = 0; order < 20; order += 1) {
+    await a.ask(`/commands/PlaceOrder?stream=o-${order}`, { body: { customer: "ann", region: "north" } });
+    const { version, text } = await b.ask(`/commands/AddItem?stream=o-${order}`, { body: { sku: "a", quantity: 1, price_cents: 1 } });
+    assert.equal(version, 2, text);
+  }
+  assert.ok(before < (await retries()), "the node was never behind");
+});
+
 test("the history checker finds nodes whose appends name no expected sequence", async (context) => {
   let isBroken = false;
-  const strip = (bytes) => Buffer.from(bytes.toString("latin1").replaceAll("Nats-Expected", "Nats-Exqected"), "latin1");
-  const cluster = await started(context, stores.JetStream(), { hasLinks: true, change: (bytes) => (isBroken ? strip(bytes) : bytes) });
+  const change = (bytes) => (isBroken ? replaced(muted(bytes), "Nats-Expected", "Nats-Exqected") : bytes);
+  const cluster = await started(context, stores.JetStream(), { hasLinks: true, change });
   const clients = await loaded(context, cluster);
+  const { answers, followers } = clients;
+  const [stream] = await clients.place();
+  // A broken node that lacks the order would reject its items.
+  await cluster.agree();
 
-  await clients.during(async () => {
-    isBroken = true;
-    await until("two commands have got one position", () => new Set(clients.answers.map(({ position }) => position)).size < clients.answers.length);
-    isBroken = false;
-  });
+  // One at a time, up to the first collision: a further command could leave a gap in the stream, and none is decided then.
+  isBroken = true;
+  while (new Set(answers.map(({ position }) => position)).size === answers.length) {
+    assert.ok(answers.length < 100, "no two commands have got one position");
+    await clients.add(followers[answers.length % 2], stream);
+  }
+  isBroken = false;
 
   assert.match(`${await clients.violations(await cluster.add())}`, /(lost|moved): k-/);
 });

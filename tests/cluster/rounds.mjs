@@ -30,20 +30,29 @@ export class Clients {
     return this;
   }
 
-  /** Sends commands while a task runs, and waits for their answers. */
-  async during(task) {
+  /** Places two orders, and returns their streams. */
+  async place() {
     const streams = [`o-${this.#commands}-a`, `o-${this.#commands}-b`];
     const data = JSON.stringify({ customer: "ann", region: "north" });
     for (const stream of streams) await this.followers[0].send({ type: "PlaceOrder", stream, data, key: stream });
+    return streams;
+  }
+
+  /** Lets a follower add an item to an order, and notes the answer. */
+  async add(live, stream) {
+    const [key, sent] = [`k-${(this.#commands += 1)}`, performance.now()];
+    const data = JSON.stringify({ sku: key, quantity: 1, price_cents: 1 });
+    const { positions, version, reason } = await live.send({ type: "AddItem", stream, data, key });
+    assert.equal(reason, undefined);
+    this.answers.push({ key, position: positions[0], version, sent, answered: performance.now(), live });
+  }
+
+  /** Sends commands while a task runs, and waits for their answers. */
+  async during(task) {
+    const streams = await this.place();
     let isOver = false;
     const sending = this.followers.map(async (live, index) => {
-      for (; !isOver; await pause(50)) {
-        const [key, sent] = [`k-${(this.#commands += 1)}`, performance.now()];
-        const data = JSON.stringify({ sku: key, quantity: 1, price_cents: 1 });
-        const { positions, version, reason } = await live.send({ type: "AddItem", stream: streams[index % 2], data, key });
-        assert.equal(reason, undefined);
-        this.answers.push({ key, position: positions[0], version, sent, answered: performance.now(), live });
-      }
+      for (; !isOver; await pause(50)) await this.add(live, streams[index % 2]);
     });
     const [result] = await Promise.all([task().finally(() => (isOver = true)), ...sending]);
     return result;
