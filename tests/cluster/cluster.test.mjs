@@ -199,6 +199,31 @@ test("clients give back what an older disk of JetStream lacks, and no node gives
   await assert.rejects(node.start(), /is a copy of another log/);
 });
 
+for (const isWriting of [true, false]) {
+  test(`a thawed node that ${isWriting ? "writes" : "is idle"} notices a restored store of the old length`, async (context) => {
+    const cluster = await started(context, new Postgres(), { count: 2, rate: 0 });
+    const [a, b] = cluster.nodes;
+    const length = () => Number(cluster.store.sql(0, "SELECT max(number) FROM everview_log"));
+    await a.append("s", "kept", {});
+    const backup = length();
+    for (let id = 0; id < 10; id += 1) await b.append("s", `lost-${id}`, {});
+    await cluster.agree();
+    b.freeze();
+    await until("B is missed", async () => (await a.ask("/cluster")).nodes.some(({ is_down }) => is_down));
+    const old = length();
+    cluster.store.sql(0, `DELETE FROM everview_log WHERE ${backup} < number`);
+    await until("the loss is reported", async () => (await a.ask("/cluster")).incidents.some(({ course }) => course.lost === 10));
+    for (let id = 0; length() < old; id += 1) await a.append("s", `later-${id}`, {});
+    const late = isWriting && b.append("s", "late", {});
+    await b.mend();
+    if (isWriting) assert.equal((await late).status, 201);
+    await cluster.agree();
+
+    const { text } = await b.ask("/events");
+    assert.deepEqual([/"kept"/, /"lost-/, /"late"/].map((id) => id.test(text)), [true, false, isWriting]);
+  });
+}
+
 test("no node gives up an encrypted copy for an empty store", async (context) => {
   const cluster = owned(context, new Cluster());
   const keys = join(cluster.folder, "keys");

@@ -142,6 +142,7 @@ impl Replica {
         if !self.is_verified || head < self.mark.number || self.copy.is_damaged() {
             self.verify(head)?;
         }
+        self.compare_after_gap()?;
         self.read_to(head)?;
         self.cluster.members().touch(Instant::now());
         Ok(())
@@ -267,6 +268,8 @@ impl Replica {
             return self.read_to(after + 1).map(|()| false);
         }
         self.waiting_since = None;
+        // The node may have been frozen right before it sent the entry.
+        self.compare_after_gap()?;
         self.store.announce(&Notice::Appended(self.name(), after + 1));
         self.apply(after + 1, entry).map(|()| true)
     }

@@ -89,6 +89,20 @@ impl Replica {
         Ok(())
     }
 
+    /// Notices a store that was restored while this node did not look. If it has grown to its old
+    /// length, no number shows that, and it would take an entry that is void for all other nodes.
+    pub(super) fn compare_after_gap(&mut self) -> Result<(), LogError> {
+        if self.store.take_gap() { self.compare_last() } else { Ok(()) }
+    }
+
+    /// Ends the connection unless the store has the last entry of the copy.
+    fn compare_last(&mut self) -> Result<(), LogError> {
+        if 0 < self.mark.number && self.hash_of(self.mark.number)? != self.mark.last {
+            return Err(self.store.give_up("it has become another history".into()));
+        }
+        Ok(())
+    }
+
     /// Replaces a copy whose end the store has lost. The old one is kept for the operator.
     fn give_back(&mut self, head: u64) -> Result<(), LogError> {
         let (history, end) = (self.copy.history().clone(), self.copy.head());
@@ -154,8 +168,8 @@ impl Replica {
         }
         let is_void = previous != self.mark.last;
         // Either its writer had another history, or this node has.
-        if is_void && 1 < number && self.hash_of(number - 1)? != self.mark.last {
-            return Err(self.store.give_up("it has become another history".into()));
+        if is_void {
+            self.compare_last()?;
         }
         match change {
             _ if is_void => {}

@@ -21,6 +21,9 @@ const LONGEST_TIMEOUT: Duration = Duration::from_secs(16);
 /// The number of answers in a row after which the timeout is short again.
 const RECOVERED: u32 = 16;
 
+/// A longer time between two answers is a gap. Each heartbeat brings an answer, so gaps are rare.
+const GAP: Duration = Duration::from_secs(1);
+
 pub(super) struct StoreConnection {
     pub(super) wrapping: Wrapping,
     address: StoreAddress,
@@ -30,6 +33,8 @@ pub(super) struct StoreConnection {
     timeout: Duration,
     /// The number of answers on this connection.
     answers: u32,
+    last_answer: Instant,
+    has_gap: bool,
     runtime: Runtime,
 }
 
@@ -62,6 +67,8 @@ impl StoreConnection {
             attempt: 0,
             timeout: TIMEOUT,
             answers: 0,
+            last_answer: Instant::now(),
+            has_gap: false,
             runtime,
         })
     }
@@ -78,6 +85,7 @@ impl StoreConnection {
         let connecting = self.address.connect(self.attempt, Arc::clone(&self.hear));
         (self.attempt, self.answers) = (self.attempt + 1, 0);
         self.store = Some(self.within(3 * TIMEOUT, connecting)?);
+        (self.last_answer, self.has_gap) = (Instant::now(), false);
         Ok(true)
     }
 
@@ -92,6 +100,8 @@ impl StoreConnection {
         let (store, start) = (self.current()?, Instant::now());
         let result = self.within(self.timeout, call(&*store));
         if result.is_ok() {
+            let now = Instant::now();
+            self.has_gap |= GAP < now - std::mem::replace(&mut self.last_answer, now);
             self.answers = self.answers.saturating_add(1);
             if self.answers == RECOVERED {
                 self.timeout = TIMEOUT;
@@ -103,6 +113,11 @@ impl StoreConnection {
             }
         }
         result
+    }
+
+    /// Returns true if the answers have had a gap since the last time, as when this node was frozen.
+    pub(super) fn take_gap(&mut self) -> bool {
+        std::mem::take(&mut self.has_gap)
     }
 
     /// Ends the connection, and returns the error for that.
