@@ -66,14 +66,14 @@ impl Replica {
     /// Makes the copy a beginning of the shared log, which ends at the entry `head`.
     pub(super) fn verify(&mut self, head: u64) -> Result<(), LogError> {
         self.is_verified = false;
-        let Mark { number, last, first, .. } = self.mark;
+        let Mark { number, first, .. } = self.mark;
         if head < number
             && self.ahead_since.get_or_insert_with(Instant::now).elapsed()
                 < self.store.current()?.staleness()
         {
             return Err(self.store.give_up(format!("expected {number} entries, found {head}")));
         }
-        if head < number || (0 < number && self.hash_of(number)? != last) {
+        if head < number || self.last_differs()? {
             if head == 0 || self.hash_of(1)? != first {
                 return Err(of_other_log(&self.folder));
             }
@@ -90,17 +90,22 @@ impl Replica {
     }
 
     /// Notices a store that was restored while this node did not look. If it has grown to its old
-    /// length, no number shows that, and it would take an entry that is void for all other nodes.
+    /// length, no number shows that, and this node's next entry would be void for all others.
     pub(super) fn compare_after_gap(&mut self) -> Result<(), LogError> {
         if self.store.take_gap() { self.compare_last() } else { Ok(()) }
     }
 
     /// Ends the connection unless the store has the last entry of the copy.
     fn compare_last(&mut self) -> Result<(), LogError> {
-        if 0 < self.mark.number && self.hash_of(self.mark.number)? != self.mark.last {
+        if self.last_differs()? {
             return Err(self.store.give_up("it has become another history".into()));
         }
         Ok(())
+    }
+
+    /// Returns true if the store has another entry in the place of the copy's last one.
+    fn last_differs(&mut self) -> Result<bool, LogError> {
+        Ok(0 < self.mark.number && self.hash_of(self.mark.number)? != self.mark.last)
     }
 
     /// Replaces a copy whose end the store has lost. The old one is kept for the operator.
