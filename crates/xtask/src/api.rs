@@ -1,10 +1,11 @@
 //! `cargo xtask api`: checks that programs written for a release work with every later one.
 //!
-//! `crates/xtask/api` has a list of what the last release offered for each crate, and for the
-//! command line. Everything listed must still exist, and mean the same. The lists are made from the
-//! source, so they do not depend on the compiler.
+//! `crates/xtask/api` has a list of what the last release offered for each crate, and for the npm
+//! package, the command line and the routes. Everything listed must still exist, and mean the same.
+//! The lists of the crates are made from the source, so they do not depend on the compiler.
 
 mod lines;
+mod program;
 mod source;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,16 +19,13 @@ use self::source::Source;
 use crate::{node, npm, project, shell};
 
 /// The crates that programs use.
-const CRATES: [&str; 3] = ["core", "cluster", "protocol"];
+const CRATES: [&str; 6] = ["core", "cluster", "protocol", "derive", "server", "everview"];
 
 /// The protocol between the two halves of one program. Both have the same version, so it may grow.
 const GROWING: &str = "everview_protocol::session::";
 
 /// The name of the npm package's list.
 const NPM: &str = "npm";
-
-/// The name of the command line's list.
-const COMMAND_LINE: &str = "command-line";
 
 /// Separates a type from a trait that it implements.
 const DERIVED: &str = ": impl ";
@@ -78,10 +76,20 @@ fn package(folder: &Path) -> Result<BTreeMap<String, Offer>> {
 
 /// Returns what is offered now, without the npm package, which takes minutes to build.
 fn offers() -> Result<BTreeMap<String, Offer>> {
-    let mut offers = BTreeMap::from([(COMMAND_LINE.to_owned(), command_line()?)]);
+    shell::run(&mut shell::cargo("build --package everview-server"))?;
+    let everview = project::target("debug/everview");
+    let mut offers = BTreeMap::from([
+        ("command-line".to_owned(), program::command_line(&everview)?),
+        ("routes".to_owned(), program::routes(&everview)?),
+    ]);
     for name in CRATES {
         let source = Source::read(&project::path(&format!("crates/{name}")))?;
-        let mut offer = Offer::of(&source, &format!("everview_{name}"));
+        let manifest: toml::Table = project::read(&format!("crates/{name}/Cargo.toml"))?.parse()?;
+        let library = if name == "everview" { name.to_owned() } else { format!("everview_{name}") };
+        let mut offer = Offer::of(&source, &library);
+        let features = manifest.get("features").and_then(toml::Value::as_table);
+        let features = features.into_iter().flat_map(toml::Table::keys);
+        offer.lines.extend(features.map(|feature| format!("{library}: feature {feature}")));
         offer.lines.retain(|line| !line.starts_with(GROWING) || !line.contains(": only "));
         offers.insert(name.to_owned(), offer);
     }
@@ -174,29 +182,6 @@ fn takes_more(function: &str, other: &str) -> bool {
     more.is_some_and(|more| more.trim_start_matches(", ").starts_with('?') && more.ends_with("): "))
 }
 
-/// Returns the arguments of the command line, from its help.
-fn command_line() -> Result<Offer> {
-    let help = |command: &str| {
-        let run = format!("run --quiet --package everview-server -- {command} -h");
-        shell::output(&mut shell::cargo(&run))
-    };
-    let mut offer = Offer::default();
-    let name = |line: &str| line.split_whitespace().next().map(str::to_owned);
-    let commands = help("")?;
-    let commands = commands.lines().skip_while(|line| *line != "Commands:").skip(1);
-    let commands = commands.take_while(|line| !line.is_empty()).filter_map(name);
-    for command in commands.filter(|command| command != "help") {
-        for line in help(&command)?.lines().filter(|line| line.starts_with("  ")) {
-            // Two spaces separate an argument from its description.
-            let argument = line.trim_start().split("  ").next().unwrap_or_default();
-            if argument.starts_with(['-', '<', '[']) {
-                offer.lines.insert(format!("everview {command} {argument}"));
-            }
-        }
-    }
-    Ok(offer)
-}
-
 #[cfg(test)]
 mod tests {
     use super::{Offer, Source, listed, missing, takes_more, written};
@@ -270,6 +255,24 @@ mod tests {
         ] {
             assert_eq!(lost(BEFORE, &BEFORE.replace(from, to)), [told]);
         }
+    }
+
+    #[test]
+    fn macros_and_the_names_of_other_crates_are_offered_too() {
+        let before = "
+            pub use engine::*;
+            pub mod prelude { pub use engine::Row; }
+            #[proc_macro_derive(Message, attributes(message))]
+            pub fn message(input: TokenStream) -> TokenStream {}
+        ";
+        assert_eq!(
+            lost(before, ""),
+            [
+                "shop: derive Message, attributes(message)\n    is gone",
+                "shop::*: use engine\n    is gone",
+                "shop::prelude::Row: use engine::Row\n    is gone",
+            ]
+        );
     }
 
     #[test]

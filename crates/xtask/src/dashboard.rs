@@ -3,13 +3,13 @@
 mod bundle;
 mod embed;
 
-use std::io::{self, Read as _, Write as _};
-use std::net::{SocketAddr, TcpStream};
+use std::io;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use anyhow::Result;
 
-use crate::{project, tool};
+use crate::{http, project, tool};
 pub(crate) use embed::embed;
 
 /// The purpose of a build.
@@ -39,9 +39,5 @@ pub(crate) fn build(build: Build) -> Result<PathBuf> {
 ///
 /// Returns an error if nothing answers.
 pub(crate) fn is_served(address: SocketAddr) -> io::Result<bool> {
-    let mut stream = TcpStream::connect(address)?;
-    stream.write_all(b"GET / HTTP/1.0\r\nHost: localhost\r\nAccept: text/html\r\n\r\n")?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer)?;
-    Ok(answer.contains("<title>Everview"))
+    Ok(http::ask(address, "GET /")?.contains("<title>Everview"))
 }

@@ -21,6 +21,7 @@ mod cluster;
 mod dashboard;
 mod demo;
 mod fuzz;
+mod http;
 mod node;
 mod npm;
 mod packages;

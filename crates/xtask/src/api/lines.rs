@@ -29,9 +29,8 @@ type Paths = BTreeMap<(ModulePath, String), BTreeSet<String>>;
 impl Offer {
     /// Returns what a crate offers to programs that call it `name`.
     pub(super) fn of(source: &Source, name: &str) -> Self {
-        let mut paths = Paths::new();
-        find(source, &[], name, &mut paths);
-        let mut offer = Self::default();
+        let (mut paths, mut offer) = (Paths::new(), Self::default());
+        find(source, &[], name, &mut paths, &mut offer);
         for ((module, item), paths) in &paths {
             for path in paths {
                 offer.item(path, source.item(module, item));
@@ -71,7 +70,11 @@ impl Offer {
                 }
             }
             Some(Item::Trait(item)) => self.definition(path, item),
-            Some(Item::Fn(item)) => self.function(path, &item.sig, ""),
+            Some(Item::Fn(item)) => match item.attrs.iter().find_map(derive_macro) {
+                // Programs name the macro, not its function.
+                Some(name) => self.add(path.split("::").next().unwrap_or(path), &name),
+                None => self.function(path, &item.sig, ""),
+            },
             Some(Item::Const(item)) => self.add(path, &format!("const {}", text(&item.ty))),
             Some(Item::Type(item)) => {
                 self.add(path, &format!("type{} = {}", generics(&item.generics), text(&item.ty)));
@@ -204,10 +207,13 @@ impl Offer {
     }
 }
 
-/// Finds the public items of a module.
-fn find(source: &Source, module: &[String], path: &str, found: &mut Paths) {
+/// Finds the public items of a module. Adds those of other crates to the offer at once.
+fn find(source: &Source, module: &[String], path: &str, found: &mut Paths, offer: &mut Offer) {
+    for (name, origin) in source.foreign_exports(module) {
+        offer.add(&format!("{path}::{name}"), &format!("use {origin}"));
+    }
     let mut add = |target: Target, path: String| match target {
-        Target::Module(module) => find(source, &module, &path, found),
+        Target::Module(module) => find(source, &module, &path, found, offer),
         Target::Item(module, name) => {
             found.entry((module, name)).or_default().insert(path);
         }
@@ -296,6 +302,12 @@ fn plain_path(of: &Type) -> Option<Vec<String>> {
     let Type::Path(path) = of else { return None };
     let names = path.path.segments.iter().map(|name| name.ident.to_string());
     path.qself.is_none().then(|| names.collect())
+}
+
+/// Returns the name and the attributes of the derive macro that an attribute declares.
+fn derive_macro(attribute: &Attribute) -> Option<String> {
+    let list = attribute.meta.require_list().ok()?;
+    list.path.is_ident("proc_macro_derive").then(|| format!("derive {}", text(&list.tokens)))
 }
 
 /// Returns true if fields or variants may be added later.

@@ -10,6 +10,8 @@ use syn::{Attribute, Item, ItemImpl, UseTree, Visibility};
 /// The names that lead to a module; empty for the crate itself.
 pub(super) type ModulePath = Vec<String>;
 
+const GLOB: &str = "*";
+
 /// The parsed source of a crate.
 #[derive(Default)]
 pub(super) struct Source {
@@ -22,6 +24,8 @@ struct ParsedModule {
     items: Vec<Item>,
     /// The imports of its `use` declarations, by their names in this module.
     imports: BTreeMap<String, Import>,
+    /// The paths whose items it re-exports with `*`.
+    globs: Vec<Vec<String>>,
 }
 
 struct Import {
@@ -85,7 +89,11 @@ impl Source {
                 Item::Use(used) => {
                     let is_public = is_public(&used.vis);
                     import(&used.tree, &mut Vec::new(), &mut |name, path| {
-                        module.imports.insert(name, Import { path, is_public });
+                        if name != GLOB {
+                            module.imports.insert(name, Import { path, is_public });
+                        } else if is_public {
+                            module.globs.push(path);
+                        }
                     });
                 }
                 item => module.items.push(item),
@@ -110,6 +118,16 @@ impl Source {
         let imports = self.modules.get(module).into_iter().flat_map(|module| &module.imports);
         let public = imports.filter(|(_, import)| import.is_public);
         public.map(|(name, import)| (name.as_str(), self.resolve(module, &import.path)))
+    }
+
+    /// Returns what a module re-exports from other crates: each name, or `*`, with its path there.
+    pub(super) fn foreign_exports(&self, module: &[String]) -> Vec<(&str, String)> {
+        let Some(parsed) = self.modules.get(module) else { return Vec::new() };
+        let public = parsed.imports.iter().filter(|(_, import)| import.is_public);
+        let named = public.map(|(name, import)| (name.as_str(), &import.path));
+        let all = named.chain(parsed.globs.iter().map(|path| (GLOB, path)));
+        let foreign = all.filter(|(_, path)| self.resolve(module, path) == Target::Elsewhere);
+        foreign.map(|(name, path)| (name, path.join("::"))).collect()
     }
 
     /// Returns all `impl` blocks, each with its module.
@@ -185,7 +203,7 @@ fn import(tree: &UseTree, path: &mut Vec<String>, tell: &mut impl FnMut(String, 
             path.pop();
         }
         UseTree::Group(group) => group.items.iter().for_each(|tree| import(tree, path, tell)),
-        UseTree::Glob(_) => {}
+        UseTree::Glob(_) => tell(GLOB.to_owned(), path.clone()),
     }
 }
 
