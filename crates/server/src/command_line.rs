@@ -1,5 +1,18 @@
 //! The subcommands of `everview` and their exit codes.
 
+mod backup;
+mod capsule;
+mod erase;
+mod input;
+mod mapping;
+pub(crate) mod output;
+mod progress;
+mod replay;
+mod report;
+mod selection;
+mod serve;
+mod study;
+
 use std::io::Write as _;
 use std::process::ExitCode;
 
@@ -7,7 +20,7 @@ use clap::{Parser, Subcommand};
 /// The allocator of the command. That of glibc took a fifth of a request's time.
 pub use mimalloc::MiMalloc as Allocator;
 
-use crate::{access, backup, capsule, erase, replay, serve, study, tls};
+use crate::{access, tls};
 
 /// Read models that stay up.
 #[derive(Debug, Parser)]

@@ -5,31 +5,19 @@
 //! program, and [`Everview`] is a node inside a program. The crate `everview` has both, with a guide.
 
 mod access;
-mod backup;
-mod capsule;
 mod clock;
 mod cluster;
 #[doc(hidden)]
 pub mod command_line;
-mod erase;
 mod everview;
 mod example;
 mod feed;
 mod http;
-mod input;
 pub mod log;
-mod mapping;
 mod metrics;
 mod node;
-mod output;
-mod progress;
 mod region;
-mod replay;
-mod report;
-mod selection;
-mod serve;
 mod server;
-mod study;
 mod tls;
 mod traces;
 mod views;

@@ -18,8 +18,8 @@ use serde_json::{Value, json};
 use utoipa::IntoParams;
 
 use super::Problem;
+use crate::command_line::output::{self, Listing, json as rows};
 use crate::node::Node;
-use crate::output::{self, Listing, json as rows};
 
 /// The number of rows that are returned without `limit`.
 const DEFAULT_ROWS: usize = 1_000;

@@ -9,7 +9,7 @@ use everview_core::{
 };
 use everview_protocol::definitions::{self, DefinitionsError};
 
-use crate::replay::{ReplayError, ReplayOutcome, Sources};
+use super::replay::{ReplayError, ReplayOutcome, Sources};
 
 /// The largest capsule that is read, in bytes.
 const MOST_BYTES: u64 = 64 << 20;

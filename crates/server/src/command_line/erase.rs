@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 
-use crate::command_line::eprint_line;
-use crate::output::printable;
+use super::eprint_line;
+use super::output::printable;
 use crate::tls::{CertificateError, client};
 
 /// Destroy the key of a subject, so that nobody can read its events again. This cannot be undone

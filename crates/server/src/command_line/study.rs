@@ -12,8 +12,8 @@ use everview_cluster::study::{
     self, Configuration, ConfigurationError, Load, Rates, Recovery, Study, StudyConfig,
 };
 
-use crate::command_line::eprint_line;
-use crate::progress::Progress;
+use super::eprint_line;
+use super::progress::Progress;
 use rate::RateAssignment;
 
 /// The options of `everview study`.

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use everview_core::Position;
 
-use crate::command_line::eprint_line;
+use super::eprint_line;
+use super::serve::usual_folder;
 use crate::log::{LogError, LogKeys, RestoreOptions, SqliteLog};
-use crate::serve::usual_folder;
 
 /// The options of `everview backup`.
 #[derive(Debug, clap::Args)]

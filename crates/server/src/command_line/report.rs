@@ -2,10 +2,10 @@
 
 use everview_core::{Engine, RefuseReason, Value};
 
-use crate::command_line::eprint_line;
-use crate::output::printable;
-use crate::progress::Progress;
-use crate::replay::ReplayOutcome;
+use super::eprint_line;
+use super::output::printable;
+use super::progress::Progress;
+use super::replay::ReplayOutcome;
 
 /// How many problems of each kind are listed one by one.
 const MAX_LISTED: usize = 20;

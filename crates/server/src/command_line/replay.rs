@@ -13,13 +13,13 @@ use everview_core::{
 };
 use everview_protocol::definitions::{self, DefinitionsError};
 
-use crate::input::{self, Input, InputError};
+use super::input::{self, Input, InputError};
+use super::mapping::{self, FieldAssignment, MappingNeeded};
+use super::output::{self, Listing};
+use super::report::Report;
+use super::selection::Selection;
 use crate::log::SqliteLog;
-use crate::mapping::{self, FieldAssignment, MappingNeeded};
 use crate::node::CHOSEN;
-use crate::output::{self, Listing};
-use crate::report::Report;
-use crate::selection::Selection;
 use crate::views::LogEngine;
 
 const MAP_HELP: &str = "\

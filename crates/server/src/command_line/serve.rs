@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use everview_core::command::CommandBus;
 use everview_core::orders::{self, Orders};
 
+use super::eprint_line;
 use crate::cluster::SharedLog;
-use crate::command_line::eprint_line;
 use crate::region::Region;
 use crate::server::{ServeError, Server};
 use crate::traces::Export;

@@ -2,9 +2,9 @@
 
 use everview_core::{Engine, Read};
 
-use crate::command_line::eprint_line;
-use crate::output::{Listing, printable};
-use crate::replay::ReplayError;
+use super::eprint_line;
+use super::output::{Listing, printable};
+use super::replay::ReplayError;
 
 /// A query over the one view that is written.
 #[derive(Debug, clap::Args)]

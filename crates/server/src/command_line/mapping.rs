@@ -129,7 +129,7 @@ fn fields_hint(record: &str) -> String {
         let names: Vec<String> = json.members().map(|(name, _)| name.into_owned()).collect();
         names.join(", ")
     });
-    format!(". The fields are: {}", crate::output::printable(&fields.unwrap_or_default()))
+    format!(". The fields are: {}", super::output::printable(&fields.unwrap_or_default()))
 }
 
 /// Quotes a word for a shell if needed.
@@ -138,5 +138,5 @@ fn shell_word(word: &str) -> String {
     if word.chars().all(is_plain) {
         return word.to_owned();
     }
-    format!("'{}'", crate::output::printable(word).replace('\'', r"'\''"))
+    format!("'{}'", super::output::printable(word).replace('\'', r"'\''"))
 }

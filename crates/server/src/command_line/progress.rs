@@ -33,7 +33,7 @@ impl Progress {
             self.is_line_open = true;
             let _ = write!(stderr(), "\r\x1b[K{line}");
         } else {
-            crate::command_line::eprint_line(&line);
+            super::eprint_line(&line);
         }
     }
 
