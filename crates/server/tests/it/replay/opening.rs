@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use serde_json::json;
 
-use crate::{Run, replay, replay_of, written};
+use super::{Run, replay, replay_of, written};
 
 /// Writes the definition of a view that works for any events.
 fn streams() -> PathBuf {

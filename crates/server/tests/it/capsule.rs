@@ -1,7 +1,5 @@
 //! Runs `everview capsule` as its users do.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
-
 use std::path::PathBuf;
 use std::process::Command;
 use std::{env, fs};

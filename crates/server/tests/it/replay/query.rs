@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::shop;
+use super::shop;
 
 #[test]
 fn a_view_is_filtered_sorted_and_limited_and_the_plan_is_explained() {

@@ -5,7 +5,7 @@ use everview_core::orders::OrderStream;
 use everview_server::Everview;
 use serde_json::json;
 
-use crate::{fixture, replay, replay_of, shop};
+use super::{fixture, replay, replay_of, shop};
 
 #[test]
 fn views_are_written_as_json_with_their_rows_in_order() {
@@ -101,7 +101,7 @@ fn tables_show_digest_and_rows() {
 
 #[test]
 fn tables_escape_control_characters() {
-    let file = crate::written(
+    let file = super::written(
         "escape.ndjson",
         br#"{"id":"1","source":"/s","type":"OrderPlaced","subject":"o","data":{"customer":"\u001b[31mred\n"}}"#,
     );
@@ -124,7 +124,7 @@ fn a_closed_output_is_not_an_error() {
 
     let events: Vec<String> =
         OrderStream::new(1).events().take(50_000).map(|event| event.to_json()).collect();
-    let file = crate::written("many.ndjson", events.join("\n").as_bytes());
+    let file = super::written("many.ndjson", events.join("\n").as_bytes());
     for format in ["json", "csv", "table"] {
         let mut child = Command::new(env!("CARGO_BIN_EXE_everview"))
             .args(["replay", "--view", "orders", "--format", format, "--views"])

@@ -1,7 +1,5 @@
 //! Runs `everview study` as its users do.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
-
 use std::process::{Command, Output};
 
 fn study(arguments: &[&str]) -> Output {

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::json;
 
-use crate::{Run, fixture, gzipped, replay, replay_of, shop, shop_and, written};
+use super::{Run, fixture, gzipped, replay, replay_of, shop, shop_and, written};
 
 /// Checks that the output has the views of the valid lines, and that `problem` was reported.
 #[track_caller]

@@ -1,7 +1,5 @@
 //! Sends HTTP requests to a node with a log on disk.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
-
 mod bad_input;
 mod commands;
 mod erasure;

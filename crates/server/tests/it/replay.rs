@@ -1,7 +1,5 @@
 //! Runs `everview replay` as its users do.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
-
 mod bad_input;
 mod input;
 mod opening;

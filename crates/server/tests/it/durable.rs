@@ -1,7 +1,5 @@
 //! Runs the `everview` command and ends it in different ways.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
-
 mod backup;
 mod killed;
 mod load;

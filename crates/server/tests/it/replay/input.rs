@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::json;
 
-use crate::{fixture, gzipped, replay, replay_of, shop, written};
+use super::{fixture, gzipped, replay, replay_of, shop, written};
 
 fn shop_bytes() -> Vec<u8> {
     std::fs::read(fixture("shop.ndjson")).unwrap()

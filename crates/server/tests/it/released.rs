@@ -1,7 +1,5 @@
 //! Opens files of earlier releases with the `everview` command.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
-
 use std::path::{Path, PathBuf};
 use std::process::Command;
 

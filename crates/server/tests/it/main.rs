@@ -1,0 +1,10 @@
+//! Uses the command and a node as their users do. It is one program, because each is slow to link.
+
+#![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
+
+mod capsule;
+mod durable;
+mod released;
+mod replay;
+mod serve;
+mod study;
