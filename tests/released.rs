@@ -20,7 +20,7 @@ use everview_protocol::definitions::parse;
 use library::{LoanCommand, Loans, Members};
 
 fn folder() -> PathBuf {
-    [env!("CARGO_MANIFEST_DIR"), "fixtures", "released", "0.1.0"].iter().collect()
+    [env!("CARGO_MANIFEST_DIR"), "fixtures", "released", "b0e0539"].iter().collect()
 }
 
 fn bytes(name: &str) -> Vec<u8> {
@@ -147,7 +147,7 @@ fn commands_that_were_accepted_are_answered_as_the_first_time() {
 #[test]
 fn a_snapshot_with_events_answers_all_commands_as_the_first_time() {
     let mut engine = empty(false);
-    let snapshot = fs::read(folder().join("../0.2.0/snapshot.evsnapshot")).unwrap();
+    let snapshot = fs::read(folder().join("../dd6a71f/snapshot.evsnapshot")).unwrap();
     engine.resume(&snapshot).unwrap();
     assert_eq!(shown(&engine), text("expected-head.txt"));
     let first = text("expected-answers.txt");
@@ -177,7 +177,7 @@ fn with_dates() -> Engine {
 #[test]
 fn times_are_read_as_they_were_when_the_events_were_stored() {
     let mut engine = Engine::default();
-    engine.read_stored(&fs::read(folder().join("../0.2.0/dates.evstored")).unwrap()).unwrap();
+    engine.read_stored(&fs::read(folder().join("../dd6a71f/dates.evstored")).unwrap()).unwrap();
     let times = engine.log().after(Position::START).map(|event| event.time.unwrap().to_string());
     let expected = ["2026-02-01T15:17:00.000Z", "2026-02-03T09:00:00.000Z"];
     assert_eq!(times.collect::<Vec<_>>(), expected);

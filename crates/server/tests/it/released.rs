@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 fn folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures/released/0.1.0")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures/released/b0e0539")
 }
 
 /// Runs the command in the folder of these files. Returns its exit code, output and errors.
