@@ -1,4 +1,7 @@
 //! Folding: events into table views, and the changes of these into derived views.
+//!
+//! Rows are folded one by one. Passes over whole columns would save 4 % in WebAssembly, which does
+//! not pay for a second way to fold.
 
 use alloc::vec::Vec;
 

@@ -1,4 +1,5 @@
 //! An engine in two halves, so that one thread reads inputs while another folds their events.
+//! A third thread for the file itself gains nothing on two cores.
 
 use alloc::vec::Vec;
 

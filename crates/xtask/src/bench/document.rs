@@ -23,7 +23,7 @@ const SECTIONS: [(&str, Body); 6] = [
     ("Order events into the four order views", folding),
     ("The same views declared and written in Rust", declared),
     ("Keeping derived views up, nanoseconds a changed row", derived),
-    ("Going about in the past", timeline),
+    ("Reading the past", timeline),
     ("Simulated clusters", simulator),
     ("Sizes", sizes),
 ];
@@ -66,8 +66,10 @@ fn section<'a>(written: &'a str, title: &str) -> &'a str {
 
 fn folding(report: &Report) -> String {
     let mut out = String::from(
-        "| who | events/s | against JavaScript | from stored batches | \
-         one event and the top 10: p50, p99 (µs) | bytes an event, views / all |\n\
+        "| program | events a second, from a file | against JavaScript | \
+         from stored events, against JavaScript | \
+         one more event and the ten best customers, µs: median, p99 | \
+         memory, bytes an event: views / everything |\n\
          |---|---|---|---|---|---|\n",
     );
     let rows = report.ranked("replay-ndjson");
@@ -99,18 +101,23 @@ fn declared(report: &Report) -> String {
     let Some(row) = report.get("declared-vs-rust", "everview-native") else {
         return String::new();
     };
-    format!("Declared, they take {} × the time, reading and logging included.\n", number(row))
+    format!("Declared views take {} of the time of the same views in Rust, with reading and logging.\n", number(row))
 }
 
 fn derived(report: &Report) -> String {
     let mut out = String::new();
-    for view in ["group", "top", "join", "distinct"] {
+    for (view, words) in [
+        ("group", "sums for each customer"),
+        ("top", "the ten best customers"),
+        ("join", "orders joined with customers"),
+        ("distinct", "distinct customers of each region"),
+    ] {
         for (suffix, batch) in [("", "1,000 events at once"), ("-single", "one at a time")] {
             let bench = format!("derived-update-{view}{suffix}");
             let figure = |who| report.get(&bench, who).map_or("–".into(), number);
             let (ours, theirs) = (figure("everview-native"), figure("differential-dataflow"));
             if (&*ours, &*theirs) != ("–", "–") {
-                let _ = writeln!(out, "| {view} | {batch} | {ours} | {theirs} |");
+                let _ = writeln!(out, "| {words} | {batch} | {ours} | {theirs} |");
             }
         }
     }
@@ -123,11 +130,11 @@ fn derived(report: &Report) -> String {
 
 fn timeline(report: &Report) -> String {
     let mut out = String::new();
-    for bench in timeline::figures(report) {
+    for (bench, words) in timeline::figures(report) {
         let rows = timeline::WHERE.map(|who| report.get(bench, who));
         let unit = rows.iter().flatten().next().map_or("", |row| &row.unit);
         let [native, node, chromium] = rows.map(|row| row.map_or("–".into(), number));
-        let _ = writeln!(out, "| {bench} | {unit} | {native} | {node} | {chromium} |");
+        let _ = writeln!(out, "| {words} | {unit} | {native} | {node} | {chromium} |");
     }
     if !out.is_empty() {
         let head = "| what | in | natively | in Node.js | in Chromium |\n|---|---|---|---|---|\n";
@@ -138,13 +145,13 @@ fn timeline(report: &Report) -> String {
 
 fn simulator(report: &Report) -> String {
     let mut out = String::new();
-    for (bench, unit, goal) in simulator::FIGURES {
+    for (bench, unit, words) in simulator::FIGURES {
         if let Some(row) = report.get(bench, "everview-native") {
-            let _ = writeln!(out, "| {bench} | {unit} | {} | {goal} |", number(row));
+            let _ = writeln!(out, "| {words} | {unit} | {} |", number(row));
         }
     }
     if !out.is_empty() {
-        out.insert_str(0, "| what | in | everview-native | goal |\n|---|---|---|---|\n");
+        out.insert_str(0, "| what | in | natively |\n|---|---|---|\n");
     }
     out
 }

@@ -6,12 +6,12 @@ use super::contender::measured;
 use super::report::Report;
 use super::{Size, median, native};
 
-/// The figures, each with its unit and its target.
+/// The figures: name, unit, and what it is in words.
 pub(super) const FIGURES: [(&str, &str, &str); 4] = [
-    ("sim-seeds-per-cpu-second", "five-node minutes", "≥ 50"),
-    ("sim-quiet-year", "s", "≤ 1"),
-    ("sim-failover-p50", "simulated s", "≤ 1.5"),
-    ("sim-failover-p99", "simulated s", "≤ 3"),
+    ("sim-seeds-per-cpu-second", "runs a second", "playing a minute of five nodes under faults"),
+    ("sim-quiet-year", "s", "playing a year of three nodes without faults"),
+    ("sim-failover-p50", "simulated s", "a failover, median"),
+    ("sim-failover-p99", "simulated s", "a failover, p99"),
 ];
 
 /// Measures the simulator natively.

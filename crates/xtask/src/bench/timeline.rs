@@ -12,30 +12,33 @@ use super::report::Report;
 use super::{BenchOptions, Size, median};
 use crate::{chromium, node, npm, project, shell};
 
-/// The figures that depend on the length of the log, with their units.
-const OF_A_LOG: [(&str, &str); 6] = [
-    ("seek-first", "ms"),
-    ("seek-p50", "ms"),
-    ("seek-p99", "ms"),
-    ("page-p50", "ms"),
-    ("page-p99", "ms"),
-    ("reopen", "ms"),
+/// A figure: its name, its unit, and what it is in words.
+type Figure = (&'static str, &'static str, &'static str);
+
+/// The figures that depend on the length of the log.
+const OF_A_LOG: [Figure; 6] = [
+    ("seek-first", "ms", "the first seek"),
+    ("seek-p50", "ms", "a seek, median"),
+    ("seek-p99", "ms", "a seek, p99"),
+    ("page-p50", "ms", "100 rows and the digest after a seek, median"),
+    ("page-p99", "ms", "100 rows and the digest after a seek, p99"),
+    ("reopen", "ms", "opening stored events"),
 ];
 
 /// The figures that do not.
-const FIGURES: [(&str, &str); 12] = [
-    ("step", "µs"),
-    ("diff-10k", "ms"),
-    ("diff-rows", "rows"),
-    ("history", "ms"),
-    ("history-events", "events"),
-    ("history-bytes", "bytes/event"),
-    ("history-cost", "of replay"),
-    ("fork", "ms"),
-    ("fork-memory", "of all"),
-    ("why-row", "ms"),
-    ("why-sum", "ms"),
-    ("bisect", "ms"),
+const FIGURES: [Figure; 12] = [
+    ("step", "µs", "a step to the next event"),
+    ("diff-10k", "ms", "comparing two positions"),
+    ("diff-rows", "rows", "the rows that differ between them"),
+    ("history", "ms", "the history of the busiest order"),
+    ("history-events", "events", "the length of that history"),
+    ("history-bytes", "bytes an event", "memory for the history of all rows"),
+    ("history-cost", "share of a replay's time", "keeping that history"),
+    ("fork", "ms", "a fork without one event in the middle"),
+    ("fork-memory", "share of the engine's memory", "keeping that fork"),
+    ("why-row", "ms", "explaining the total of an order"),
+    ("why-sum", "ms", "explaining the revenue of a region"),
+    ("bisect", "ms", "searching the whole log for a condition that no row meets"),
 ];
 
 /// The length of the longer log, as a multiple of the shorter one.
@@ -79,31 +82,35 @@ fn command(who: &str, package: Option<&Path>, file: &Path) -> Result<Command> {
     Ok(node)
 }
 
-/// Returns the names of the time travel figures in a report, each once.
-pub(super) fn figures(report: &Report) -> Vec<&str> {
-    let of_a_log = |bench: &str| {
-        OF_A_LOG
-            .iter()
-            .any(|(name, _)| bench.strip_prefix(name).is_some_and(|events| events.starts_with('-')))
+/// Returns the names of the time travel figures in a report, each once and with its words.
+pub(super) fn figures(report: &Report) -> Vec<(&str, String)> {
+    let words = |bench: &str| {
+        let of_a_log = OF_A_LOG.iter().find_map(|(name, _, words)| {
+            let events = bench.strip_prefix(name)?.strip_prefix('-')?;
+            let events = events.replace('m', " million").replace('k', " thousand");
+            Some(format!("{events} events: {words}"))
+        });
+        let other = || FIGURES.iter().find(|(name, ..)| *name == bench);
+        of_a_log.or_else(|| other().map(|(.., words)| (*words).to_owned()))
     };
-    let is_ours = |bench: &&str| of_a_log(bench) || FIGURES.iter().any(|(name, _)| name == bench);
     let mut known = BTreeSet::new();
-    report.names().filter(is_ours).filter(|name| known.insert(*name)).collect()
+    let names = report.names().filter(|name| known.insert(*name));
+    names.filter_map(|name| Some((name, words(name)?))).collect()
 }
 
 fn add(
     who: &'static str,
-    (events, figures): (u64, &[(&str, &str)]),
+    (events, figures): (u64, &[Figure]),
     rounds: usize,
     report: &mut Report,
     run: impl Fn() -> Result<Measurement>,
 ) -> Result<()> {
     let runs = (0..rounds).map(|_| run()).collect::<Result<Vec<_>>>()?;
     let figure = |name: &str| median(runs.iter().map(|run| run.figure(name)));
-    for (name, unit) in OF_A_LOG {
+    for (name, unit, _) in OF_A_LOG {
         report.add(&format!("{name}-{}", short(events)), who, figure(name), unit);
     }
-    for (name, unit) in figures {
+    for (name, unit, _) in figures {
         report.add(name, who, figure(name), *unit);
     }
     Ok(())
