@@ -1,6 +1,8 @@
 //! A simulated cluster: nodes, links, a lease register and clients, on a simulated clock.
 //!
-//! The nodes and followers are the production code; only clocks, links and machines are simulated.
+//! The followers are those of real clients, and the lease has the rules and times of a real server.
+//! The nodes are a model of a database that replicates: real nodes leave that to their store.
+//!
 //! The same seed, workload and faults give the same history, byte for byte, on every platform.
 //! Everything is checked against the promises of the cluster, and a broken one stops the simulation
 //! with a [`Violation`].

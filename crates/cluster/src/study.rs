@@ -6,7 +6,7 @@
 //!
 //! # What is measured
 //!
-//! Recovery times are measured in the simulator, with the production state machines
+//! Recovery times are measured in the simulator, whose nodes are a model of a replicating store
 //! ([`Recovery::measured`]). For active-passive, these are the phases of a failover until clients
 //! follow the new leader. For active-active, in each region's log, they are the phases until
 //! servers behind a balancer have a command decided again, and the time for which the balancer

@@ -1,5 +1,6 @@
-//! The data that the parts of Everview exchange: definitions files, and messages to the dashboard's
-//! worker, to JavaScript and to the followers of a server.
+//! The data that Everview's parts exchange: definitions files, and messages to the dashboard's worker, to
+//! JavaScript and to the followers of a server. The crate also reads and proposes definitions, and
+//! drives a follower ([`wire::Link`]).
 
 #![cfg_attr(not(any(test, feature = "javascript")), no_std)]
 

@@ -1,5 +1,6 @@
-//! The npm module `everview/simulator`: simulated clusters, whose nodes and followers run the
-//! production code.
+//! The npm module `everview/simulator`: simulated clusters. Their followers and the rules of their
+//! lease are those of real clients and servers; their nodes are a model of a replicating store.
+//!
 //! It is a separate module, so that a program that only needs views does not load it.
 
 mod shape;

@@ -1,7 +1,7 @@
 //! A model checker for the failover protocol: it tries every order of events.
 //!
 //! The simulator tries many long runs; this tries all short ones. The cluster consists of three
-//! [`Node`]s, the same code as in production, and a [`MemoryRegister`]. The checker chooses what
+//! [`Node`]s, the same as in the simulator, and a [`MemoryRegister`]. The checker chooses what
 //! happens next: a message is delivered, the lease expires, a node lets two seconds pass or
 //! restarts, or a leader gets a command.
 //!

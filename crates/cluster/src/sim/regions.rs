@@ -1,6 +1,7 @@
 //! Simulated regions with a log each: both sides of a partition take writes, and agree afterwards.
 //!
-//! The [`Site`]s are the production code; only clocks, links, disks and machines are simulated.
+//! The [`Site`]s are a model. Real regions share their hybrid times and their rules for conflicts.
+//!
 //! Every change is checked against the promises of the regions: a number names one change, and
 //! causes come before effects. Once all regions reach each other, they show the same, no confirmed
 //! change is lost, and every overruled one is listed in a conflict.

@@ -2,9 +2,10 @@
 //!
 //! A server's log grows, loses its tail in failovers, and is restored from backups, sometimes with
 //! an old epoch: positions and epochs then come back with other events. Clients read some events,
-//! stay away for a while and resume, some of them from a snapshot. The [`Follower`] and the
-//! [`Node`] are the production code. Every client that has resumed must have exactly the server's
-//! log, have kept the events that were in it, and have got a snapshot only if it needed one.
+//! stay away for a while and resume, some of them from a snapshot. The [`Follower`] is that of real
+//! clients, and the [`Node`] is a model of a server. Every client that has resumed must have exactly
+//! the server's log, have kept the events that were in it, and have got a snapshot only if it needed
+//! one.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;

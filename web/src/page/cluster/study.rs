@@ -176,7 +176,7 @@ fn conditions(study: &StudyState) -> AnyView {
         <h2>"Conditions"</h2>
         <ul class="hint" id="study-conditions">{lines.collect_view()}</ul>
         <p class="hint">
-            "Machines, zones, networks, regions and releases fail and are repaired at random. How long a failover takes is measured with the simulator's real nodes. The same seeds give the same table everywhere; "
+            "Machines, zones, networks, regions and releases fail and are repaired at random. How long a failover takes is measured in the simulator. The same seeds give the same table everywhere; "
             <code>"everview study"</code>
             " prints it."
         </p>
