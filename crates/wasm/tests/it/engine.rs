@@ -27,7 +27,7 @@ not an event
 
 /// The digests of the order views after the first 5,000 events of the order stream with seed 42.
 /// The native tests compare with the same file.
-const CONFORMANCE: &str = include_str!("../../../tests/fixtures/conformance.digest");
+const CONFORMANCE: &str = include_str!("../../../../tests/fixtures/conformance.digest");
 
 fn engine() -> Engine {
     let mut engine = Engine::new(Some(DEFINITIONS.to_owned())).unwrap();
