@@ -3,7 +3,7 @@
 //! The logs are not in the repository. If one is missing, its test prints that and ends.
 
 use std::collections::BTreeMap;
-use std::io::Read as _;
+use std::io::{Read as _, Write as _};
 use std::path::PathBuf;
 
 use everview_core::{Engine, Format, Limits, Mapping, Position, Reader, Value};
@@ -16,7 +16,8 @@ fn log(name: &str) -> Option<Vec<u8>> {
     let path: PathBuf =
         [env!("CARGO_MANIFEST_DIR"), "..", "..", "shared", "data", name].iter().collect();
     let Ok(file) = std::fs::File::open(&path) else {
-        eprintln!("skipped: {} is not there", path.display());
+        // Not by `eprintln!`, whose text is hidden for a test that passes.
+        let _ = writeln!(std::io::stderr(), "skipped: {} is not there", path.display());
         return None;
     };
     let mut bytes = Vec::new();

@@ -157,7 +157,11 @@ fn nodes_count_requests_together_in_redis_and_alone_without_it() {
     let socket = folder.path().join("redis.sock");
     let mut redis = Command::new("redis-server");
     let redis = redis.args(["--port", "0", "--save", "", "--unixsocket"]).arg(&socket);
-    let mut redis = redis.stdout(std::process::Stdio::null()).spawn().unwrap();
+    let Ok(mut redis) = redis.stdout(std::process::Stdio::null()).spawn() else {
+        // Not by `eprintln!`, whose text is hidden for a test that passes.
+        let said = b"skipped: the test of shared rates needs redis-server on the PATH\n";
+        return std::io::Write::write_all(&mut std::io::stderr(), said).unwrap();
+    };
     while !socket.exists() {
         std::thread::sleep(Duration::from_millis(10));
     }
