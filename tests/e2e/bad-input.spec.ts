@@ -96,7 +96,7 @@ test("a gzip bomb is not opened", async ({ page }) => {
   await isNotOpened(page, /bomb\.ndjson\.gz could not be opened: it unpacks to more than 500 times/);
 });
 
-test("markup in an event is shown as text", async ({ page }) => {
+test("markup in an event is shown as text", { tag: "@quick" }, async ({ page }) => {
   await open(page, "markup.ndjson");
   await go(page, "Events");
   await expect(page.getByRole("gridcell", { name: "<img src=x" })).toBeVisible();

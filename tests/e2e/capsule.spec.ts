@@ -24,7 +24,7 @@ test.afterEach(({ browser, context }) =>
   Promise.all(browser.contexts().filter((other) => other !== context).map((other) => other.close())),
 );
 
-test("a capsule file opens as it was made, in another browser", async ({ page, browser }) => {
+test("a capsule file opens as it was made, in another browser", { tag: "@quick" }, async ({ page, browser }) => {
   await goToView(page, "orders");
   await press(page, "Home");
   for (const _ of [1, 2, 3]) await page.keyboard.press(".");

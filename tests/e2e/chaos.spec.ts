@@ -3,7 +3,7 @@ import { go, press, source, test, timeBar, visit, where } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => visit(page, "#/chaos"));
 
-test("a fault that is injected by hand is listed, drawn beside the log, and part of a script", async ({ page }) => {
+test("a fault that is injected by hand is listed, drawn beside the log, and part of a script", { tag: "@quick" }, async ({ page }) => {
   await page.getByRole("button", { name: "Kill the leader for 10 s" }).click();
   const row = page.locator("#steps tbody tr").first();
   await expect(row).toContainText("kill leader for 10 s");

@@ -86,7 +86,7 @@ test("the beliefs of all nodes are shown, also wrong ones", async ({ page }) => 
   await expect(rows.filter({ hasText: "frozen" })).toContainText(/leader e\d+itself/);
 });
 
-test("commands are decided, and one that is refused leaves the form as it was", async ({ page }) => {
+test("commands are decided, and one that is refused leaves the form as it was", { tag: "@quick" }, async ({ page }) => {
   await go(page, "Send a command");
   await page.getByLabel("Order", { exact: true }).fill("mine");
   await page.getByRole("button", { name: "Send PlaceOrder" }).click();

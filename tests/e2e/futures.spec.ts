@@ -18,7 +18,7 @@ test.beforeEach(async ({ page }) => {
   await expect(page.getByText("kept: still there after a reload")).toBeVisible();
 });
 
-test("a future without an event is compared with the log", async ({ page }) => {
+test("a future without an event is compared with the log", { tag: "@quick" }, async ({ page }) => {
   await goToView(page, "orders");
   const before = await page.locator("#view-digest").textContent();
   await whatIf(page, 1);

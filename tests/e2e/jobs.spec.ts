@@ -18,7 +18,7 @@ function counted(page: Page): Promise<{ clicks: number; keys: number }> {
   return page.evaluate(() => Reflect.get(window, "counted"));
 }
 
-test("the day with the largest revenue is found without typing", async ({ page }) => {
+test("the day with the largest revenue is found without typing", { tag: "@quick" }, async ({ page }) => {
   await page.getByRole("button", { name: "Try one" }).click();
   await expect(source(page)).toHaveText("example-orders.ndjson");
   await page.getByRole("navigation").getByRole("link", { name: "Views", exact: true }).click();
@@ -35,7 +35,7 @@ test("the day with the largest revenue is found without typing", async ({ page }
   expect(keys).toBe(0);
 });
 
-test("one press kills the leader, and leads to the sentence that says what was lost", async ({ page }) => {
+test("one press kills the leader, and leads to the sentence that says what was lost", { tag: "@quick" }, async ({ page }) => {
   await page.getByRole("button", { name: /^Switch off [A-C]$/ }).click();
   await expect(page.locator("#incident-story")).toHaveText(/^[A-C] was killed\. [A-C] led after \d\.\d s\. Nothing was lost\.$/, { timeout: 20_000 });
   expect(await counted(page)).toEqual({ clicks: 1, keys: 0 });

@@ -34,7 +34,7 @@ async function inWorker(page: Page, script: string): Promise<void> {
   });
 }
 
-test("a file is still there after a reload, at the same position", async ({ page }) => {
+test("a file is still there after a reload, at the same position", { tag: "@quick" }, async ({ page }) => {
   await kept(page, "orders.ndjson");
   await goToView(page, "orders");
   await press(page, "Home");
@@ -212,7 +212,7 @@ test("kept and spilled events are encrypted", async ({ page }) => {
   expect([...written].sort()).toEqual(["kept", "spilled"]);
 });
 
-test("a session that the first release kept without encryption still opens", async ({ page }) => {
+test("a session that the first release kept without encryption still opens", { tag: "@quick" }, async ({ page }) => {
   // Writes each content in place of its ciphertext.
   await inWorker(page, `
     const { encrypt } = SubtleCrypto.prototype;

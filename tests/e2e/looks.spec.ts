@@ -44,7 +44,7 @@ test("the colours can be chosen, and stay chosen", async ({ page }) => {
   expect(await background()).toBe("rgb(255, 255, 255)");
 });
 
-test("dialogs are accessible, and the keys are explained", async ({ page }) => {
+test("dialogs are accessible, and the keys are explained", { tag: "@quick" }, async ({ page }) => {
   await visit(page);
   await open(page, "broken.ndjson");
   await page.locator("main").focus();

@@ -65,7 +65,7 @@ test("an address that cannot be opened is reported, and the open session stays",
   await expect(source(page)).toHaveText("A made-up shop");
 });
 
-test("a table asks for its fields, and is read with the corrections", async ({ page }) => {
+test("a table asks for its fields, and is read with the corrections", { tag: "@quick" }, async ({ page }) => {
   await pick(page, "permits.csv", fixture("permits.csv"));
   const dialog = page.getByRole("dialog", { name: "Which field is which?" });
   await expect(dialog).toBeVisible();

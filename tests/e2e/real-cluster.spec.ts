@@ -5,7 +5,7 @@ import { expect } from "@playwright/test";
 
 import { test, where } from "./dashboard.js";
 
-test("the page outlives the node that served it, and tells the failover", async ({ page }) => {
+test("the page outlives the node that served it, and tells the failover", { tag: "@quick" }, async ({ page }) => {
   // The module handles signals, which the other specs must not get.
   const { Lab } = await import("../cluster/lab.mjs");
   const lab = new Lab();

@@ -14,7 +14,7 @@ function cell(page: Page, row: string, column: number) {
 
 const drawer = (page: Page) => page.getByRole("complementary", { name: "Row" });
 
-test("a cell lists the events that made it, with links to their positions", async ({ page }) => {
+test("a cell lists the events that made it, with links to their positions", { tag: "@quick" }, async ({ page }) => {
   await goToView(page, "orders");
   await cell(page, "order-1", 3).click();
   await expect(drawer(page).getByRole("heading", { level: 2 })).toHaveText("orders / order-1");

@@ -23,7 +23,7 @@ test.beforeEach(async ({ baseURL }) => {
 
 test.afterEach(() => server.end());
 
-test("a view follows a server, and is current soon after the server restarts", async ({ page }) => {
+test("a view follows a server, and is current soon after the server restarts", { tag: "@quick" }, async ({ page }) => {
   await server.post(placed("1", "o-1"));
   await visit(page, `#/?src=server:${server.url}`);
   await expect(source(page)).toHaveText(new URL(server.url).host);

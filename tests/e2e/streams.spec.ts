@@ -3,7 +3,7 @@ import { cells, go, open, press, test, timeBar, visit } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => visit(page));
 
-test("the list is narrowed by type, by text and by stream", async ({ page }) => {
+test("the list is narrowed by type, by text and by stream", { tag: "@quick" }, async ({ page }) => {
   await open(page, "orders.ndjson");
   await go(page, "Events");
   const positions = async () => (await cells(page)).map((row) => row[0]);

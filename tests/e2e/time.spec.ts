@@ -6,7 +6,7 @@ test.beforeEach(async ({ page }) => {
   await open(page, "orders.ndjson");
 });
 
-test("the time bar takes the views to any position and back to the same digest", async ({ page }) => {
+test("the time bar takes the views to any position and back to the same digest", { tag: "@quick" }, async ({ page }) => {
   await goToView(page, "orders");
   const digest = page.locator("#view-digest");
   const before = await digest.getAttribute("title");

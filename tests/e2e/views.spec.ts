@@ -28,7 +28,7 @@ test("rows are filtered by text", async ({ page }) => {
   await expect(page.locator(".grid-frame .empty")).toHaveText("None of its 3 rows has this text.");
 });
 
-test("a new view is computed over the open events", async ({ page }) => {
+test("a new view is computed over the open events", { tag: "@quick" }, async ({ page }) => {
   await go(page, "Views");
   await page.getByRole("link", { name: "Edit the definitions" }).click();
   const editor = page.getByLabel("Definitions of the views, in TOML");
