@@ -11,7 +11,7 @@ use everview_core::Rng;
 mod targets;
 
 /// The number of mutated inputs for each target.
-const MUTATIONS: u64 = 20_000;
+const MUTATIONS: u32 = 20_000;
 
 /// The longest mutated input.
 const MAX_BYTES: usize = 1 << 10;
@@ -72,7 +72,7 @@ fn no_bytes_break_a_property() {
             run(name, *check, input);
         }
         let mut rng = Rng::new(42);
-        for _ in 0..MUTATIONS {
+        for _ in 0..crate::sample(MUTATIONS) {
             run(name, *check, &mutated(&kept, &mut rng));
         }
     }

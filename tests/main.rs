@@ -21,10 +21,18 @@ mod table_oracle;
 mod table_views;
 mod timeline;
 
-/// Returns the settings for a property with so many cases. WebAssembly repeats what has run natively,
-/// so it gets a sample unless `EVERVIEW_FULL` is set.
+/// Returns how many of so many random cases to try: all if `EVERVIEW_FULL` is set, otherwise a sample.
+/// WebAssembly repeats what has run natively, so its sample is smaller.
+fn sample(count: u32) -> u32 {
+    // WebAssembly has no variables, so there the compiler reads it.
+    #[cfg(target_family = "wasm")]
+    let (full, divisor) = (option_env!("EVERVIEW_FULL"), 8);
+    #[cfg(not(target_family = "wasm"))]
+    let (full, divisor) = (std::env::var_os("EVERVIEW_FULL"), 4);
+    if full.is_some_and(|value| !value.is_empty()) { count } else { count / divisor }
+}
+
+/// Returns the settings for a property with so many cases.
 fn cases(count: u32) -> proptest::test_runner::Config {
-    let is_full = option_env!("EVERVIEW_FULL").is_some_and(|value| !value.is_empty());
-    let is_sample = cfg!(target_family = "wasm") && !is_full;
-    proptest::test_runner::Config::with_cases(if is_sample { count / 8 } else { count })
+    proptest::test_runner::Config::with_cases(sample(count))
 }

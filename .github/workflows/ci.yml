@@ -4,27 +4,48 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 150
+    env:
+      NATS_VERSION: v2.15.1
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
           # The oldest that the README promises.
           node-version: "20.19"
+      # It fetches the programs of the static analysis, whose steps are skipped without it.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /home/runner/.local/bin/micromamba
+      - uses: taiki-e/install-action@nextest
+      - name: Install nats-server, which Ubuntu has only in a version that is too old
+        run: |
+          name="nats-server-$NATS_VERSION-linux-amd64"
+          curl --fail --silent --show-error --location \
+            "https://github.com/nats-io/nats-server/releases/download/$NATS_VERSION/$name.tar.gz" |
+            tar -xz -C "$RUNNER_TEMP"
+          echo "$RUNNER_TEMP/$name" >> "$GITHUB_PATH"
       - uses: Swatinem/rust-cache@v2
-      - run: cargo xtask test
+      - if: github.event_name == 'push' || github.event_name == 'pull_request'
+        run: .ci/run
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        run: cargo xtask test --full
 
+  # With the advisories of today, which need a network.
   licences-and-advisories:
     runs-on: ubuntu-24.04
     steps:

@@ -1,4 +1,4 @@
-// Real nodes over real stores. `cargo xtask test --only cluster` installs the stores and runs this.
+// Real nodes over real stores. `cargo xtask test --full --only cluster` installs the stores and runs this.
 
 import assert from "node:assert/strict";
 import { cpSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";

@@ -16,7 +16,7 @@ use anyhow::{Result, ensure};
 
 use self::lines::Offer;
 use self::source::Source;
-use crate::{node, npm, project, shell};
+use crate::{node, npm, project, shell, test};
 
 /// The crates that programs use.
 const CRATES: [&str; 6] = ["core", "cluster", "protocol", "derive", "server", "everview"];
@@ -76,8 +76,7 @@ fn package(folder: &Path) -> Result<BTreeMap<String, Offer>> {
 
 /// Returns what is offered now, without the npm package, which takes minutes to build.
 fn offers() -> Result<BTreeMap<String, Offer>> {
-    shell::run(&mut shell::cargo("build --package everview-server"))?;
-    let everview = project::target("debug/everview");
+    let everview = test::server()?;
     let mut offers = BTreeMap::from([
         ("command-line".to_owned(), program::command_line(&everview)?),
         ("routes".to_owned(), program::routes(&everview)?),

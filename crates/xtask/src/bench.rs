@@ -17,8 +17,6 @@ use anyhow::{Result, ensure};
 
 use self::native::Peers;
 use self::report::Report;
-use crate::dashboard::{self, Build};
-use crate::npm;
 
 /// Measure speed, memory and download sizes, beside other programs for the same task.
 #[derive(Debug, clap::Args)]
@@ -130,26 +128,10 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
         simulator::run(size, &mut report)?;
     }
     if options.wants(Bench::Package) {
-        let package = npm::build()?;
-        let is_simulator = |file: &PathBuf| file.starts_with(package.join(npm::SIMULATOR));
-        let mut files = size::shipped(&package)?;
-        // Copies for pages with a strict policy. Others get what the JavaScript contains.
-        files.retain(|file| !file.ends_with("everview_bg.wasm") && !file.ends_with("worker.js"));
-        let (simulator, mut engine): (Vec<_>, Vec<_>) = files.into_iter().partition(is_simulator);
-        size::report("package", &engine, &mut report)?;
-        let is_for_engine = |file: &PathBuf| {
-            ["seldom.js", "everview_bg.js", "exports.js"].iter().any(|name| file.ends_with(name))
-        };
-        engine.retain(|file| !is_for_engine(file));
-        size::report("page", &engine, &mut report)?;
-        size::report("simulator", &simulator, &mut report)?;
+        size::of_package(&mut report)?;
     }
     if options.wants(Bench::Dashboard) {
-        size::report(
-            "dashboard",
-            &size::shipped(&dashboard::build(Build::Published)?)?,
-            &mut report,
-        )?;
+        size::of_dashboard(&mut report)?;
     }
     report.print();
     if let Some(path) = &options.json {
@@ -159,6 +141,15 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
         document::write(&report, size)?;
     }
     Ok(())
+}
+
+/// Checks that the downloads are as large as the document says.
+pub(crate) fn check_sizes() -> Result<()> {
+    let mut report = Report::default();
+    size::of_package(&mut report)?;
+    size::of_dashboard(&mut report)?;
+    report.print();
+    document::check_sizes(&report)
 }
 
 /// Returns the median.

@@ -23,7 +23,7 @@ pub(crate) fn run(options: &ClusterOptions) -> Result<()> {
     let mut script = script()?;
     if options.rounds.is_none() && !options.speed {
         script.env("EVERVIEW", demo::build(false)?).arg("lab.mjs");
-        return shell::run_observed(&mut script, |address| {
+        return shell::run_observed(&mut script, shell::Observed::Output, |address| {
             demo::open(&format!("{address}/#/chaos"));
         });
     }

@@ -7,29 +7,19 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 
-use crate::{http, project, tool};
+use crate::build::Build;
+use crate::{http, shell};
+pub(crate) use bundle::bundle;
 pub(crate) use embed::embed;
 
-/// The purpose of a build.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Build {
-    /// A demo: built quickly, but larger and slower.
-    Quick,
-    /// A release: small and fast.
-    Published,
-}
-
-/// Builds the dashboard and returns its folder. That is not `dist`, where `trunk serve` builds.
+/// Builds the dashboard and returns its folder.
 pub(crate) fn build(build: Build) -> Result<PathBuf> {
-    tool::require(build.tools())?;
-    let folder = project::target(match build {
-        Build::Quick => "dashboard-quick",
-        Build::Published => "dashboard",
-    });
-    bundle::bundle(build, &folder)?;
-    Ok(folder)
+    // Node.js is only needed at the end. Without it, the build would fail after minutes.
+    shell::find("node").context("Node.js is missing: install it (README.md names versions)")?;
+    build.compile("--package everview-dashboard --bins")?;
+    bundle(build)
 }
 
 /// Returns true if an address answers with the dashboard. After a failed build, `trunk serve`

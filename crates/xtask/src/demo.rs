@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 
-use crate::dashboard::{self, Build};
-use crate::{page, project, shell};
+use crate::build::Build;
+use crate::{dashboard, project, shell};
 
 /// Build and start a server with example orders, and open its dashboard.
 #[derive(Debug, clap::Args)]
@@ -38,21 +38,20 @@ pub(crate) fn run(options: &DemoOptions) -> Result<()> {
 /// Builds the server with its dashboard, and returns its path.
 pub(crate) fn build(is_release: bool) -> Result<PathBuf> {
     let build = if is_release { Build::Published } else { Build::Quick };
-    eprintln!("Building the dashboard and the server; the first time takes some minutes.");
-    // Without optimisation, as this command: some of what the server needs is built already.
     let (profile, folder) = if is_release { ("release", "release") } else { ("dev", "debug") };
-    let build_server = || {
-        shell::run(&mut shell::cargo(&format!(
-            "build --package everview-server --profile {profile}"
-        )))
-    };
+    let server = || shell::cargo(&format!("build --package everview-server --profile {profile}"));
     thread::scope(|scope| {
-        // Beside the page, since both often keep only one core busy. Then the server is built again,
-        // with the page inside. That also repeats an error of the first time.
-        let _first = scope.spawn(build_server);
-        page::put(build)
+        // Beside the page, since both often keep only one core busy. It says nothing, so that the
+        // page's progress can be read; its errors come again in the last part.
+        let first = scope.spawn(|| shell::try_output(&mut server()));
+        eprintln!("\n== 1/3 the dashboard, and beside it the server; the first time takes minutes");
+        dashboard::embed(build, &dashboard::build(build)?)?;
+        eprintln!("\n== 2/3 the rest of the server");
+        drop(first.join());
+        anyhow::Ok(())
     })?;
-    build_server()?;
+    eprintln!("\n== 3/3 the server with the dashboard inside");
+    shell::run(&mut server())?;
     Ok(project::target(folder).join("everview"))
 }
 

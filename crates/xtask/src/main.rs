@@ -5,7 +5,8 @@
 //! | `cargo xtask demo` | starts a server with its dashboard |
 //! | `cargo xtask cluster` | starts a cluster whose processes the dashboard can make fail |
 //! | `cargo xtask page` | builds the dashboard into the server |
-//! | `cargo xtask test` | checks everything |
+//! | `cargo xtask lint` | checks the source |
+//! | `cargo xtask test` | runs the tests; with `--full`, every check |
 //! | `cargo xtask npm` | builds the npm package |
 //! | `cargo xtask bench` | measures speed and size |
 //! | `cargo xtask fuzz` | searches for inputs that break an invariant |
@@ -16,10 +17,12 @@
 
 mod api;
 mod bench;
+mod build;
 mod chromium;
 mod cluster;
 mod dashboard;
 mod demo;
+mod folder;
 mod fuzz;
 mod http;
 mod node;
@@ -43,6 +46,7 @@ enum Task {
     Demo(demo::DemoOptions),
     Cluster(cluster::ClusterOptions),
     Page(page::PageOptions),
+    Lint(test::LintOptions),
     Test(test::TestOptions),
     Npm(npm::NpmOptions),
     Bench(bench::BenchOptions),
@@ -56,7 +60,8 @@ fn main() -> ExitCode {
         Task::Demo(options) => demo::run(&options),
         Task::Cluster(options) => cluster::run(&options),
         Task::Page(options) => page::run(&options),
-        Task::Test(options) => return test::run(&options),
+        Task::Lint(options) => return test::lint(&options),
+        Task::Test(options) => return test::test(&options),
         Task::Npm(options) => npm::run(&options),
         Task::Bench(options) => bench::run(&options),
         Task::Fuzz(options) => fuzz::run(&options),

@@ -14,8 +14,8 @@ use anyhow::{Context as _, Result};
 use serde_json::Value;
 use wasm_bindgen_cli_support::Bindgen;
 
-use crate::tool::{self, Tool};
-use crate::{node, project, shell};
+use crate::build::Build;
+use crate::{folder, node, project, shell};
 
 /// The folder with the package's TypeScript, its compiler and its tests.
 pub(crate) const SOURCES: &str = "crates/wasm/npm";
@@ -28,9 +28,6 @@ const WASM: &str = "everview_bg.wasm";
 /// module is compressed.
 const OPTIONS: [&str; 3] =
     ["-O3", "--low-memory-unused", "--one-caller-inline-max-function-size=20"];
-
-/// The cargo profile of published modules.
-const PUBLISHED: &str = "web";
 
 /// A WebAssembly module of the package.
 struct PackageModule {
@@ -75,28 +72,32 @@ pub(crate) struct NpmOptions {
 
 /// Builds the package and prints its path.
 pub(crate) fn run(options: &NpmOptions) -> Result<()> {
-    let package = if options.quick { build_as("demo")? } else { build()? };
+    let package = if options.quick { build_as(Build::Quick)? } else { build()? };
     eprintln!("The package is in {}", package.display());
     if options.pack {
-        eprintln!("The tarball is {}", pack(&package)?.display());
+        eprintln!("The tarball is {}", pack(&package, &project::target("npm"))?.display());
     }
     Ok(())
 }
 
 /// Builds the package and returns its folder.
 pub(crate) fn build() -> Result<PathBuf> {
-    tool::require(&[Tool::WasmOpt])?;
-    build_as(PUBLISHED)
+    build_as(Build::Published)
 }
 
-fn build_as(profile: &str) -> Result<PathBuf> {
-    tool::require(&[])?;
-    let package = project::target("npm/everview");
-    if package.exists() {
-        fs::remove_dir_all(&package)?;
-    }
+fn build_as(build: Build) -> Result<PathBuf> {
+    // One by one, so that no module gets the features of another.
     for module in &MODULES {
-        module.build(profile, &package.join(module.folder))?;
+        build.compile(&format!("--package {}", module.name))?;
+    }
+    assemble(build)
+}
+
+/// Makes the package from the compiled modules, and returns its folder.
+pub(crate) fn assemble(build: Build) -> Result<PathBuf> {
+    let package = project::empty_target("npm/everview")?;
+    for module in &MODULES {
+        module.assemble(build, &package.join(module.folder))?;
     }
     for file in ["LICENSE-MIT", "LICENSE-APACHE", "crates/wasm/npm/README.md"] {
         let from = project::path(file);
@@ -106,26 +107,22 @@ fn build_as(profile: &str) -> Result<PathBuf> {
     Ok(package)
 }
 
-/// Makes the tarball that would be published, and returns its path.
-pub(crate) fn pack(package: &Path) -> Result<PathBuf> {
-    let folder = project::target("npm");
+/// Makes the package's tarball in a folder, and returns its path.
+pub(crate) fn pack(package: &Path, folder: &Path) -> Result<PathBuf> {
     let mut npm = shell::command("npm");
-    npm.args(["pack", "--silent", "--pack-destination"]).arg(&folder).arg(package);
+    npm.args(["pack", "--silent", "--pack-destination"]).arg(folder).arg(package);
     let name = shell::output(&mut npm)?;
     Ok(folder.join(name.trim()))
 }
 
 impl PackageModule {
-    fn build(&self, profile: &str, folder: &Path) -> Result<()> {
-        let bindings = project::target("npm/bindings").join(self.file_stem);
-        if bindings.exists() {
-            fs::remove_dir_all(&bindings)?;
-        }
-        for folder in [folder, &bindings] {
-            fs::create_dir_all(folder)?;
-        }
-        self.bind(profile, &bindings)?;
-        if profile == PUBLISHED {
+    fn assemble(&self, build: Build, folder: &Path) -> Result<()> {
+        let bindings = project::empty_target(&format!("npm/bindings/{}", self.file_stem))?;
+        fs::create_dir_all(folder)?;
+        let mut bindgen = Bindgen::new();
+        bindgen.input_path(build.module(self.file_stem)).out_name("everview");
+        bindgen.bundler(true)?.typescript(true).generate(&bindings)?;
+        if build == Build::Published {
             optimise(self.file_stem, &OPTIONS, &bindings.join(WASM), &folder.join(WASM))?;
         } else {
             copy(&bindings.join(WASM), &folder.join(WASM))?;
@@ -136,23 +133,12 @@ impl PackageModule {
         fs::write(folder.join("exports.d.ts"), declarations)?;
         let snippets = bindings.join("snippets");
         if snippets.exists() {
-            copy_all(&snippets, &folder.join("snippets"))?;
+            folder::mirror(&snippets, &folder.join("snippets"))?;
         }
         let seldom = seldom::functions(&fs::read(folder.join(WASM))?)?;
         fs::write(folder.join("seldom.json"), serde_json::to_vec(&seldom)?)?;
         let mut complete = node::command(SOURCES, "node")?;
         shell::run(complete.arg("build.mjs").arg(folder).args(self.sources))
-    }
-
-    fn bind(&self, profile: &str, folder: &Path) -> Result<()> {
-        let Self { name, file_stem, .. } = self;
-        shell::run(&mut shell::cargo(&format!(
-            "build --profile {profile} --package {name} --target wasm32-unknown-unknown",
-        )))?;
-        let module = format!("wasm32-unknown-unknown/{profile}/{file_stem}.wasm");
-        let mut bindgen = Bindgen::new();
-        bindgen.input_path(project::target(&module)).out_name("everview");
-        bindgen.bundler(true)?.typescript(true).generate(folder)
     }
 }
 
@@ -186,20 +172,8 @@ fn manifest() -> Result<String> {
     for key in ["private", "devDependencies"] {
         manifest.shift_remove(key);
     }
-    let version = project::setting("Cargo.toml", &["workspace", "package", "version"])?;
-    manifest.insert("version".to_owned(), version.into());
+    manifest.shift_insert(1, "version".to_owned(), project::version()?.into());
     Ok(serde_json::to_string_pretty(&manifest)?)
-}
-
-/// Copies a folder and its contents.
-fn copy_all(from: &Path, to: &Path) -> Result<()> {
-    fs::create_dir_all(to)?;
-    for entry in fs::read_dir(from)? {
-        let path = entry?.path();
-        let to = to.join(path.file_name().unwrap_or_default());
-        if path.is_dir() { copy_all(&path, &to)? } else { copy(&path, &to)? }
-    }
-    Ok(())
 }
 
 fn copy(from: &Path, to: &Path) -> Result<()> {

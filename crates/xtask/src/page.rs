@@ -2,7 +2,8 @@
 
 use anyhow::Result;
 
-use crate::dashboard::{self, Build};
+use crate::build::Build;
+use crate::dashboard;
 
 /// Build the dashboard for the server. Every server that is built afterwards contains it.
 #[derive(Debug, clap::Args)]
@@ -14,9 +15,6 @@ pub(crate) struct PageOptions {
 
 /// Builds the dashboard and puts it into the server's folder.
 pub(crate) fn run(options: &PageOptions) -> Result<()> {
-    put(if options.quick { Build::Quick } else { Build::Published })
-}
-
-pub(crate) fn put(build: Build) -> Result<()> {
+    let build = if options.quick { Build::Quick } else { Build::Published };
     dashboard::embed(build, &dashboard::build(build)?)
 }

@@ -7,6 +7,8 @@ use std::sync::LazyLock;
 
 use anyhow::{Context as _, Result};
 
+use crate::shell;
+
 /// Returns the folder of the workspace's `Cargo.toml`. Cargo says where it is at run time, since
 /// the program may have been built for another checkout with the same target folder.
 pub(crate) fn root() -> &'static Path {
@@ -43,6 +45,20 @@ pub(crate) fn setting(file: &str, keys: &[&str]) -> Result<String> {
         .and_then(toml::Value::as_str)
         .map(str::to_owned)
         .with_context(|| format!("{file} has no string at {}", keys.join(".")))
+}
+
+/// Returns the version of all crates and of the npm package.
+pub(crate) fn version() -> Result<String> {
+    setting("Cargo.toml", &["workspace", "package", "version"])
+}
+
+/// Returns the files of the project, also those that are not committed yet.
+pub(crate) fn files() -> Result<Vec<String>> {
+    let mut git = shell::command("git");
+    let files =
+        shell::output(git.args(["ls-files", "--cached", "--others", "--exclude-standard"]))?;
+    // A file that was deleted but not yet committed is listed too.
+    Ok(files.lines().filter(|file| path(file).exists()).map(str::to_owned).collect())
 }
 
 /// Returns a folder for built files, without what an earlier run left in it.

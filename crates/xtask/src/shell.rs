@@ -2,7 +2,7 @@
 
 use std::env;
 use std::ffi::OsString;
-use std::io::{BufRead as _, BufReader};
+use std::io::{self, BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -34,15 +34,30 @@ pub(crate) fn run(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// Runs a command to its end, shows its output, and passes each line to `observe`.
-pub(crate) fn run_observed(command: &mut Command, mut observe: impl FnMut(&str)) -> Result<()> {
-    let mut child =
-        command.stdout(Stdio::piped()).spawn().with_context(|| cannot_start(command))?;
-    let output = child.stdout.take().context("the output is not piped")?;
-    for line in BufReader::new(output).split(b'\n') {
+/// The stream of a command that is read.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Observed {
+    Output,
+    Errors,
+}
+
+/// Runs a command to its end, and passes each line of one stream to `observe`. The other is shown.
+pub(crate) fn run_observed(
+    command: &mut Command,
+    observed: Observed,
+    mut observe: impl FnMut(&str),
+) -> Result<()> {
+    let (reader, writer) = io::pipe()?;
+    match observed {
+        Observed::Output => command.stdout(writer),
+        Observed::Errors => command.stderr(writer),
+    };
+    let mut child = command.spawn().with_context(|| cannot_start(command))?;
+    // The command keeps its end of the pipe, which would never close.
+    command.stdout(Stdio::inherit()).stderr(Stdio::inherit());
+    for line in BufReader::new(reader).split(b'\n') {
         let line = line?;
         let line = String::from_utf8_lossy(&line);
-        println!("{line}");
         observe(line.trim_end());
     }
     let status = child.wait()?;

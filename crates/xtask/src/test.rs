@@ -1,8 +1,10 @@
-//! `cargo xtask test`: everything that must pass before a change is published.
+//! `cargo xtask lint` and `cargo xtask test`: the checks, in three tiers.
 
 mod analysis;
 mod count;
 mod e2e;
+mod gate;
+mod javascript;
 mod package;
 mod packaged;
 mod readme;
@@ -13,17 +15,37 @@ mod tidy;
 mod wasm;
 
 use std::process::ExitCode;
+use std::thread;
 use std::time::{Duration, Instant};
 
-use self::count::Count;
-use self::step::{STEPS, Step};
+use self::gate::Gate;
+pub(crate) use self::rust::server;
+use self::step::{FULL, LINT, Skipped, Step, TEST};
 
-/// Run all checks in order, and stop at the first failure.
-///
-/// With `EVERVIEW_FULL=1`, long rounds and matrices of set-ups run whole instead of as samples.
+/// The variable that means `--full`. Tests read it to run whole instead of as samples.
+const FULL_VARIABLE: &str = "EVERVIEW_FULL";
+
+/// Check the source without running it, and stop at the first failure.
+#[derive(Debug, clap::Args)]
+pub(crate) struct LintOptions {
+    #[command(flatten)]
+    choice: Choice,
+}
+
+/// Run the tests, and stop at the first step that fails.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TestOptions {
-    /// Run only these steps.
+    /// Also run the lints and the slow steps, with release builds, and with all cases instead of
+    /// samples.
+    #[arg(long, env = FULL_VARIABLE, value_parser = clap::builder::FalseyValueParser::new())]
+    full: bool,
+    #[command(flatten)]
+    choice: Choice,
+}
+
+#[derive(Debug, clap::Args)]
+struct Choice {
+    /// Run only these steps, of any tier.
     #[arg(long, value_name = "STEP", value_delimiter = ',')]
     only: Vec<String>,
     /// List the steps without running them.
@@ -31,55 +53,129 @@ pub(crate) struct TestOptions {
     list: bool,
 }
 
-/// Returns true if samples are not enough. The tests in JavaScript read the same variable.
-fn is_full() -> bool {
-    std::env::var_os("EVERVIEW_FULL").is_some_and(|value| !value.is_empty())
+pub(crate) fn lint(options: &LintOptions) -> ExitCode {
+    run(&[LINT], &options.choice, Gate::new(false))
 }
 
-/// Runs the steps. The last line printed has the numbers of passed and failed tests.
-pub(crate) fn run(options: &TestOptions) -> ExitCode {
-    let unknown = options.only.iter().find(|only| STEPS.iter().all(|step| step.name != **only));
-    if let Some(unknown) = unknown {
-        eprintln!("error: there is no step `{unknown}`; cargo xtask test --list shows them");
+pub(crate) fn test(options: &TestOptions) -> ExitCode {
+    let tiers: &[_] = if options.full { &[LINT, TEST, FULL] } else { &[TEST] };
+    run(tiers, &options.choice, Gate::new(options.full))
+}
+
+/// Runs the steps. The last line printed has the numbers of passed, failed and skipped tests.
+fn run(tiers: &[&'static [Step]], Choice { only, list }: &Choice, mut gate: Gate) -> ExitCode {
+    let all = || [LINT, TEST, FULL].into_iter().flatten();
+    if let Some(unknown) = only.iter().find(|only| all().all(|step| step.name != **only)) {
+        eprintln!("error: there is no step `{unknown}`; cargo xtask test --full --list shows them");
         return ExitCode::FAILURE;
     }
-    let is_chosen =
-        |step: &&Step| options.only.is_empty() || options.only.contains(&step.name.into());
-    let steps: Vec<&Step> = STEPS.iter().filter(is_chosen).collect();
-    if options.list {
+    let steps: Vec<&Step> = if only.is_empty() {
+        tiers.iter().copied().flatten().collect()
+    } else {
+        all().filter(|step| only.contains(&step.name.into())).collect()
+    };
+    if *list {
         for step in steps {
             println!("{:14} {}", step.name, step.about);
         }
         return ExitCode::SUCCESS;
     }
-    let mut count = Count::default();
-    let all_passed = run_all(&steps, &mut count);
-    println!("{count}");
-    if all_passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    let none_failed = run_all(&steps, &mut gate);
+    println!("{}", gate.count);
+    if none_failed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// Runs the steps until one fails.
-fn run_all(steps: &[&Step], count: &mut Count) -> bool {
+/// Runs the steps until one fails, and says which were skipped.
+fn run_all(steps: &[&Step], gate: &mut Gate) -> bool {
     let start = Instant::now();
-    for (index, step) in steps.iter().enumerate() {
-        let place = format!("{}/{}", index + 1, steps.len());
-        println!("\n== {place} {}: {}", step.name, step.about);
-        let step_start = Instant::now();
-        if let Err(error) = (step.run)(count) {
-            count.fail_at_least_once();
-            println!("\nFAILED at {place} {}: {error:#}", step.name);
-            println!("Again, alone: cargo xtask test --only {}", step.name);
-            return false;
-        }
-        println!("-- {} passed, in {}", step.name, shown(step_start.elapsed()));
+    run_from(0, steps, gate);
+    if !gate.failures.is_empty() {
+        println!("\n{}", gate.failures.join("\n"));
+        return false;
     }
-    println!("\nEvery step passed, in {}.", shown(start.elapsed()));
+    let time = shown(start.elapsed());
+    match gate.skipped.join(", ").as_str() {
+        "" => println!("\nEvery step passed, in {time}."),
+        skipped => println!("\nSkipped: {skipped}. The other steps passed, in {time}."),
+    }
     true
+}
+
+/// Runs the steps from an index on, until one fails.
+fn run_from(first: usize, steps: &[&Step], gate: &mut Gate) {
+    for (index, step) in steps.iter().enumerate().skip(first) {
+        if !gate.failures.is_empty() {
+            return;
+        }
+        let place = format!("{}/{}", index + 1, steps.len());
+        if step.is_beside && index + 1 < steps.len() {
+            let mut beside = Gate::beside(gate);
+            thread::scope(|scope| {
+                scope.spawn(|| run_one(step, &place, &mut beside));
+                run_from(index + 1, steps, gate);
+            });
+            return gate.add(beside);
+        }
+        run_one(step, &place, gate);
+    }
+}
+
+/// Runs a step. One without tests of its own counts as one test.
+fn run_one(Step { name, about, run, .. }: &Step, place: &str, gate: &mut Gate) {
+    println!("\n== {place} {name}: {about}");
+    let (start, passed) = (Instant::now(), gate.count.passed);
+    match run(gate).map_err(anyhow::Error::downcast) {
+        Ok(()) => {
+            gate.count.passed = gate.count.passed.max(passed + 1);
+            println!("-- {name} passed, in {}", shown(start.elapsed()));
+        }
+        Err(Ok(Skipped(reason))) => {
+            gate.count.skipped += 1;
+            gate.skipped.push(name);
+            println!("-- {name} skipped: {reason}");
+        }
+        Err(Err(error)) => {
+            gate.count.failed = gate.count.failed.max(1);
+            let full = if gate.is_full { " --full" } else { "" };
+            let again = format!("Again, alone: cargo xtask test{full} --only {name}");
+            gate.failures.push(format!("FAILED at {place} {name}: {error:#}\n{again}"));
+        }
+    }
 }
 
 fn shown(duration: Duration) -> String {
     match duration.as_secs() {
         whole @ 0..60 => format!("{whole}.{} s", duration.subsec_millis() / 100),
         whole => format!("{} min {} s", whole / 60, whole % 60),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use anyhow::bail;
+
+    use super::step::step;
+    use super::{Gate, Skipped, Step, run_all};
+
+    fn counted(steps: &[&Step]) -> (bool, String) {
+        let mut gate = Gate::new(false);
+        (run_all(steps, &mut gate), gate.count.to_string())
+    }
+
+    const PASSES: Step = step("passes", "", |_| Ok(()));
+    const FAILS: Step = step("fails", "", |_| bail!("wrong"));
+
+    #[test]
+    fn a_skipped_step_is_not_counted_as_passed() {
+        let skips = step("skips", "", |_| bail!(Skipped("there is no tool".into())));
+
+        assert_eq!(counted(&[&skips, &PASSES]), (true, "1 passed, 0 failed, 1 skipped".into()));
+    }
+
+    #[test]
+    fn a_failed_step_fails_the_run_also_beside_others() {
+        assert_eq!(counted(&[&FAILS, &PASSES]), (false, "0 passed, 1 failed, 0 skipped".into()));
+        let beside = FAILS.beside();
+        assert_eq!(counted(&[&beside, &PASSES]), (false, "1 passed, 1 failed, 0 skipped".into()));
     }
 }

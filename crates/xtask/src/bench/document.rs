@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::fs;
 use std::thread;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 
 use super::report::{Report, Row};
 use super::{Size, simulator, timeline};
@@ -101,7 +101,10 @@ fn declared(report: &Report) -> String {
     let Some(row) = report.get("declared-vs-rust", "everview-native") else {
         return String::new();
     };
-    format!("Declared views take {} of the time of the same views in Rust, with reading and logging.\n", number(row))
+    format!(
+        "Declared views take {} of the time of the same views in Rust, with reading and logging.\n",
+        number(row)
+    )
 }
 
 fn derived(report: &Report) -> String {
@@ -156,14 +159,36 @@ fn simulator(report: &Report) -> String {
     out
 }
 
+/// The downloads, by their names in a report and in the document.
+const DOWNLOADS: [(&str, &str); 4] = [
+    ("package", "npm package"),
+    ("page", "without the part for `init` and `Engine`"),
+    ("simulator", "its module `everview/simulator`"),
+    ("dashboard", "dashboard, page and worker"),
+];
+
+/// Checks that the size of each download, with gzip, is within 3 % of that in the document.
+pub(super) fn check_sizes(report: &Report) -> Result<()> {
+    let text = project::read(FILE)?;
+    for (what, name) in DOWNLOADS {
+        let row = text.lines().find_map(|line| line.strip_prefix(&format!("| {name} | ")));
+        let written = row.and_then(|row| row.split(" KB | ").nth(1)?.parse::<f64>().ok());
+        let written = written.with_context(|| format!("{FILE} has no size for {name}"))?;
+        let found =
+            report.get(&format!("{what}-gzip"), "everview").context("it was not measured")?;
+        let found = found.value / 1000.0;
+        ensure!(
+            (found / written - 1.0).abs() <= 0.03,
+            "{name}: expected the {written} KB of {FILE}, found {found:.0} KB. If that is intended, \
+             run `cargo xtask bench --only package,dashboard --document`"
+        );
+    }
+    Ok(())
+}
+
 fn sizes(report: &Report) -> String {
     let mut out = String::new();
-    for (what, name) in [
-        ("package", "npm package"),
-        ("page", "without the part for `init` and `Engine`"),
-        ("simulator", "its module `everview/simulator`"),
-        ("dashboard", "dashboard, page and worker"),
-    ] {
+    for (what, name) in DOWNLOADS {
         let kilobytes = |form: &str| {
             let row = report.get(&format!("{what}-{form}"), "everview")?;
             Some(format!("{:.0} KB", row.value / 1000.0))

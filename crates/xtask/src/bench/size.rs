@@ -7,10 +7,33 @@ use anyhow::Result;
 use serde_json::Value;
 
 use super::report::Report;
-use crate::{project, shell};
+use crate::build::Build;
+use crate::{dashboard, npm, project, shell};
+
+/// Adds the sizes of the npm package, of its part for pages, and of its simulator.
+pub(super) fn of_package(report: &mut Report) -> Result<()> {
+    let package = npm::build()?;
+    let is_simulator = |file: &PathBuf| file.starts_with(package.join(npm::SIMULATOR));
+    let mut files = shipped(&package)?;
+    // Copies for pages with a strict policy. Others get what the JavaScript contains.
+    files.retain(|file| !file.ends_with("everview_bg.wasm") && !file.ends_with("worker.js"));
+    let (simulator, mut engine): (Vec<_>, Vec<_>) = files.into_iter().partition(is_simulator);
+    add("package", &engine, report)?;
+    let is_for_engine = |file: &PathBuf| {
+        ["seldom.js", "everview_bg.js", "exports.js"].iter().any(|name| file.ends_with(name))
+    };
+    engine.retain(|file| !is_for_engine(file));
+    add("page", &engine, report)?;
+    add("simulator", &simulator, report)
+}
+
+/// Adds the size of the dashboard.
+pub(super) fn of_dashboard(report: &mut Report) -> Result<()> {
+    add("dashboard", &shipped(&dashboard::build(Build::Published)?)?, report)
+}
 
 /// Returns the files of a folder that reach a browser, without declarations, licences and manuals.
-pub(super) fn shipped(folder: &Path) -> Result<Vec<PathBuf>> {
+fn shipped(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
@@ -26,7 +49,7 @@ pub(super) fn shipped(folder: &Path) -> Result<Vec<PathBuf>> {
 }
 
 /// Adds the total size of files, raw and compressed.
-pub(super) fn report(what: &str, files: &[PathBuf], report: &mut Report) -> Result<()> {
+fn add(what: &str, files: &[PathBuf], report: &mut Report) -> Result<()> {
     let script = project::path("crates/xtask/bench/size.mjs");
     let sizes = shell::output(shell::command("node").arg(script).args(files))?;
     let sizes: Value = serde_json::from_str(&sizes)?;

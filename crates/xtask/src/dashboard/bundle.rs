@@ -5,47 +5,25 @@
 //! scripts inside pages.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
 use wasm_bindgen_cli_support::Bindgen;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::Build;
-use crate::tool::Tool;
+use crate::build::Build;
 use crate::{npm, project, shell};
 
 const MARK: &str = "<link data-trunk ";
 
-impl Build {
-    pub(super) const fn tools(self) -> &'static [Tool] {
-        match self {
-            Self::Quick => &[],
-            Self::Published => &[Tool::WasmOpt],
-        }
-    }
-
-    const fn profile(self) -> &'static str {
-        match self {
-            Self::Quick => "demo",
-            Self::Published => "web",
-        }
-    }
-}
-
-/// Builds the dashboard into a folder, and deletes what was there.
-pub(super) fn bundle(build: Build, folder: &Path) -> Result<()> {
-    // Node.js is only needed at the end. Without it, the build would fail after minutes.
-    shell::find("node").context("Node.js is missing: install it (README.md names versions)")?;
+/// Bundles the compiled dashboard and returns its folder. That is not `dist`, where `trunk serve`
+/// builds.
+pub(crate) fn bundle(build: Build) -> Result<PathBuf> {
+    let folder = &project::empty_target(match build {
+        Build::Quick => "dashboard-quick",
+        Build::Published => "dashboard",
+    })?;
     let page = project::read("index.html")?;
-    let profile = build.profile();
-    shell::run(&mut shell::cargo(&format!(
-        "build --package everview-dashboard --bins --target wasm32-unknown-unknown --profile {profile}"
-    )))?;
-    if folder.exists() {
-        fs::remove_dir_all(folder)?;
-    }
-    fs::create_dir_all(folder)?;
     let (first, links) = page.split_once(MARK).context("index.html names nothing to build")?;
     let mut finished = first.to_owned();
     for link in links.split(MARK) {
@@ -56,7 +34,8 @@ pub(super) fn bundle(build: Build, folder: &Path) -> Result<()> {
     }
     fs::write(folder.join("index.html"), finished)?;
     let mut name_worker = shell::command("node");
-    shell::run(name_worker.arg("web/name-worker.mjs").env("TRUNK_STAGING_DIR", folder))
+    shell::run(name_worker.arg("web/name-worker.mjs").env("TRUNK_STAGING_DIR", folder))?;
+    Ok(folder.clone())
 }
 
 /// Builds the part that a link names, and returns the HTML that replaces the link.
@@ -109,10 +88,9 @@ struct WebProgram {
 
 /// Generates the JavaScript of a built program.
 fn bind(program: &str, build: Build) -> Result<WebProgram> {
-    let wasm = format!("wasm32-unknown-unknown/{}/{program}.wasm", build.profile());
     let folder = project::target("wasm-bindgen").join(build.profile());
     let mut bindgen = Bindgen::new();
-    bindgen.input_path(project::target(&wasm)).out_name(program).web(true)?.generate(&folder)?;
+    bindgen.input_path(build.module(program)).out_name(program).web(true)?.generate(&folder)?;
     let wasm = folder.join(format!("{program}_bg.wasm"));
     if build == Build::Published {
         npm::optimise(program, &["-Oz"], &wasm, &wasm)?;

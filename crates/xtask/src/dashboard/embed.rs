@@ -8,8 +8,8 @@ use anyhow::Result;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
-use super::Build;
-use crate::project;
+use crate::build::Build;
+use crate::{folder, project};
 
 /// The folder that the server's build script reads. It is inside the crate, so that a published
 /// crate has the page.
@@ -17,20 +17,14 @@ const FOLDER: &str = "crates/server/page";
 
 /// Compresses a built dashboard into the folder that the server's build reads.
 pub(crate) fn embed(build: Build, dashboard: &Path) -> Result<()> {
-    let folder = project::path(FOLDER);
-    for entry in fs::read_dir(&folder)? {
-        let path = entry?.path();
-        if path.is_dir() {
-            fs::remove_dir_all(path)?;
-        } else if path.extension().is_some_and(|extension| extension == "gz") {
-            fs::remove_file(path)?;
-        }
-    }
+    let (folder, packed) = (project::path(FOLDER), project::empty_target("dashboard-packed")?);
     let level = match build {
         Build::Quick => Compression::fast(),
         Build::Published => Compression::best(),
     };
-    pack(dashboard, &folder, level)
+    pack(dashboard, &packed, level)?;
+    fs::copy(folder.join(".gitignore"), packed.join(".gitignore"))?;
+    folder::mirror(&packed, &folder)
 }
 
 fn pack(from: &Path, to: &Path, level: Compression) -> Result<()> {

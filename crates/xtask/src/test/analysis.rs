@@ -3,9 +3,10 @@
 use std::fs;
 use std::process::Command;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 
-use super::count::Count;
+use super::gate::Gate;
+use super::step::Skipped;
 use crate::{packages, project, shell};
 
 /// The programs and their versions, defined only here.
@@ -33,8 +34,8 @@ source = "registry+https://github.com/rust-lang/crates.io-index"
 "#;
 
 /// Checks the dependencies by `deny.toml`.
-pub(super) fn deny(_: &mut Count) -> Result<()> {
-    let Some(program) = find(CARGO_DENY)? else { return Ok(()) };
+pub(super) fn deny(_: &mut Gate) -> Result<()> {
+    let program = find(CARGO_DENY)?;
     let check = |manifest: &str| {
         let mut deny = shell::command(&program);
         deny.args(["--log-level", "error", "--manifest-path", manifest, "check", "--config"]);
@@ -48,12 +49,11 @@ pub(super) fn deny(_: &mut Count) -> Result<()> {
 }
 
 /// Checks the dependencies for known vulnerabilities.
-pub(super) fn advisories(_: &mut Count) -> Result<()> {
+pub(super) fn advisories(_: &mut Gate) -> Result<()> {
     if !project::path(ADVISORIES).exists() {
-        println!("skipped: there is no {ADVISORIES}. `cargo audit` checks with a network.");
-        return Ok(());
+        bail!(Skipped(format!("there is no {ADVISORIES}. `cargo audit` checks with a network.")));
     }
-    let Some(program) = find(CARGO_AUDIT)? else { return Ok(()) };
+    let program = find(CARGO_AUDIT)?;
     let database = project::empty_target("advisories")?;
     shell::run(shell::command("tar").args(["-xf", ADVISORIES, "-C"]).arg(&database))?;
     let check = |lock: &str| {
@@ -66,8 +66,8 @@ pub(super) fn advisories(_: &mut Count) -> Result<()> {
 }
 
 /// Checks the source by the rules in `tests/analysis`.
-pub(super) fn rules(_: &mut Count) -> Result<()> {
-    let Some(program) = find(AST_GREP)? else { return Ok(()) };
+pub(super) fn rules(_: &mut Gate) -> Result<()> {
+    let program = find(AST_GREP)?;
     let config = ["--config", "tests/analysis/sgconfig.yml"];
     shell::run(shell::command(&program).args(["test", "--skip-snapshot-tests"]).args(config))?;
     // With several folders at once, it also reads what git ignores, such as the bundles of tests.
@@ -75,12 +75,11 @@ pub(super) fn rules(_: &mut Count) -> Result<()> {
     ["crates", "web"].into_iter().try_for_each(scan)
 }
 
-fn find((program, version): (&str, &str)) -> Result<Option<String>> {
-    let found = packages::from_conda(program, version)?;
-    if found.is_none() {
-        println!("skipped: install {program} {version} or micromamba");
+fn find((program, version): (&str, &str)) -> Result<String> {
+    match packages::from_conda(program, version)? {
+        Some(path) => Ok(path.display().to_string()),
+        None => bail!(Skipped(format!("install {program} {version}, or micromamba to fetch it"))),
     }
-    Ok(found.map(|path| path.display().to_string()))
 }
 
 /// Writes a file with a defect, and returns its path.

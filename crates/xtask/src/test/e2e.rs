@@ -2,22 +2,22 @@
 
 use anyhow::Result;
 
-use super::count::{Count, Runner};
-use crate::dashboard::{self, Build};
-use crate::{chromium, cluster, node, project, shell};
+use super::count::Runner;
+use super::gate::Gate;
+use super::rust;
+use crate::{chromium, cluster, node};
 
-pub(super) fn run(count: &mut Count) -> Result<()> {
-    let chromium = chromium::require()?;
-    let dashboard = dashboard::build(Build::Published)?;
-    // The server under test contains the same dashboard.
-    dashboard::embed(Build::Published, &dashboard)?;
-    shell::run(&mut shell::cargo("build --package everview-server"))?;
-    let mut playwright = node::command("tests/e2e", "npx")?;
+pub(super) const FOLDER: &str = "tests/e2e";
+
+pub(super) fn run(gate: &mut Gate) -> Result<()> {
+    let mut playwright = node::command(FOLDER, "npx")?;
     playwright
         .args(["--no-install", "playwright", "test"])
-        .env("CHROMIUM", chromium.browser)
+        .args((!gate.is_full).then_some("--grep=@quick"))
+        .env("CHROMIUM", chromium::require()?.browser)
         .env("NATS", cluster::nats()?)
-        .env("DASHBOARD", dashboard)
-        .env("EVERVIEW", project::target("debug/everview"));
-    count.run(Runner::Playwright, &mut playwright)
+        // Before the server, which contains it.
+        .env("DASHBOARD", gate.dashboard()?)
+        .env("EVERVIEW", rust::server()?);
+    gate.run(Runner::Playwright, &mut playwright)
 }

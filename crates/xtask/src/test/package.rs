@@ -1,46 +1,63 @@
 //! Tests of the npm package, installed from its tarball.
 
 use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
 
 use anyhow::Result;
 
-use super::count::{Count, Runner};
+use super::count::Runner;
+use super::gate::Gate;
+use super::rust;
 use crate::{api, chromium, cluster, node, npm, project, shell};
 
-pub(super) fn run(count: &mut Count) -> Result<()> {
-    let chromium = chromium::require()?;
-    let package = npm::build()?;
-    api::check_package(&package)?;
-    let tarball = npm::pack(&package)?;
+/// The arguments with which Node.js runs files of tests. These mostly wait, so two run at a time.
+const TESTS: [&str; 4] =
+    ["--test", "--test-reporter=spec", "--test-concurrency=2", "--test-timeout=900000"];
+
+pub(super) fn run(gate: &mut Gate) -> Result<()> {
+    api::check_package(&gate.package()?)?;
+    let mut test = in_consumer(gate, npm::SOURCES)?;
+    test.args(
+        ["package", "border", "live", "everview"].map(|name| format!("test/{name}.test.mjs")),
+    );
+    gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
+}
+
+pub(super) fn in_bundlers(gate: &mut Gate) -> Result<()> {
+    let mut test = in_consumer(gate, &format!("{}/test/setups", npm::SOURCES))?;
+    gate.run(Runner::Node, test.arg("setups.test.mjs"))
+}
+
+/// Runs the tests of clusters, with the package as their client.
+pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
+    let mut test = cluster::script()?;
+    // Without names, Node.js runs every `*.test.mjs`.
+    let files: &[&str] =
+        if gate.is_full { &[] } else { &["failover.test.mjs", "released.test.mjs"] };
+    test.args(TESTS)
+        .args(files)
+        .env("POSTGRES", cluster::postgres()?)
+        .env("PACKAGE", gate.package()?)
+        .env("EVERVIEW", rust::server()?);
+    gate.run(Runner::Node, &mut test)
+}
+
+/// Returns the test runner of Node.js in a folder, with a project that has installed the package.
+fn in_consumer(gate: &mut Gate, folder: &str) -> Result<Command> {
+    let mut test = node::command(folder, "node")?;
+    test.args(TESTS).env("CHROMIUM", chromium::require()?.browser).env("CONSUMER", install(gate)?);
+    Ok(test)
+}
+
+/// Installs the package into an empty project, and returns the project's folder.
+fn install(gate: &mut Gate) -> Result<PathBuf> {
     let consumer = project::empty_target("npm/consumer")?;
+    let tarball = npm::pack(&gate.package()?, &consumer)?;
     fs::write(consumer.join("package.json"), r#"{ "private": true, "type": "module" }"#)?;
     let mut install = shell::command("npm");
     install.current_dir(&consumer);
     install.args(["install", "--ignore-scripts", "--no-audit", "--no-fund"]).arg(tarball);
     shell::run(&mut install)?;
-    shell::run(&mut shell::cargo("build --package everview-server"))?;
-    let own = ["test/package", "test/border", "test/live", "test/everview"];
-    let setups = format!("{}/test/setups", npm::SOURCES);
-    let folders: [(&str, &[&str]); 2] = [(npm::SOURCES, &own), (&setups, &["setups"])];
-    for (folder, tests) in folders {
-        let mut test = node::command(folder, "node")?;
-        test.args(["--test", "--test-reporter=spec"])
-            .args(tests.iter().map(|name| format!("{name}.test.mjs")))
-            .env("CHROMIUM", &chromium.browser)
-            .env("EVERVIEW", project::target("debug/everview"))
-            .env("CONSUMER", &consumer);
-        count.run(Runner::Node, &mut test)?;
-    }
-    Ok(())
-}
-
-/// Runs the tests of clusters, with the package as their client.
-pub(super) fn in_cluster(count: &mut Count) -> Result<()> {
-    shell::run(&mut shell::cargo("build --package everview-server"))?;
-    let mut test = cluster::script()?;
-    test.args(["--test", "--test-reporter=spec", "--test-timeout=900000", "cluster.test.mjs"])
-        .env("POSTGRES", cluster::postgres()?)
-        .env("PACKAGE", npm::build()?)
-        .env("EVERVIEW", project::target("debug/everview"));
-    count.run(Runner::Node, &mut test)
+    Ok(consumer)
 }

@@ -6,15 +6,16 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, Result, ensure};
 
-use crate::{project, shell};
+use crate::{folder, project, shell, tool};
 
 /// The folders of the crates that are published.
 const CRATES: [&str; 7] = ["core", "cluster", "protocol", "heap", "derive", "server", "everview"];
 
 /// Returns the folder with the installed command.
 pub(super) fn install() -> Result<PathBuf> {
-    let version = project::setting("Cargo.toml", &["workspace", "package", "version"])?;
-    let folder = project::empty_target("packaged")?;
+    tool::require_target("x86_64-unknown-none")?;
+    let version = project::version()?;
+    let folder = project::empty_target("packaging")?;
     let mut patches = String::from("[patch.crates-io]\n");
     for part in CRATES {
         let name = if part == "everview" { part.into() } else { format!("everview-{part}") };
@@ -25,12 +26,11 @@ pub(super) fn install() -> Result<PathBuf> {
             ))
             .arg(&folder),
         )?;
-        // `-m` dates the files today, or cargo would keep what it built from earlier packages.
         let unpacked = format!("{name}-{version}");
         shell::run(
             shell::command("tar")
                 .current_dir(&folder)
-                .args(["-xmf", &format!("package/{unpacked}.crate")]),
+                .args(["-xf", &format!("package/{unpacked}.crate")]),
         )?;
         for file in ["README.md", "LICENSE-MIT", "LICENSE-APACHE"] {
             ensure!(
@@ -50,13 +50,18 @@ pub(super) fn install() -> Result<PathBuf> {
     let dev = dev.context("Cargo.toml has no profile `dev`")?;
     let profile = format!("[profile]\ndev = {dev}\n");
     fs::write(everview.join("Cargo.toml"), [manifest, patches, profile].concat())?;
+    // Cargo builds from a copy in which only changed files have a new date.
+    fs::remove_dir_all(folder.join("package"))?;
+    let sources = project::target("packaged/sources");
+    folder::mirror(&folder, &sources)?;
+    let everview = sources.join(format!("everview-{version}"));
     fs::copy(project::path("Cargo.lock"), everview.join("Cargo.lock"))?;
     for arguments in [
         "check --no-default-features --target x86_64-unknown-none",
-        "install --debug --locked --path . --root ..",
+        "install --debug --locked --force --path . --root ../..",
     ] {
         let mut cargo = shell::cargo(arguments);
         shell::run(cargo.current_dir(&everview).env("CARGO_TARGET_DIR", project::target("")))?;
     }
-    Ok(folder.join("bin"))
+    Ok(project::target("packaged/bin"))
 }

@@ -2,8 +2,8 @@
 //!
 //! Every block fenced as `sh` must succeed in an empty folder, with an `everview` that is installed
 //! from the packaged crates. A line that serves the dashboard runs at the root of the project until
-//! the dashboard answers. `cargo xtask test` is left out, since it runs this step. Blocks with
-//! another name, such as `console`, are not run.
+//! the dashboard answers. `cargo xtask test` and `lint` are left out, since they are running. Blocks
+//! with another name, such as `console`, are not run.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::process::{Child, Command};
@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
 
-use super::count::Count;
+use super::gate::Gate;
 use super::packaged;
 use crate::tool::{self, Tool};
 use crate::{dashboard, project, shell};
@@ -20,7 +20,7 @@ use crate::{dashboard, project, shell};
 /// The longest time to build the dashboard on a slow machine.
 const PATIENCE: Duration = Duration::from_mins(20);
 
-pub(super) fn run(_: &mut Count) -> Result<()> {
+pub(super) fn run(_: &mut Gate) -> Result<()> {
     let readme = project::read("README.md")?;
     let blocks = blocks(&readme);
     ensure!(!blocks.is_empty(), "README.md has no block of commands (```sh)");
@@ -28,7 +28,9 @@ pub(super) fn run(_: &mut Count) -> Result<()> {
     for block in blocks {
         let (serving, rest): (Vec<&str>, Vec<&str>) = block
             .lines()
-            .filter(|line| !line.starts_with("cargo xtask test"))
+            .filter(|line| {
+                !line.starts_with("cargo xtask test") && !line.starts_with("cargo xtask lint")
+            })
             .partition(|line| serves(line));
         let script = format!("PATH=\"$PROGRAMS:$PATH\"\n{}", rest.join("\n"));
         shell::run(
@@ -55,7 +57,7 @@ fn blocks(markdown: &str) -> Vec<&str> {
 
 /// Checks that plain `trunk serve` shows the dashboard. It needs no server, and rebuilds the page
 /// when it changes.
-pub(super) fn trunk(_: &mut Count) -> Result<()> {
+pub(super) fn trunk(_: &mut Gate) -> Result<()> {
     tool::require(&[Tool::Trunk, Tool::WasmBindgen, Tool::WasmOpt])?;
     serve_until_it_answers("trunk serve")
 }

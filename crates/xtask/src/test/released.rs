@@ -2,17 +2,17 @@
 //!
 //! The program is outside the project, so that no change of the project can change it too.
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 
-use super::count::Count;
+use super::gate::Gate;
+use super::step::Skipped;
 use crate::{project, shell};
 
 const CHECK: &str = "../shared/released/check";
 
-pub(super) fn run(_: &mut Count) -> Result<()> {
+pub(super) fn run(_: &mut Gate) -> Result<()> {
     if !project::path(CHECK).exists() {
-        println!("skipped: there is no {CHECK}. The step `test` reads the project's own copies.");
-        return Ok(());
+        bail!(Skipped(format!("there is no {CHECK}. The step `test` reads the project's copies.")));
     }
     let mut check = shell::command(CHECK);
     // The program is built in a new folder each time, so it should leave little behind.

@@ -1,64 +1,83 @@
 //! The checks that cargo makes by itself.
 
+use std::path::PathBuf;
+
 use anyhow::Result;
 
-use super::count::{Count, Runner};
-use super::wasm::WASM;
-use crate::{api, packages, shell, simulate, tool};
+use super::count::Runner;
+use super::gate::Gate;
+use super::wasm;
+use crate::{packages, project, shell, tool};
 
 const NO_STD_TARGET: &str = "x86_64-unknown-none";
 
-pub(super) fn fmt(_: &mut Count) -> Result<()> {
+/// The folder of the logs that the tests `real_logs` read. It is not part of the project.
+const REAL_LOGS: &str = "../shared/data";
+
+pub(super) fn fmt(_: &mut Gate) -> Result<()> {
     shell::run(&mut shell::cargo("fmt --all --check"))
 }
 
-/// The workspace with all features, except those of xtask that include whole databases as
-/// contenders. Its crates turn on all features of each other.
-const WORKSPACE: &str = "--workspace --features xtask/native,xtask/simulate";
-
-pub(super) fn clippy(_: &mut Count) -> Result<()> {
-    shell::run(&mut shell::cargo(&format!("clippy {WORKSPACE} --all-targets -- -D warnings")))
+/// Lints with all features, except the one of xtask that includes whole databases as contenders. The
+/// other crates turn on all features of each other.
+pub(super) fn clippy(_: &mut Gate) -> Result<()> {
+    shell::run(&mut shell::cargo(
+        "clippy --features xtask/native,xtask/simulate --all-targets -- -D warnings",
+    ))
 }
 
-pub(super) fn clippy_wasm(_: &mut Count) -> Result<()> {
+pub(super) fn clippy_wasm(_: &mut Gate) -> Result<()> {
     tool::require(&[])?;
-    shell::run(&mut shell::cargo(&format!("clippy {WASM} --all-targets -- -D warnings")))
+    let crates = wasm::selection();
+    shell::run(&mut shell::cargo(&format!("clippy {crates} --all-targets -- -D warnings")))
 }
 
-pub(super) fn no_std(_: &mut Count) -> Result<()> {
+pub(super) fn no_std(_: &mut Gate) -> Result<()> {
     tool::require_target(NO_STD_TARGET)?;
     let mut check = shell::cargo("check --package everview-core --package everview-cluster");
     check.args(["--features", "everview-core/orders,everview-core/testkit"]);
     shell::run(check.args(["--target", NO_STD_TARGET]))
 }
 
-pub(super) fn test(count: &mut Count) -> Result<()> {
-    packages::require("redis-server", "redis-server")?;
-    let mut test = shell::cargo(&format!("test {WORKSPACE} --no-fail-fast"));
-    // The same code gives the same result. The full checks try new cases.
-    if !super::is_full() {
-        test.env("PROPTEST_RNG_SEED", "1");
+/// Builds the tests, and returns the `everview` command that they run. Built by itself, it would
+/// have other features, and a quarter of its dependencies would be compiled again.
+pub(crate) fn server() -> Result<PathBuf> {
+    shell::run(&mut shell::cargo("test --no-run"))?;
+    Ok(project::target("debug/everview"))
+}
+
+pub(super) fn redis() -> Result<PathBuf> {
+    packages::require("redis-server", "redis-server")
+}
+
+pub(super) fn test(gate: &mut Gate) -> Result<()> {
+    redis()?;
+    // Without their files these tests would say so, but be counted as passed.
+    let skip = if project::path(REAL_LOGS).exists() {
+        ""
+    } else {
+        println!("The tests `real_logs` are skipped: there is no {REAL_LOGS}.");
+        "-- --skip real_logs::"
+    };
+    if shell::find("cargo-nextest").is_none() {
+        return gate.run(Runner::Cargo, &mut shell::cargo(&format!("test --no-fail-fast {skip}")));
     }
-    count.run(Runner::Cargo, &mut test)
+    // It runs the tests of all programs side by side. Some of them wait, so there are more threads than cores.
+    let threads = std::thread::available_parallelism()?.get() + 1;
+    let nextest = format!("nextest run --no-fail-fast --test-threads {threads} {skip}");
+    gate.run(Runner::Nextest, &mut shell::cargo(&nextest))?;
+    gate.run(Runner::Cargo, &mut shell::cargo("test --doc --no-fail-fast"))
 }
 
-pub(super) fn simulate(_: &mut Count) -> Result<()> {
-    if !super::is_full() {
-        println!("skipped without EVERVIEW_FULL=1. The step `test` plays a sample of each.");
-        return Ok(());
+pub(super) fn doc(_: &mut Gate) -> Result<()> {
+    for crates in [
+        "--all-features --workspace --exclude xtask --exclude everview-dashboard",
+        // By itself, since the library of `everview-wasm` has the same name. It is no member of the
+        // workspace, so cargo finds it only beside one that depends on it.
+        "--package everview --package everview-lending",
+    ] {
+        let mut doc = shell::cargo(&format!("doc --no-deps {crates}"));
+        shell::run(doc.env("RUSTDOCFLAGS", "-D warnings"))?;
     }
-    simulate::gate()
-}
-
-pub(super) fn api(_: &mut Count) -> Result<()> {
-    api::check()
-}
-
-pub(super) fn doc(_: &mut Count) -> Result<()> {
-    let mut doc = shell::cargo(
-        "doc --no-deps --all-features --package everview-core --package everview-cluster \
-         --package everview-protocol --package everview-wasm --package everview-simulator \
-         --package everview-derive",
-    );
-    shell::run(doc.env("RUSTDOCFLAGS", "-D warnings"))
+    Ok(())
 }

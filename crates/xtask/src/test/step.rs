@@ -1,62 +1,80 @@
-//! The steps of `cargo xtask test`, the cheapest first.
+//! The steps of the three tiers, in their order.
+
+use std::fmt;
 
 use anyhow::Result;
 
-use super::count::Count;
-use super::{analysis, e2e, package, readme, released, rust, tidy, wasm};
+use super::gate::Gate;
+use super::{analysis, e2e, javascript, package, readme, released, rust, tidy, wasm};
+use crate::{api, bench, simulate};
 
 /// A step.
 #[derive(Debug)]
 pub(super) struct Step {
     pub(super) name: &'static str,
     pub(super) about: &'static str,
-    pub(super) run: fn(&mut Count) -> Result<()>,
+    pub(super) run: fn(&mut Gate) -> Result<()>,
+    /// True if the later steps do not wait for it.
+    pub(super) is_beside: bool,
 }
 
-/// All steps, in their order.
-pub(super) const STEPS: &[Step] = &[
-    Step { name: "fmt", about: "the Rust code is formatted", run: rust::fmt },
-    Step { name: "tidy", about: "dependencies, file lengths, headings, names", run: tidy::run },
-    Step { name: "api", about: "everything that a release offered still exists", run: rust::api },
-    Step { name: "deny", about: "licences and sources of the dependencies", run: analysis::deny },
-    Step { name: "advisories", about: "known vulnerabilities", run: analysis::advisories },
-    Step {
-        name: "rules",
-        about: "SQL from text, HTML from data, secrets in logs",
-        run: analysis::rules,
-    },
-    Step { name: "clippy", about: "lints, on this machine's target", run: rust::clippy },
-    Step { name: "clippy-wasm", about: "lints, on WebAssembly", run: rust::clippy_wasm },
-    Step { name: "no-std", about: "core and cluster without std", run: rust::no_std },
-    Step { name: "test", about: "unit, property, integration and doc tests", run: rust::test },
-    Step {
-        name: "released",
-        about: "a program of the first release, and its files, still work",
-        run: released::run,
-    },
-    Step {
-        name: "simulate",
-        about: "10,000 seeds, a million resumes, controls",
-        run: rust::simulate,
-    },
-    Step { name: "doc", about: "the API documentation builds without warnings", run: rust::doc },
-    Step {
-        name: "wasm-node",
-        about: "the tests of WebAssembly modules, in Node.js",
-        run: wasm::node,
-    },
-    Step {
-        name: "wasm-chromium",
-        about: "the tests of the npm package's crate, in Chromium",
-        run: wasm::chromium,
-    },
-    Step { name: "npm", about: "the npm package, installed and used", run: package::run },
-    Step {
-        name: "cluster",
-        about: "nodes over NATS and PostgreSQL, under faults",
-        run: package::in_cluster,
-    },
-    Step { name: "e2e", about: "the release build of the dashboard, in Chromium", run: e2e::run },
-    Step { name: "readme", about: "the commands in README.md", run: readme::run },
-    Step { name: "trunk", about: "the dashboard alone, by trunk serve", run: readme::trunk },
+impl Step {
+    /// Lets the later steps run beside this one, which keeps only one core busy.
+    pub(super) const fn beside(self) -> Self {
+        Self { is_beside: true, ..self }
+    }
+}
+
+/// The error of a step that lacks something to run, with the reason. The other steps go on.
+#[derive(Debug)]
+pub(super) struct Skipped(pub(super) String);
+
+impl fmt::Display for Skipped {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+pub(super) const fn step(
+    name: &'static str,
+    about: &'static str,
+    run: fn(&mut Gate) -> Result<()>,
+) -> Step {
+    Step { name, about, run, is_beside: false }
+}
+
+/// The steps of `cargo xtask lint`.
+pub(super) const LINT: &[Step] = &[
+    step("fmt", "the Rust code is formatted", rust::fmt),
+    step("tidy", "dependencies, versions, file lengths, headings, names", tidy::run),
+    step("javascript", "format, lints and types of new scripts", javascript::run),
+    step("deny", "licences and sources of the dependencies", analysis::deny),
+    step("advisories", "known vulnerabilities", analysis::advisories),
+    step("rules", "SQL from text, HTML from data, secrets in logs", analysis::rules),
+    step("clippy", "lints, on this machine's target", rust::clippy),
+    step("clippy-wasm", "lints, on WebAssembly", rust::clippy_wasm),
+    step("no-std", "core and cluster without std", rust::no_std),
+];
+
+/// The steps of `cargo xtask test`.
+pub(super) const TEST: &[Step] = &[
+    step("build", "the dashboard, the npm package, the server and the tests", Gate::build),
+    step("api", "everything that a release offered still exists", |_| api::check()),
+    step("test", "Rust's unit, property, integration and doc tests", rust::test),
+    step("wasm-node", "the tests of WebAssembly modules, in Node.js", wasm::node).beside(),
+    step("npm", "the npm package, installed and used", package::run),
+    step("cluster", "failovers on NATS and PostgreSQL; disks of releases", package::in_cluster),
+    step("e2e", "the dashboard, in Chromium", e2e::run),
+];
+
+/// The steps that only `cargo xtask test --full` runs.
+pub(super) const FULL: &[Step] = &[
+    step("released", "a program of the first release still works", released::run),
+    step("doc", "the API documentation builds without warnings", rust::doc),
+    step("wasm-chromium", "the tests of the npm package's crate, in Chromium", wasm::chromium),
+    step("bundlers", "the npm package in bundlers and frameworks", package::in_bundlers),
+    step("sizes", "the downloads are as large as the docs say", |_| bench::check_sizes()),
+    step("simulate", "10,000 seeds, a million resumes, controls", |_| simulate::gate()),
+    step("readme", "the commands in README.md, with the packaged crates", readme::run),
+    step("trunk", "the dashboard alone, by trunk serve", readme::trunk),
 ];

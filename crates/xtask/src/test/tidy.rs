@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, ensure};
 
-use super::count::Count;
+use super::gate::Gate;
 use crate::{project, shell};
 
 /// The crates on which each crate may depend: arrows point from the leaves to the core.
@@ -27,17 +27,12 @@ const INSIDE: &[&str] =
 
 const MAX_LINES: usize = 600;
 
-pub(super) fn run(_: &mut Count) -> Result<()> {
+pub(super) fn run(_: &mut Gate) -> Result<()> {
     let mut problems = arrow_problems()?;
-    let files = shell::output(shell::command("git").args([
-        "ls-files",
-        "--cached",
-        "--others",
-        "--exclude-standard",
-    ]))?;
-    // A file that was deleted but not yet committed is listed too.
+    problems.extend(version_problems()?);
+    let files = project::files()?;
     let read = |file| Some((file, fs::read_to_string(project::path(file)).ok()?));
-    let files: Vec<(&str, String)> = files.lines().filter_map(read).collect();
+    let files: Vec<(&str, String)> = files.iter().map(String::as_str).filter_map(read).collect();
     for (file, text) in &files {
         problems.extend(file_problems(Path::new(file), text));
     }
@@ -63,6 +58,21 @@ fn arrow_problems() -> Result<Vec<String>> {
         }
     }
     Ok(problems)
+}
+
+/// Compares the workspace's version with the two manifests that cannot inherit it.
+fn version_problems() -> Result<Vec<String>> {
+    const CRATE: &str = "crates/everview/Cargo.toml";
+    let version = project::version()?;
+    let package: serde_json::Value = serde_json::from_str(&project::read("package.json")?)?;
+    let copies = [
+        (CRATE, project::setting(CRATE, &["package", "version"])?),
+        ("package.json", package["version"].as_str().unwrap_or("none").to_owned()),
+    ];
+    let others = copies.iter().filter(|(_, found)| *found != version);
+    Ok(others
+        .map(|(file, found)| format!("{file}: expected version {version}, found {found}"))
+        .collect())
 }
 
 fn file_problems(path: &Path, text: &str) -> Vec<String> {

@@ -1,40 +1,41 @@
 //! The tests that are compiled to WebAssembly.
 
-use std::fs;
-
 use anyhow::Result;
 
-use super::count::{Count, Runner};
-use crate::chromium;
+use super::count::Runner;
+use super::gate::Gate;
+use crate::build::Build;
 use crate::tool::{self, Tool};
-use crate::{project, shell};
+use crate::{chromium, shell};
 
-/// The crates for WebAssembly. With one selection and the demo's profile, their dependencies are
-/// built once.
-pub(super) const WASM: &str = "--package everview-wasm --package everview-simulator \
-    --package everview-dashboard --package everview-tests \
-    --target wasm32-unknown-unknown --profile demo";
+/// The crates for WebAssembly. With one selection, their dependencies have one set of features, and
+/// are built once.
+const PACKAGES: &str = "--package everview-wasm --package everview-simulator \
+    --package everview-dashboard --package everview-tests";
 
-pub(super) fn node(count: &mut Count) -> Result<()> {
-    run(count, ["*".to_owned()], &[])
+/// Returns the arguments of cargo that select these crates as [`compile`] does.
+pub(super) fn selection() -> String {
+    format!("{PACKAGES} --target wasm32-unknown-unknown --profile {}", Build::Quick.profile())
 }
 
-pub(super) fn chromium(count: &mut Count) -> Result<()> {
+/// Compiles the dashboard, the modules of the package and the tests.
+pub(super) fn compile() -> Result<()> {
+    Build::Quick.compile(&format!("{PACKAGES} --lib --bins --test=*"))
+}
+
+pub(super) fn node(gate: &mut Gate) -> Result<()> {
+    run(gate, "*", &[])
+}
+
+pub(super) fn chromium(gate: &mut Gate) -> Result<()> {
     let driver = chromium::require()?.driver.display().to_string();
-    let files = fs::read_dir(project::path("crates/wasm/tests"))?.flatten();
-    let tests = files.map(|file| file.file_name().to_string_lossy().replace(".rs", ""));
-    run(count, tests, &[("WASM_BINDGEN_USE_BROWSER", "1"), ("CHROMEDRIVER", &driver)])
+    run(gate, "it", &[("WASM_BINDGEN_USE_BROWSER", "1"), ("CHROMEDRIVER", &driver)])
 }
 
-fn run(
-    count: &mut Count,
-    tests: impl IntoIterator<Item = String>,
-    variables: &[(&str, &str)],
-) -> Result<()> {
+fn run(gate: &mut Gate, tests: &str, variables: &[(&str, &str)]) -> Result<()> {
     tool::require(&[Tool::WasmBindgen])?;
-    let mut test = shell::cargo(&format!("test {WASM}"));
-    test.args(tests.into_iter().map(|name| format!("--test={name}")))
-        .env("CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_RUNNER", "wasm-bindgen-test-runner")
+    let mut test = shell::cargo(&format!("test {} --test={tests}", selection()));
+    test.env("CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_RUNNER", "wasm-bindgen-test-runner")
         .envs(variables.iter().copied());
-    count.run(Runner::Cargo, &mut test)
+    gate.run(Runner::Cargo, &mut test)
 }

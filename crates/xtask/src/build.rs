@@ -1,0 +1,43 @@
+//! The two ways to build WebAssembly modules.
+
+use std::path::PathBuf;
+
+use anyhow::Result;
+
+use crate::tool::{self, Tool};
+use crate::{project, shell};
+
+const TARGET: &str = "wasm32-unknown-unknown";
+
+/// The purpose of a build.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Build {
+    /// A demo or a test: built quickly, but larger and slower.
+    Quick,
+    /// A release: small and fast.
+    Published,
+}
+
+impl Build {
+    /// Returns the cargo profile.
+    pub(crate) const fn profile(self) -> &'static str {
+        match self {
+            Self::Quick => "demo",
+            Self::Published => "web",
+        }
+    }
+
+    /// Compiles the packages and targets that these arguments of cargo select.
+    pub(crate) fn compile(self, selection: &str) -> Result<()> {
+        tool::require(if self == Self::Published { &[Tool::WasmOpt] } else { &[] })?;
+        let profile = self.profile();
+        shell::run(&mut shell::cargo(&format!(
+            "build {selection} --target {TARGET} --profile {profile}"
+        )))
+    }
+
+    /// Returns the path of a compiled module.
+    pub(crate) fn module(self, name: &str) -> PathBuf {
+        project::target(&format!("{TARGET}/{}/{name}.wasm", self.profile()))
+    }
+}
