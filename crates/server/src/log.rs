@@ -4,6 +4,7 @@
 //! events in groups, and any number of readers run beside it.
 
 mod memory;
+mod private;
 mod sqlite;
 
 use std::fmt;
@@ -13,7 +14,8 @@ use everview_cluster::{History, Lineage, Term};
 use everview_core::{Epoch, NewEvent, Position, RefuseReason};
 
 pub(crate) use memory::MemoryLog;
-pub(crate) use sqlite::{ERASED_SECRET, GroupRows, SLOT_BYTES, for_owner};
+pub(crate) use private::{close_to_others, create_folder_for_owner, for_owner, write_for_owner};
+pub(crate) use sqlite::{ERASED_SECRET, GroupRows, SLOT_BYTES};
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
 
 /// The most JSON that is read at once, in bytes. Only a single event may have more.

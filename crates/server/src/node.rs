@@ -79,6 +79,9 @@ impl Node {
             }
             NodeLog::Shared(replica) => (&replica.copy, Some(Arc::clone(&replica.cluster))),
         };
+        if let Some(folder) = &folder {
+            crate::log::close_to_others(folder);
+        }
         let (history, head) = (log.history().clone(), log.head());
         let feed = Arc::new(Feed::new(history.clone(), head));
         let readers = Readers::new([log.reader()?, log.reader()?]);

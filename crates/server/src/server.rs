@@ -383,7 +383,7 @@ pub(crate) fn new_engine(
 
 pub(crate) fn open_log(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<SqliteLog, ServeError> {
     let failed = |error| ServeError::File { file: folder.display().to_string(), error };
-    std::fs::create_dir_all(folder).map_err(failed)?;
+    crate::log::create_folder_for_owner(folder).map_err(failed)?;
     let log = SqliteLog::open_with(folder, keys)?;
     if let Some(bytes) = log.cut() {
         eprint_line(&format!(

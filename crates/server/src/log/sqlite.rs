@@ -24,7 +24,7 @@ mod subjects;
 mod terms;
 mod torn;
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -36,11 +36,12 @@ use self::fingerprint::Fingerprint;
 use self::index::{Column, Indexer};
 use self::reader::{Shared, SqliteReader, read_latest};
 use self::terms::End;
+use super::private::create_folder_for_owner;
 use super::{Draft, ERASED_STREAM, Erasure, EventLog, LogError, LogReader, Remembered, new_term};
 pub use backup::{RestoreOptions, Restored};
 pub use keys::LogKeys;
 pub(crate) use rows::GroupRows;
-pub(crate) use subjects::{ERASED_SECRET, SLOT_BYTES, for_owner};
+pub(crate) use subjects::{ERASED_SECRET, SLOT_BYTES};
 
 /// A log in a folder. Only one process can open it for writing.
 #[derive(Debug)]
@@ -95,7 +96,7 @@ impl SqliteLog {
         let lock = file::lock(folder)?;
         let log = file::place(folder)?;
         if !log.exists() {
-            fs::create_dir(&log)?;
+            create_folder_for_owner(&log)?;
             file::sync_folder_of(&log)?;
             file::sync_folder_of(folder)?;
         }

@@ -198,7 +198,7 @@ impl Node {
         let sealed = sealed.transpose().map_err(io::Error::other)?;
         let file = folder.join(name);
         let new = file.with_extension("toml.new");
-        fs::write(&new, sealed.as_deref().unwrap_or(text.as_bytes()))?;
+        crate::log::write_for_owner(&new, sealed.as_deref().unwrap_or(text.as_bytes()))?;
         fs::File::open(&new)?.sync_all()?;
         fs::rename(new, file)
     }

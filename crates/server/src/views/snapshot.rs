@@ -125,7 +125,7 @@ impl SnapshotFile {
         }
         // No sync is needed: a damaged file is noticed when it is read.
         let new = file.with_extension("new");
-        fs::write(&new, bytes)?;
+        crate::log::write_for_owner(&new, &bytes)?;
         fs::rename(new, file)
     }
 

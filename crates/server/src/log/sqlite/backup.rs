@@ -19,7 +19,7 @@ use super::keys::LogKeys;
 use super::reader::{PAGE, SqliteReader};
 use super::terms::{self, End};
 use super::{answer, file};
-use crate::log::{LogError, new_term};
+use crate::log::{LogError, create_folder_for_owner, for_owner, new_term};
 
 /// Options for [`SqliteLog::restore`](super::SqliteLog::restore).
 #[derive(Debug, Clone, Default)]
@@ -51,7 +51,7 @@ pub(super) fn back_up(from: &SqliteReader, to: &Path) -> Result<(), LogError> {
     if to.exists() {
         return Err(exists(to));
     }
-    File::create_new(&part).map_err(|error| match error.kind() {
+    for_owner().write(true).create_new(true).open(&part).map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => exists(&part),
         _ => error.into(),
     })?;
@@ -85,7 +85,7 @@ pub(super) fn restore(
             fs::remove_dir_all(left)?;
         }
     }
-    fs::create_dir(&new)?;
+    create_folder_for_owner(&new)?;
     let new_file = new.join(file::NAME);
     let (history, end) = copy(&SqliteReader::open(backup)?, options.until, &new_file, keys)?;
     // The old log may have begun terms after the backup. Clients that saw them follow only a higher

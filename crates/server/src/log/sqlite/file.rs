@@ -8,7 +8,7 @@ use rusqlite::config::DbConfig;
 use rusqlite::{Connection, Error, ErrorCode, OpenFlags};
 
 use super::fingerprint::Fingerprint;
-use crate::log::LogError;
+use crate::log::{LogError, create_folder_for_owner, for_owner};
 
 /// The folder of the log in the data folder, and the name of its file.
 pub(super) const FOLDER: &str = "log";
@@ -89,8 +89,11 @@ pub(super) fn open(file: &Path, seal: Option<Fingerprint>) -> Result<Connection,
 
 /// Like [`open`], but does not sync what is written.
 pub(super) fn make(file: &Path, seal: Option<Fingerprint>) -> Result<Connection, LogError> {
-    let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE;
-    let mut connection = connect(file, flags)?;
+    // SQLite would let all users read it. Its other files get the rights of this one.
+    if !file.exists() {
+        for_owner().write(true).create_new(true).open(file)?;
+    }
+    let mut connection = connect(file, OpenFlags::SQLITE_OPEN_READ_WRITE)?;
     if is_log(&connection, file)? {
         check_seal(file, seal_of(&connection)?, seal)?;
         return Ok(connection);
@@ -217,8 +220,8 @@ impl From<io::Error> for LogError {
 ///
 /// When another process has the lock, or the folder cannot be created.
 pub(super) fn lock(folder: &Path) -> Result<File, LogError> {
-    fs::create_dir_all(folder)?;
-    let file = File::options().create(true).append(true).open(folder.join("lock"))?;
+    create_folder_for_owner(folder)?;
+    let file = for_owner().create(true).append(true).open(folder.join("lock"))?;
     match file.try_lock() {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => {

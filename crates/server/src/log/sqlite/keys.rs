@@ -21,8 +21,8 @@ use everview_cluster::{History, Lineage, Term};
 use everview_core::{NewEvent, Timestamp};
 
 use super::fingerprint::{Fingerprint, Kind};
-use super::subjects::{SubjectSecrets, for_owner};
-use crate::log::{ERASED_STREAM, LogError, OWN_SOURCE};
+use super::subjects::SubjectSecrets;
+use crate::log::{ERASED_STREAM, LogError, OWN_SOURCE, for_owner};
 
 /// The purposes of derived keys.
 const NAMES: &str = "everview 2026 names in a log";

@@ -4,14 +4,14 @@
 //! slot. Slots are written ahead in blocks, so a new subject seldom costs a second sync of the disk.
 //! A process uses only slots that it wrote itself, so none is given out twice after a restore.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError, RwLock};
 
 use super::file::sync_folder_of;
-use crate::log::LogError;
+use crate::log::{LogError, for_owner};
 
 /// The size of a secret.
 pub(crate) const SLOT_BYTES: usize = 32;
@@ -121,14 +121,6 @@ impl SubjectSecrets {
     fn failed(&self, problem: impl std::fmt::Display) -> LogError {
         LogError::Keys { file: self.file.display().to_string(), problem: format!("{problem}") }
     }
-}
-
-/// Returns the options for a file that only its owner can read.
-pub(crate) fn for_owner() -> OpenOptions {
-    let mut options = OpenOptions::new();
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options
 }
 
 #[cfg(test)]
