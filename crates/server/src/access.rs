@@ -1,7 +1,8 @@
 //! Decides who may do what on a node.
 //!
 //! An access file lists API keys, the issuer of signed tokens, and the rates. A node with such a
-//! file refuses every request that nothing in it allows. The file is read again when it changes.
+//! file refuses every request that nothing in it allows. The file and the issuer's keys are read
+//! again when they change.
 
 mod key;
 mod permission;
@@ -9,7 +10,7 @@ mod policy;
 mod rate;
 mod token;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::watched::Watched;
@@ -47,6 +48,7 @@ pub enum AccessError {
 /// The rules of a node.
 #[derive(Debug)]
 pub(crate) struct Access {
+    file: PathBuf,
     policy: Watched<Policy>,
     buckets: Buckets,
 }
@@ -54,17 +56,16 @@ pub(crate) struct Access {
 impl Access {
     /// Reads an access file.
     pub(crate) fn open(file: &Path) -> Result<Self, AccessError> {
-        let policy = Watched::new(vec![file.to_owned()], |files| Policy::read(&files[0]))?;
-        Ok(Self { policy, buckets: Buckets::default() })
+        let policy = Watched::new(|files| Policy::read(file, files, None))?;
+        Ok(Self { file: file.to_owned(), policy, buckets: Buckets::default() })
     }
 
-    /// Reads the file again if it changed, and describes the changes. An invalid file changes
+    /// Reads the files again if one changed, and describes the changes. An invalid file changes
     /// nothing.
     pub(crate) fn refresh(&self) -> Vec<String> {
         let earlier = self.policy.get();
-        self.policy.refresh(|files| Policy::read(&files[0]));
-        let policy = self.policy.get();
-        if policy.digest == earlier.digest { Vec::new() } else { policy.changes_since(&earlier) }
+        self.policy.refresh(|files| Policy::read(&self.file, files, Some(&earlier)));
+        self.policy.get().changes_since(&earlier)
     }
 
     /// Returns the digest of the file.

@@ -19,7 +19,7 @@ use crate::http::Allowed;
 use crate::log::{LogError, LogKeys, SqliteLog};
 use crate::node::DefinitionsText;
 use crate::region::{Exchange, Region};
-use crate::tls::{self, Certificate, CertificateError};
+use crate::tls::{self, Acceptor, Certificate, CertificateError};
 use crate::writer::NodeLog;
 use crate::{Everview, example};
 use running::Entrance;
@@ -212,7 +212,7 @@ impl Server {
     }
 
     /// Encrypts like [`Server::tls`], and accepts only clients whose own certificate is in the PEM
-    /// file `clients`, or is signed by one in it.
+    /// file `clients`, or is signed by one in it. That file too is read again when it changes.
     pub fn mutual_tls(
         mut self,
         certificate: impl Into<PathBuf>,
@@ -348,8 +348,8 @@ impl Server {
         if !address.ip().is_loopback() && !is_guarded && !self.is_unguarded {
             return Err(ServeError::Exposed { address });
         }
-        let clients = self.client_certificates.as_deref();
-        let tls = certificate.as_ref().map(|own| own.acceptor(clients)).transpose()?;
+        let clients = self.client_certificates.clone();
+        let tls = certificate.clone().map(|own| Acceptor::new(own, clients)).transpose()?;
         Ok(Entrance { address, allowed: self.allowed.clone(), access, certificate, tls })
     }
 }

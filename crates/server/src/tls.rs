@@ -1,22 +1,22 @@
 //! Encrypts connections with TLS 1.3.
 
+mod acceptor;
 pub(crate) mod client;
 
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::crypto::aws_lc_rs::default_provider;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem};
-use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert, WebPkiClientVerifier};
+use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert};
 use tokio_rustls::rustls::sign::CertifiedKey;
-use tokio_rustls::rustls::version::TLS13;
-use tokio_rustls::rustls::{self, RootCertStore, ServerConfig};
+use tokio_rustls::rustls::{self, RootCertStore};
 
 use crate::log::for_owner;
-use crate::watched::Watched;
+use crate::watched::{Files, Watched};
+pub(crate) use acceptor::Acceptor;
 
 /// Why a certificate cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -37,64 +37,53 @@ pub enum CertificateError {
 
 /// The certificate of a node. It is read again when its files change.
 #[derive(Debug)]
-pub(crate) struct Certificate(Watched<CertifiedKey>);
+pub(crate) struct Certificate {
+    /// The files of the certificate and of its private key.
+    paths: [PathBuf; 2],
+    current: Watched<CertifiedKey>,
+}
 
 impl Certificate {
     /// Reads a certificate and its private key, both in PEM.
     pub(crate) fn open(file: PathBuf, key: PathBuf) -> Result<Arc<Self>, CertificateError> {
-        Ok(Arc::new(Self(Watched::new(vec![file, key], read)?)))
+        let paths = [file, key];
+        let current = Watched::new(|files| read(&paths, files))?;
+        Ok(Arc::new(Self { paths, current }))
     }
 
     /// Reads the files again if one changed. Until both belong together, connections get the old
     /// certificate.
-    pub(crate) fn refresh(&self) {
-        self.0.refresh(read);
-    }
-
-    /// Returns the acceptor for connections. With `clients`, it accepts only those whose own
-    /// certificate is in that file, or is signed by one in it.
-    pub(crate) fn acceptor(
-        self: &Arc<Self>,
-        clients: Option<&Path>,
-    ) -> Result<TlsAcceptor, CertificateError> {
-        let provider = Arc::new(default_provider());
-        let builder = ServerConfig::builder_with_provider(Arc::clone(&provider));
-        let mut verifier = WebPkiClientVerifier::no_client_auth();
-        if let Some(file) = clients {
-            let built =
-                WebPkiClientVerifier::builder_with_provider(roots(file)?.into(), provider).build();
-            verifier = built.map_err(|error| rustls::Error::General(error.to_string()))?;
-        }
-        let builder =
-            builder.with_protocol_versions(&[&TLS13])?.with_client_cert_verifier(verifier);
-        let mut config = builder.with_cert_resolver(Arc::clone(self) as _);
-        config.alpn_protocols = vec![b"http/1.1".to_vec()];
-        Ok(Arc::new(config).into())
+    fn refresh(&self) {
+        self.current.refresh(|files| read(&self.paths, files));
     }
 }
 
 impl ResolvesServerCert for Certificate {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        Some(self.0.get())
+        Some(self.current.get())
     }
 }
 
-fn roots(file: &Path) -> Result<RootCertStore, CertificateError> {
+fn roots(file: &Path, pem: &[u8]) -> Result<RootCertStore, CertificateError> {
     let mut roots = RootCertStore::empty();
-    certificates(file)?.into_iter().try_for_each(|root| roots.add(root))?;
+    certificates(file, pem)?.into_iter().try_for_each(|root| roots.add(root))?;
     Ok(roots)
 }
 
-fn read(files: &[PathBuf]) -> Result<CertifiedKey, CertificateError> {
-    let (file, key) = (&files[0], &files[1]);
-    let chain = certificates(file)?;
-    let key = PrivateKeyDer::from_pem_file(key).map_err(|error| failed(key, error))?;
+fn read([file, key]: &[PathBuf; 2], files: &mut Files) -> Result<CertifiedKey, CertificateError> {
+    let chain = certificates(file, &content(file, files)?)?;
+    let key =
+        PrivateKeyDer::from_pem_slice(&content(key, files)?).map_err(|error| failed(key, error))?;
     Ok(CertifiedKey::from_der(chain, key, &default_provider())?)
 }
 
-/// Reads the certificates in a PEM file, of which there must be one at least.
-fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, CertificateError> {
-    let found = CertificateDer::pem_file_iter(file).and_then(Iterator::collect);
+fn content(file: &Path, files: &mut Files) -> Result<Vec<u8>, CertificateError> {
+    files.read(file).map_err(|error| failed(file, pem::Error::Io(error)))
+}
+
+/// Returns the certificates in the content of a PEM file, of which there must be one at least.
+fn certificates(file: &Path, pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, CertificateError> {
+    let found: Result<_, _> = CertificateDer::pem_slice_iter(pem).collect();
     let found: Vec<_> = found.map_err(|error| failed(file, error))?;
     if found.is_empty() { Err(failed(file, pem::Error::NoItemsFound)) } else { Ok(found) }
 }

@@ -1,34 +1,61 @@
 //! Values from files that are read again when a file changes.
 
 use std::fmt::Display;
-use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
-use std::time::SystemTime;
+use std::{fs, io};
 
 use crate::command_line::eprint_line;
-
-/// The time at which a file was written, and its length: two writes may have the same time.
-type FileState = (SystemTime, u64);
 
 /// A value that is read from some files.
 #[derive(Debug)]
 pub(crate) struct Watched<T> {
-    files: Vec<PathBuf>,
     current: RwLock<Arc<T>>,
-    /// The state of the files when they were read last.
-    seen: Mutex<Vec<FileState>>,
+    /// The files of the last attempt to read it.
+    files: Mutex<Files>,
+}
+
+/// Reads the files of a value, and remembers what was in them. Their times would not do: copies and
+/// mounted secrets may keep them.
+#[derive(Debug, Default)]
+pub(crate) struct Files {
+    /// Each file with the digest of its content, if it could be read.
+    seen: Vec<(PathBuf, Option<blake3::Hash>)>,
+    is_change: bool,
+}
+
+impl Files {
+    /// Returns the content of a file, which is watched from now on. A file that was deleted since the
+    /// start counts as empty, so that it grants nothing any more.
+    pub(crate) fn read(&mut self, file: &Path) -> io::Result<Vec<u8>> {
+        let bytes = fs::read(file);
+        self.seen.push((file.to_owned(), bytes.as_deref().ok().map(blake3::hash)));
+        match bytes {
+            Err(error) if self.is_change && error.kind() == io::ErrorKind::NotFound => {
+                eprint_line(&format!("everview: {} is gone, and counts as empty", file.display()));
+                Ok(Vec::new())
+            }
+            bytes => bytes,
+        }
+    }
+
+    /// Returns true if the files are read because one changed, and false at the start.
+    pub(crate) const fn is_change(&self) -> bool {
+        self.is_change
+    }
+
+    fn changed(&self) -> Option<PathBuf> {
+        let digest = |file| fs::read(file).ok().as_deref().map(blake3::hash);
+        self.seen.iter().find(|(file, seen)| digest(file) != *seen).map(|(file, _)| file.clone())
+    }
 }
 
 impl<T> Watched<T> {
     /// Reads the value.
-    pub(crate) fn new<E>(
-        files: Vec<PathBuf>,
-        read: impl FnOnce(&[PathBuf]) -> Result<T, E>,
-    ) -> Result<Self, E> {
-        let seen = Mutex::new(states(&files).unwrap_or_default());
-        let current = RwLock::new(Arc::new(read(&files)?));
-        Ok(Self { files, current, seen })
+    pub(crate) fn new<E>(read: impl FnOnce(&mut Files) -> Result<T, E>) -> Result<Self, E> {
+        let mut files = Files::default();
+        let current = RwLock::new(Arc::new(read(&mut files)?));
+        Ok(Self { current, files: Mutex::new(files) })
     }
 
     /// Returns the current value.
@@ -38,28 +65,18 @@ impl<T> Watched<T> {
 
     /// Reads the value again if a file changed. If that fails, the old value stays until a file
     /// changes again.
-    pub(crate) fn refresh<E: Display>(&self, read: impl FnOnce(&[PathBuf]) -> Result<T, E>) {
-        let mut last = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(found) = states(&self.files).filter(|found| *found != *last) else { return };
-        *last = found;
-        match read(&self.files) {
+    pub(crate) fn refresh<E: Display>(&self, read: impl FnOnce(&mut Files) -> Result<T, E>) {
+        let mut files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(file) = files.changed() else { return };
+        *files = Files { seen: Vec::new(), is_change: true };
+        match read(&mut files) {
             Ok(new) => {
                 *self.current.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(new);
             }
             Err(error) => {
-                let file = self.files.first().map(|file| file.display().to_string());
-                let file = file.unwrap_or_default();
+                let file = file.display();
                 eprint_line(&format!("everview: {file} changed and cannot be used: {error}"));
             }
         }
     }
-}
-
-/// Returns the states of files, or none while one is missing.
-fn states(files: &[PathBuf]) -> Option<Vec<FileState>> {
-    let state = |file: &PathBuf| {
-        let about = fs::metadata(file).ok()?;
-        Some((about.modified().ok()?, about.len()))
-    };
-    files.iter().map(state).collect()
 }

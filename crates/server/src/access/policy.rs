@@ -1,7 +1,7 @@
 //! The rules in an access file.
 
 use std::collections::BTreeMap;
-use std::fs;
+use std::io;
 use std::num::NonZeroU32;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -14,6 +14,7 @@ use super::permission::{Permission, Role, Target};
 use super::rate::SharedBuckets;
 use super::token::{TokenRules, TokenSettings};
 use super::{AccessError, key};
+use crate::watched::Files;
 
 /// The content of an access file.
 #[derive(Debug, Deserialize)]
@@ -31,10 +32,8 @@ struct AccessFile {
 struct KeyEntry {
     digest: String,
     role: Role,
-    #[serde(default)]
-    streams: Vec<String>,
-    #[serde(default)]
-    views: Vec<String>,
+    streams: Option<Vec<String>>,
+    views: Option<Vec<String>>,
 }
 
 /// The requests that each identity may send in a second.
@@ -49,13 +48,22 @@ struct Rates {
     nodes: Option<NonZeroU32>,
 }
 
-/// The rights of an identity. With streams or views, it has them only there.
+/// The rights of an identity. With a list of streams or of views, it has them only for what is
+/// listed, which may be nothing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Grant {
     pub(super) role: Role,
     /// Names, or beginnings of names before a `*`.
-    pub(super) streams: Vec<String>,
-    pub(super) views: Vec<String>,
+    pub(super) streams: Option<Vec<String>>,
+    pub(super) views: Option<Vec<String>>,
+}
+
+impl Grant {
+    /// Returns the streams and the views that it is limited to, or none if it is not limited.
+    fn limits(&self) -> Option<[&[String]; 2]> {
+        let lists = [&self.streams, &self.views].map(Option::as_deref);
+        (lists != [None, None]).then(|| lists.map(Option::unwrap_or_default))
+    }
 }
 
 /// Somebody who has proved who they are.
@@ -63,8 +71,16 @@ pub(super) struct Grant {
 pub(crate) struct Identity {
     pub(crate) name: String,
     pub(super) grant: Grant,
-    /// The second at which its token expires. A key does not expire.
-    pub(super) expires: Option<u64>,
+    pub(super) proof: Proof,
+}
+
+/// What an identity was proved with, to notice when that is withdrawn.
+#[derive(Debug, Clone)]
+pub(super) enum Proof {
+    /// The digest of an API key.
+    Key(String),
+    /// The digest of the key that signed a token, and the second at which the token expires.
+    Token { signer: blake3::Hash, expires: u64 },
 }
 
 /// Why a request is refused.
@@ -80,6 +96,8 @@ pub(crate) enum Refusal {
     Role { name: String, role: &'static str },
     #[error("`{name}` may use only {allowed}")]
     Elsewhere { name: String, allowed: String },
+    #[error("`{name}` may use no stream and no view: its lists are empty")]
+    EmptyLists { name: String },
     #[error("nobody may use this address")]
     Closed,
 }
@@ -97,11 +115,18 @@ pub(super) struct Policy {
 }
 
 impl Policy {
-    pub(super) fn read(file: &Path) -> Result<Self, AccessError> {
-        let text = fs::read_to_string(file)?;
+    /// Reads an access file. `earlier` are the rules that it replaces.
+    pub(super) fn read(
+        file: &Path,
+        files: &mut Files,
+        earlier: Option<&Self>,
+    ) -> Result<Self, AccessError> {
+        let text = io::read_to_string(&*files.read(file)?)?;
         let AccessFile { keys, tokens, rates } = toml::from_str(&text)?;
         let folder = file.parent().unwrap_or(Path::new("."));
-        let tokens = tokens.map(|tokens| TokenRules::new(&tokens, folder)).transpose()?;
+        let earlier = earlier.and_then(|earlier| earlier.tokens.as_ref());
+        let tokens =
+            tokens.map(|tokens| TokenRules::new(tokens, (folder, files), earlier)).transpose()?;
         let mut by_digest = BTreeMap::new();
         for (name, KeyEntry { digest, role, streams, views }) in keys {
             let place = format!("keys.{name}.digest");
@@ -136,29 +161,35 @@ impl Policy {
         let deleted = earlier.keys.iter().filter(|(digest, _)| !self.keys.contains_key(*digest));
         let deleted = deleted.map(|(_, (name, _))| format!("the key of {name} was deleted"));
         let new = self.keys.iter().filter(|(digest, key)| earlier.keys.get(*digest) != Some(key));
-        let new = new.map(|(_, (name, Grant { role, streams, views }))| {
-            let limits = match (streams.len(), views.len()) {
-                (0, 0) => String::new(),
-                (streams, views) => {
-                    format!(", for {streams} of the streams and {views} of the views")
-                }
-            };
-            format!("the key of {name} has the role {}{limits}", role.name())
+        let new = new.map(|(_, (name, grant))| {
+            let limits = grant.limits().map_or_else(String::new, |lists| {
+                let [streams, views] = lists.map(<[String]>::len);
+                format!(", for {streams} of the streams and {views} of the views")
+            });
+            format!("the key of {name} has the role {}{limits}", grant.role.name())
         });
         let mut changes: Vec<String> = deleted.chain(new).collect();
-        if changes.is_empty() {
+        if !self.signers().eq(earlier.signers()) {
+            let count = self.signers().count();
+            changes.push(format!("the keys that sign tokens changed, and are {count} now"));
+        }
+        if changes.is_empty() && self.digest != earlier.digest {
             changes.push("the access file changed, but no key in it".into());
         }
         changes
+    }
+
+    fn signers(&self) -> impl Iterator<Item = blake3::Hash> {
+        self.tokens.iter().flat_map(TokenRules::signers)
     }
 
     pub(super) fn identify(&self, credential: &str) -> Result<Identity, Refusal> {
         if credential.starts_with(PREFIX) {
             // Only digests are compared, and nobody can choose a key by its digest. So the time
             // that this takes says nothing.
-            let known = self.keys.get(&digest(credential)).ok_or(Refusal::UnknownKey)?;
-            let (name, grant) = known.clone();
-            return Ok(Identity { name, grant, expires: None });
+            let digest = digest(credential);
+            let (name, grant) = self.keys.get(&digest).ok_or(Refusal::UnknownKey)?.clone();
+            return Ok(Identity { name, grant, proof: Proof::Key(digest) });
         }
         match &self.tokens {
             Some(tokens) => tokens.identify(credential),
@@ -167,11 +198,15 @@ impl Policy {
     }
 
     pub(super) fn knows(&self, identity: &Identity) -> bool {
-        if let Some(expires) = identity.expires {
-            return self.tokens.is_some() && now() < expires;
+        match &identity.proof {
+            Proof::Key(digest) => self
+                .keys
+                .get(digest)
+                .is_some_and(|(name, grant)| *name == identity.name && *grant == identity.grant),
+            Proof::Token { signer, expires } => {
+                now() < *expires && self.signers().any(|known| known == *signer)
+            }
         }
-        let known = (identity.name.clone(), identity.grant.clone());
-        self.keys.values().any(|key| *key == known)
     }
 
     pub(super) fn rate(&self, permission: Permission) -> Option<u32> {
@@ -193,21 +228,28 @@ impl Policy {
 }
 
 impl Identity {
+    /// Returns true if the identity may use only some streams and views, or none.
+    pub(crate) fn is_limited(&self) -> bool {
+        self.grant.limits().is_some()
+    }
+
     /// Returns an error unless the identity may do this.
     pub(crate) fn check(&self, permission: Permission, target: &Target) -> Result<(), Refusal> {
-        let Grant { role, streams, views } = &self.grant;
-        let name = self.name.clone();
+        let (name, role) = (self.name.clone(), self.grant.role);
         if !role.may(permission) {
             return Err(Refusal::Role { name, role: role.name() });
         }
+        let Some([streams, views]) = self.grant.limits() else { return Ok(()) };
         let is_allowed = match target {
-            _ if streams.is_empty() && views.is_empty() => true,
             Target::Everything => false,
             Target::Stream(stream) => streams.iter().any(|pattern| matches(pattern, stream)),
             Target::View(view) => views.iter().any(|pattern| matches(pattern, view)),
         };
         if is_allowed {
             return Ok(());
+        }
+        if streams.is_empty() && views.is_empty() {
+            return Err(Refusal::EmptyLists { name });
         }
         let streams = streams.iter().map(|stream| format!("/streams/{stream}/events"));
         let views = views.iter().map(|view| format!("/views/{view}"));

@@ -147,9 +147,10 @@ fn refuse(refusal: &Refusal) -> Response {
         Refusal::Missing | Refusal::UnknownKey | Refusal::Token(_) => {
             (StatusCode::UNAUTHORIZED, "identity-unknown")
         }
-        Refusal::Role { .. } | Refusal::Elsewhere { .. } | Refusal::Closed => {
-            (StatusCode::FORBIDDEN, "not-allowed")
-        }
+        Refusal::Role { .. }
+        | Refusal::Elsewhere { .. }
+        | Refusal::EmptyLists { .. }
+        | Refusal::Closed => (StatusCode::FORBIDDEN, "not-allowed"),
     };
     let mut response = Problem::new(status, code, refusal.to_string()).into_response();
     if status == StatusCode::UNAUTHORIZED {
@@ -209,6 +210,7 @@ pub(super) struct Login {
 /// Stores the key in a cookie, so that the dashboard can send it.
 pub(super) async fn login(
     Extension(Guard { access, is_encrypted }): Extension<Guard>,
+    headers: HeaderMap,
     Form(Login { key }): Form<Login>,
 ) -> Response {
     let Some(access) = access else {
@@ -218,7 +220,7 @@ pub(super) async fn login(
     if let Err(refusal) = access.identify(key) {
         return login_page(&refusal);
     }
-    let secure = if is_encrypted { "; Secure" } else { "" };
+    let secure = if is_encrypted || came_by_tls(&headers) { "; Secure" } else { "" };
     // `Strict`: pages of other sites cannot use the cookie.
     let cookie = format!(
         "{COOKIE}={key}; HttpOnly; SameSite=Strict; Path=/; Max-Age={COOKIE_SECONDS}{secure}"
@@ -231,4 +233,15 @@ pub(super) async fn login(
         }
         Err(_) => login_page(&Refusal::UnknownKey),
     }
+}
+
+/// Returns true if the browser or a proxy says that the request began with TLS. Whoever says so
+/// falsely only loses their own cookie.
+fn came_by_tls(headers: &HeaderMap) -> bool {
+    let signs =
+        [("origin", "https://"), ("x-forwarded-proto", "https"), ("forwarded", "proto=https")];
+    signs.into_iter().any(|(name, sign)| {
+        let mut values = headers.get_all(name).iter().filter_map(|value| value.to_str().ok());
+        values.any(|value| value.replace('"', "").to_ascii_lowercase().contains(sign))
+    })
 }

@@ -13,9 +13,9 @@ use hyper_util::service::TowerToHyperService;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 use tokio_io_timeout::TimeoutStream;
-use tokio_rustls::TlsAcceptor;
 
 use crate::command_line::eprint_line;
+use crate::tls::Acceptor;
 
 /// How long it may take to receive the headers of a request.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -50,7 +50,7 @@ impl Listener {
     pub(crate) async fn serve(
         self,
         routes: Router,
-        tls: Option<TlsAcceptor>,
+        tls: Option<Arc<Acceptor>>,
         stop: impl Future<Output = ()>,
     ) {
         let mut builder = http1::Builder::new();
@@ -93,8 +93,12 @@ impl Listener {
                     }
                     Some(tls) => {
                         let shaken = tokio::time::timeout(HEADER_TIMEOUT, tls.accept(stream));
-                        let Ok(Ok(stream)) = shaken.await else { return };
-                        ending.watch(builder.serve_connection(TokioIo::new(stream), service)).await
+                        let Ok(Ok((stream, withdrawn))) = shaken.await else { return };
+                        let served = builder.serve_connection(TokioIo::new(stream), service);
+                        tokio::select! {
+                            served = ending.watch(served) => served,
+                            () = withdrawn => Ok(()),
+                        }
                     }
                 };
             });

@@ -7,14 +7,13 @@ use std::time::Duration;
 
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
-use tokio_rustls::TlsAcceptor;
 
 use super::ServeError;
 use crate::Everview;
 use crate::access::{Access, CHECK_PAUSE};
 use crate::http::{self, Allowed, Guard, Listener};
 use crate::node::{Action, Node};
-use crate::tls::Certificate;
+use crate::tls::{Acceptor, Certificate};
 use crate::writer::ClusterJob;
 
 /// The most connections at once, and the number of files that the log and the rest need.
@@ -27,13 +26,13 @@ pub(crate) struct Entrance {
     pub(super) allowed: Allowed,
     pub(super) access: Option<Arc<Access>>,
     pub(super) certificate: Option<Arc<Certificate>>,
-    pub(super) tls: Option<TlsAcceptor>,
+    pub(super) tls: Option<Arc<Acceptor>>,
 }
 
 impl Entrance {
     /// Listens, and answers requests from this node.
     pub(crate) fn open(self, everview: Everview) -> Result<Running, ServeError> {
-        let Self { address, allowed, access, certificate, tls } = self;
+        let Self { address, allowed, access, tls, .. } = self;
         let node = everview.node();
         let runtime = Runtime::new().map_err(ServeError::System)?;
         let listener = runtime.block_on(Listener::bind(address, connections()));
@@ -62,7 +61,7 @@ impl Entrance {
             }
         });
         let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
-        runtime.spawn(read_again(access, certificate, Arc::clone(node)));
+        runtime.spawn(read_again(access, tls.clone(), Arc::clone(node)));
         let routes = http::routes(Arc::clone(node), allowed, guard);
         let serving = runtime.spawn(listener.serve(routes, tls, async {
             // `Running` may be dropped without `stop`, which also ends the server.
@@ -72,12 +71,8 @@ impl Entrance {
     }
 }
 
-/// Reads the access file and the certificate again when they change, and records refusals.
-async fn read_again(
-    access: Option<Arc<Access>>,
-    certificate: Option<Arc<Certificate>>,
-    node: Arc<Node>,
-) {
+/// Reads the access file and the certificates again when they change, and records refusals.
+async fn read_again(access: Option<Arc<Access>>, tls: Option<Arc<Acceptor>>, node: Arc<Node>) {
     loop {
         if let Some(access) = &access {
             for change in access.refresh() {
@@ -86,8 +81,8 @@ async fn read_again(
             #[cfg(feature = "redis")]
             node.metrics.shared_rates.set(access.counts_together().await.into());
         }
-        if let Some(certificate) = &certificate {
-            certificate.refresh();
+        if let Some(tls) = &tls {
+            tls.refresh();
         }
         node.audit.flush(false).await;
         tokio::time::sleep(CHECK_PAUSE).await;

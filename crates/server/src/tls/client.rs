@@ -14,11 +14,12 @@ use tokio_rustls::rustls::{self, ClientConfig};
 use ureq::tls::{self, ClientCert, PrivateKey, RootCerts, TlsConfig};
 use ureq::{Agent, RequestBuilder};
 
-use super::{Certificate, CertificateError, certificates, failed, roots};
+use super::{Certificate, CertificateError, certificates, content, failed, roots};
+use crate::watched::Files;
 
 impl ResolvesClientCert for Certificate {
     fn resolve(&self, _: &[&[u8]], _: &[rustls::SignatureScheme]) -> Option<Arc<CertifiedKey>> {
-        Some(self.0.get())
+        Some(self.current.get())
     }
 
     fn has_certs(&self) -> bool {
@@ -32,8 +33,8 @@ pub(crate) fn config(
     own: Option<Arc<Certificate>>,
 ) -> Result<ClientConfig, CertificateError> {
     let builder = ClientConfig::builder_with_provider(default_provider().into());
-    let builder =
-        builder.with_protocol_versions(&[&TLS13])?.with_root_certificates(roots(trusted)?);
+    let roots = roots(trusted, &content(trusted, &mut Files::default())?)?;
+    let builder = builder.with_protocol_versions(&[&TLS13])?.with_root_certificates(roots);
     Ok(match own {
         Some(own) => builder.with_client_cert_resolver(own),
         None => builder.with_no_client_auth(),
@@ -61,7 +62,8 @@ pub(crate) fn agent(
 }
 
 fn chain(file: &Path) -> Result<Vec<tls::Certificate<'static>>, CertificateError> {
-    Ok(certificates(file)?.iter().map(|der| tls::Certificate::from_der(der).to_owned()).collect())
+    let chain = certificates(file, &content(file, &mut Files::default())?)?;
+    Ok(chain.iter().map(|der| tls::Certificate::from_der(der).to_owned()).collect())
 }
 
 /// Adds the key in `EVERVIEW_KEY` to a request, if there is one.
