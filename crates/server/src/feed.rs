@@ -4,6 +4,8 @@
 //! when its connection can send more, so a slow one delays nobody. Older events are read from the
 //! log.
 
+mod uniform;
+
 use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,6 +19,8 @@ use tokio::sync::{Notify, watch};
 
 use crate::log::{Draft, Record};
 use crate::traces::Spans;
+use uniform::for_followers;
+pub(crate) use uniform::uniform;
 
 /// The most text that is kept, in bytes.
 const MAX_RECENT_BYTES: usize = 16 << 20;
@@ -77,8 +81,9 @@ impl Commit {
         let length = drafts.iter().map(|draft| draft.json.len() + 70).sum();
         let (mut frames, mut events) = (String::with_capacity(length), Vec::new());
         for (position, Draft { event, json, .. }) in (after.get() + 1..).zip(drafts) {
-            let begin = frames.len();
-            wire::write_event(term.lineage, Position::new(position), &json, &mut frames);
+            let (begin, position) = (frames.len(), Position::new(position));
+            let json = for_followers(position, &json);
+            wire::write_event(term.lineage, position, &json, &mut frames);
             // A server-sent event ends with an empty line.
             let (frame, end) = (begin..frames.len(), frames.len() - 2);
             let (stream, event_type) = (event.subject, event.event_type);
@@ -277,7 +282,8 @@ pub(crate) fn frames(records: &[Record], history: &History, wanted: &EventFilter
     for record in records {
         if wanted.has_record(record) {
             let lineage = lineage_at(history, record.position);
-            wire::write_event(lineage, record.position, &record.json, &mut frames);
+            let json = for_followers(record.position, &record.json);
+            wire::write_event(lineage, record.position, &json, &mut frames);
         }
     }
     frames.into()

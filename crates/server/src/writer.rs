@@ -16,6 +16,7 @@ use std::thread;
 
 use everview_cluster::History;
 use everview_core::command::{CommandBus, DispatchError, Envelope, Need, Outcome};
+use everview_core::json::Json;
 use everview_core::{Limits, NewEvent, Position, RefuseReason};
 use everview_protocol::wire::{AUDIT_STREAM, EventStamp};
 use opentelemetry::Context;
@@ -135,13 +136,15 @@ pub(crate) type Publish = Box<dyn FnMut(LogChange) + Send>;
 pub(crate) fn as_line(event: &NewEvent) -> Result<(NewEvent, String), RefuseReason> {
     // Outside of strings, JSON may have a space for a line end.
     let json = event.to_json().replace(['\n', '\r'], " ");
+    // Followers of earlier releases count the event itself as a level of nesting.
+    Json::parse(&json)?;
     with_event(json)
 }
 
 /// Returns a line of JSON with its event. An event that engines refuse would stop all views.
 pub(crate) fn with_event(json: String) -> Result<(NewEvent, String), RefuseReason> {
-    // Engines read it with a line end, and maybe a stamp.
-    let limit = Limits::default().record_bytes - 1 - EventStamp::BYTES;
+    // Engines read it with a line end, and maybe a stamp and its id and time written out.
+    let limit = Limits::default().record_bytes - 1 - EventStamp::BYTES - 32;
     if limit < json.len() {
         return Err(RefuseReason::TooLong { limit });
     }

@@ -107,7 +107,9 @@ fn binary(bytes: &[u8]) -> Option<(&'static str, &'static str)> {
             ("a ZIP archive", UNPACK)
         });
     }
-    if bytes.get(257..).is_some_and(|rest| rest.starts_with(b"ustar")) {
+    // A text may have these letters there too, but no zero bytes before them.
+    let parts = bytes.split_at_checked(257);
+    if parts.is_some_and(|(start, rest)| rest.starts_with(b"ustar") && start.contains(&0)) {
         return Some(("a tar archive", UNPACK));
     }
     // Short marks are also words that a CSV header may begin with, so they count only in a binary
@@ -146,7 +148,7 @@ impl Form {
         }
         let decoded = decoded(start);
         let text = decoded.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&decoded);
-        let is_return_only = format != Format::JsonArray && is_return_only(text, is_clear)?;
+        let is_return_only = format != Format::JsonArray && is_return_only(format, text, is_clear)?;
         let is_multiline = format == Format::Ndjson && is_multiline(text, is_clear)?;
         Some(Ok(Self { utf16: Utf16::of(start), is_return_only, is_multiline }))
     }
@@ -172,11 +174,12 @@ fn decoded(start: &[u8]) -> Cow<'_, [u8]> {
 
 /// Returns true if the first line ends with a carriage return without a line feed, or none if that
 /// is not clear yet.
-fn is_return_only(text: &[u8], is_clear: bool) -> Option<bool> {
+fn is_return_only(format: Format, text: &[u8], is_clear: bool) -> Option<bool> {
     let mut is_quoted = false;
     for (at, byte) in text.iter().enumerate() {
         match byte {
-            b'"' => is_quoted = !is_quoted,
+            // A string of JSON has no line ends, and may have any number of quotes.
+            b'"' if format == Format::Csv => is_quoted = !is_quoted,
             b'\n' if !is_quoted => return Some(false),
             b'\r' if !is_quoted => match text.get(at + 1) {
                 Some(next) => return Some(!matches!(next, b'\n' | b'\r')),

@@ -83,6 +83,30 @@ impl Times {
     }
 }
 
+impl Timestamp {
+    /// Reads a time by itself that a [`Reader`](crate::Reader) reads in the light of the other times
+    /// of its input, such as `13/01/2026` or `20260113`. Returns none for any other value, such as
+    /// RFC 3339 or milliseconds, and if it is not clear which moment is meant.
+    ///
+    /// ```
+    /// use everview_core::Timestamp;
+    /// use everview_core::json::Json;
+    ///
+    /// let time = Timestamp::from_formatted(Json::parse("20260113")?);
+    /// assert_eq!(time, Some("2026-01-13T00:00:00Z".parse()?));
+    /// assert_eq!(Timestamp::from_formatted(Json::parse("1767225600000")?), None);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    pub fn from_formatted(value: Json<'_>) -> Option<Self> {
+        let mut times = Times::default();
+        times.decide(core::iter::once(value), true, false);
+        let written = value.as_str().and_then(|text| written::read(text.as_bytes()));
+        let has_format = times.format != TimeFormat::default()
+            || matches!(written, Some(WrittenTime::Numbers(_)));
+        has_format.then(|| times.read(value, String::new).ok()).flatten()
+    }
+}
+
 /// Returns true if a value stands for a missing time.
 pub(super) fn is_none(value: Json<'_>) -> bool {
     value.is_null() || value.as_str().is_some_and(|text| is_missing(&text))

@@ -279,7 +279,9 @@ impl Link {
 
 /// Converts an event for the follower, which reads only the id. The data is the whole event.
 fn event_from(json: String) -> Option<NewEvent> {
-    let id = Json::parse(&json).ok()?.get("id")?.as_str()?.into_owned();
+    let usual = Json::parse(&json).ok().and_then(|event| event.get("id")?.as_str());
+    // Whatever else a node accepts, such as a number for an id, is read as the node reads it.
+    let id = usual.map(Into::into).or_else(|| Some(NewEvent::from_json(&json).ok()?.id))?;
     Some(NewEvent {
         id,
         source: String::new(),

@@ -103,7 +103,8 @@ impl Merger {
     fn take_from(&mut self, engine: &mut Engine, place: usize) -> Vec<(MergeKey, String)> {
         let count = (self.order.len() - place) as u64;
         let kept = Position::new(engine.head().get().saturating_sub(count));
-        let lines = engine.log().after(kept).map(|event| event.raw.into_owned());
+        // JSON that the engine has unpacked from a string may have line ends.
+        let lines = engine.log().after(kept).map(|event| event.raw.replace('\n', " "));
         let events = self.order.drain(place..).zip(lines).collect();
         if 0 < count {
             engine.rewind(kept);
@@ -149,6 +150,18 @@ mod tests {
 
     fn times(engine: &Engine) -> Vec<u64> {
         engine.log().after(Position::START).map(|event| event.id.parse().unwrap()).collect()
+    }
+
+    #[test]
+    fn an_event_whose_data_is_json_of_several_lines_in_a_string_can_be_moved() {
+        let (mut engine, mut merger) = (Engine::default(), Merger::new(Limits::default()));
+        let later = line(2).replace('}', r#","data":"{\n}"}"#);
+
+        for lines in [later, line(1)] {
+            merger.receive(&mut engine, Epoch::new(1), &lines);
+        }
+
+        assert_eq!(times(&engine), [1, 2]);
     }
 
     #[test]

@@ -255,6 +255,20 @@ fn an_event_that_the_engine_refuses_is_reported() {
 }
 
 #[test]
+fn an_event_with_a_number_as_its_id_is_followed() {
+    let now = Timestamp::from_millis(0);
+    let mut link = Link::new(vec!["http://a".into()], 7, now);
+    link.step(now, LinkInput::Tick, &mut Vec::new());
+    let begin =
+        Frame::Continue { epoch: Epoch::new(1), history: history([(1, 1)]), event_id: None };
+    let bytes = text(&[begin, event(1, 1, "seven")]).replace("\"seven\"", "7");
+
+    link.step(now, LinkInput::Bytes { request: 1, bytes: bytes.as_bytes() }, &mut Vec::new());
+
+    assert_eq!((link.position(), link.problem()), (Position::new(1), None));
+}
+
+#[test]
 fn a_server_that_is_down_for_long_is_asked_every_second() {
     let mut now = Timestamp::from_millis(0);
     let mut link = Link::new(vec!["http://a".into()], 7, now);

@@ -3,7 +3,7 @@
 use everview_core::{Engine, Position};
 use everview_protocol::wire::Merger;
 
-use crate::feed::Commit;
+use crate::feed::{Commit, uniform};
 use crate::log::LogReader;
 
 /// An engine, and the merger that reads events into it.
@@ -29,7 +29,7 @@ impl LogEngine {
             .map_err(|error| format!("the views cannot read the log: {error}"))?;
         let Some(last) = records.last().map(|record| record.position) else { return Ok(false) };
         for stretch in records.chunk_by(|a, b| a.epoch == b.epoch) {
-            let lines = stretch.iter().flat_map(|record| [record.json.as_str(), "\n"]);
+            let lines = stretch.iter().flat_map(|record| [uniform(&record.json), "\n".into()]);
             self.merger.receive(&mut self.engine, stretch[0].epoch, &lines.collect::<String>());
         }
         self.arrive(last).map(|()| true)

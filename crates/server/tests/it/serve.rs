@@ -7,6 +7,7 @@ mod events;
 mod following;
 mod guard;
 mod interface;
+mod odd_events;
 mod slow;
 mod views;
 
