@@ -2,6 +2,7 @@
 
 mod bodies;
 mod commands;
+mod conditions;
 mod definitions;
 mod erasure;
 mod events;
@@ -64,6 +65,7 @@ pub(crate) fn routes(node: Arc<Node>, allowed: Allowed, guard: Guard) -> Router 
         .fallback(page::read)
         .layer(Extension(guard.clone()))
         .layer(Extension(openapi::finish(document)))
+        .layer(from_fn(conditions::check))
         .layer(DefaultBodyLimit::disable())
         .layer(from_fn_with_state(bodies::Memory::new(), bodies::receive))
         .layer(from_fn(problem::explain))

@@ -8,6 +8,7 @@ mod append;
 mod command;
 mod group;
 mod own;
+mod precondition;
 mod shared;
 
 use std::sync::mpsc::{Receiver, channel};
@@ -29,6 +30,7 @@ use crate::metrics::Metrics;
 use crate::region::RegionClock;
 use group::Group;
 use own::OwnLog;
+pub(crate) use precondition::{Precondition, Versions};
 pub(crate) use shared::ClusterJob;
 
 /// The most events in a group. Only a single request may have more.
@@ -39,8 +41,19 @@ const MAX_GROUP_EVENTS: usize = 4_096;
 pub(crate) struct Append {
     /// Each event with its JSON as one line.
     pub(crate) events: Vec<(NewEvent, String)>,
-    /// A stream, and the number of events that it must have.
-    pub(crate) expected: Option<(String, u64)>,
+    /// A stream, and the numbers of events that it may have.
+    pub(crate) expected: Option<(String, Precondition)>,
+}
+
+/// A request to decide a command.
+#[derive(Debug)]
+pub(crate) struct Dispatch {
+    pub(crate) envelope: Envelope,
+    /// Checked if the command expects no single version itself.
+    pub(crate) precondition: Precondition,
+    /// True if the sender may use only some streams. Its idempotency key then counts only within
+    /// the stream, so that it cannot take the key from others.
+    pub(crate) is_limited: bool,
 }
 
 /// The answer to an [`Append`].
@@ -48,7 +61,8 @@ pub(crate) struct Append {
 pub(crate) struct Appended {
     /// The positions of the events, in the order of the request.
     pub(crate) positions: Vec<Position>,
-    /// The number of events in the stream of the last event.
+    /// The number of events that the stream of the last event had after these. It is the same if
+    /// the request is repeated.
     pub(crate) version: u64,
     /// True if the log had all of the events before.
     pub(crate) is_repeated: bool,
@@ -65,6 +79,14 @@ pub enum WriteError {
         stream: String,
         /// The version in the request.
         expected: u64,
+        /// The version of the stream.
+        found: u64,
+    },
+    /// The version of the stream is none of those that the request allows.
+    #[error("expected `{stream}` at a version that the request allows, found it at {found}")]
+    Precondition {
+        /// The stream.
+        stream: String,
         /// The version of the stream.
         found: u64,
     },
@@ -111,7 +133,7 @@ type Answer<T> = oneshot::Sender<Result<T, WriteError>>;
 
 enum Job {
     Append(Append, Answer<Appended>),
-    Command(Envelope, Answer<Outcome>),
+    Command(Dispatch, Answer<Outcome>),
     Bus(Box<dyn FnOnce(&mut CommandBus) + Send>),
     Erase(String, Answer<Option<Erasure>>),
     Cluster(ClusterJob, Answer<()>),
@@ -260,7 +282,13 @@ impl Writer {
         &self,
         command: impl Into<Envelope>,
     ) -> Result<Outcome, WriteError> {
-        self.send(|answer| Job::Command(command.into(), answer)).await
+        let (envelope, precondition) = (command.into(), Precondition::default());
+        self.decide(Dispatch { envelope, precondition, is_limited: false }).await
+    }
+
+    /// Decides the command of a client like [`Writer::dispatch`].
+    pub(crate) async fn decide(&self, dispatch: Dispatch) -> Result<Outcome, WriteError> {
+        self.send(|answer| Job::Command(dispatch, answer)).await
     }
 
     /// Runs a job for the cluster, if there is one.

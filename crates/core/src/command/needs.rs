@@ -21,6 +21,11 @@ impl CommandBus {
         self.deciders.keys().map(AsRef::as_ref)
     }
 
+    /// Returns the source of the events of each command type.
+    pub fn sources(&self) -> impl Iterator<Item = &str> {
+        self.deciders.values().map(|decider| decider.source())
+    }
+
     /// Returns the fields that a command of a type must have, in the order in which they are read.
     ///
     /// Fields are not declared. Instead, the decider is called with a command without fields, and

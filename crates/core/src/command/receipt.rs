@@ -44,7 +44,7 @@ impl Receipt {
     }
 
     /// Returns true if it is the receipt of this command.
-    pub(super) fn is_of(&self, command: &Command) -> bool {
+    pub fn is_of(&self, command: &Command) -> bool {
         self.command == fingerprint(command)
     }
 

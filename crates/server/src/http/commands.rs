@@ -11,9 +11,10 @@ use serde_json::{Map, Value, json};
 use utoipa::IntoParams;
 
 use super::Problem;
-use super::events::expected_version;
-use super::guard::Caller;
+use super::conditions::precondition;
+use super::guard::{Caller, Limited};
 use crate::node::Node;
+use crate::writer::Dispatch;
 
 /// Returns the commands that the node decides, each with a JSON Schema of its fields.
 #[utoipa::path(
@@ -52,7 +53,8 @@ pub(super) struct CommandQuery {
         ("type" = String, Path, description = "The type of the command", example = "PlaceOrder"),
         CommandQuery,
         ("Idempotency-Key" = Option<String>, Header, description = "A repeated command with the same key gets the first answer", example = "k-1"),
-        ("If-Match" = Option<String>, Header, description = "The number of events that the stream must have"),
+        ("If-Match" = Option<String>, Header, description = "The numbers of events that the stream may have, or `*` for any but 0"),
+        ("If-None-Match" = Option<String>, Header, description = "The numbers of events that the stream must not have, or `*` for a new stream"),
     ),
     request_body(content = Value, example = json!({ "customer": "Ada Okafor", "region": "north" })),
     responses(
@@ -72,9 +74,14 @@ pub(super) async fn dispatch(
     State(node): State<Arc<Node>>,
     Path(command_type): Path<String>,
     Query(CommandQuery { stream }): Query<CommandQuery>,
-    (headers, Caller(identity)): (HeaderMap, Caller),
+    (headers, Caller(identity), Limited(is_limited)): (HeaderMap, Caller, Limited),
     data: String,
-) -> Result<(StatusCode, Json<Value>), Problem> {
+) -> Result<Json<Value>, Problem> {
+    if stream.is_empty() {
+        let detail = "expected the name of a stream after `stream=`, found none";
+        return Err(Problem::bad_request("stream-missing", detail));
+    }
+    let precondition = precondition(&headers)?;
     let key =
         headers.get("idempotency-key").map(|key| key.to_str().map(|key| key.trim_matches('"')));
     let key = key.transpose().map_err(|_| {
@@ -85,21 +92,21 @@ pub(super) async fn dispatch(
         stream,
         data: if data.trim().is_empty() { "{}".into() } else { data },
         idempotency_key: key.map(str::to_owned),
-        expected_version: expected_version(&headers)?,
+        expected_version: precondition.version(),
     };
-    let command = match identity {
+    let envelope = match identity {
         Some(name) => command.metadata("identity", name),
         None => command.into(),
     };
-    Ok(match node.writer.dispatch(command).await? {
+    match node.writer.decide(Dispatch { envelope, precondition, is_limited }).await? {
         Outcome::Accepted { positions, version } => {
             let positions: Vec<u64> = positions.iter().map(|position| position.get()).collect();
-            let body = json!({ "outcome": "accepted", "positions": positions, "version": version });
-            (StatusCode::OK, Json(body))
+            Ok(Json(json!({ "outcome": "accepted", "positions": positions, "version": version })))
         }
         Outcome::Rejected(reason) => {
-            let body = json!({ "outcome": "rejected", "reason": reason });
-            (StatusCode::UNPROCESSABLE_ENTITY, Json(body))
+            Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "command-rejected", &reason)
+                .with("outcome", "rejected")
+                .with("reason", reason))
         }
-    })
+    }
 }

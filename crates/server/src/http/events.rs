@@ -8,7 +8,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_cluster::History;
-use everview_core::Position;
+use everview_core::{NewEvent, Position};
 use everview_protocol::wire::{Frame, Resume};
 use futures_util::stream;
 use http_body_util::StreamBody;
@@ -18,12 +18,14 @@ use serde_json::json;
 use utoipa::IntoParams;
 
 use super::Problem;
+use super::conditions::precondition;
 use super::following::FollowerStream;
+use super::guard::Limited;
 use super::intake;
 use crate::feed::{EventFilter, cursor_at};
 use crate::log::LogError;
 use crate::node::Node;
-use crate::writer::{Append, Appended, ClusterJob};
+use crate::writer::{Append, Appended, ClusterJob, Precondition};
 
 /// How many events are read from the log at a time.
 const PAGE_EVENTS: usize = 4_096;
@@ -61,12 +63,12 @@ pub(super) struct EventsQuery {
 pub(super) async fn follow(
     State(node): State<Arc<Node>>,
     Query(query): Query<EventsQuery>,
-    headers: HeaderMap,
+    (headers, limited): (HeaderMap, Limited),
 ) -> Result<Response, Problem> {
-    answer(node, query, &headers).await
+    answer(node, query, (&headers, limited), None).await
 }
 
-/// Returns the events of one stream after a cursor.
+/// Returns the events of one stream after a cursor. The `ETag` of NDJSON is the version of the stream.
 #[utoipa::path(
     get,
     path = "/streams/{stream}/events",
@@ -74,21 +76,26 @@ pub(super) async fn follow(
     responses(
         (status = 200, description = "The events in the order of the log", body = String, content_type = "application/x-ndjson"),
         (status = 410, description = "The cursor belongs to another history. Continue after `shared`"),
+        (status = 304, description = "The stream has a version in `If-None-Match`"),
+        (status = 412, description = "The stream has no version in `If-Match`"),
     )
 )]
 pub(super) async fn follow_stream(
     State(node): State<Arc<Node>>,
     Path(stream): Path<String>,
     Query(query): Query<EventsQuery>,
-    headers: HeaderMap,
+    (headers, limited): (HeaderMap, Limited),
 ) -> Result<Response, Problem> {
-    answer(node, EventsQuery { stream: Some(stream), ..query }, &headers).await
+    let query = EventsQuery { stream: Some(stream.clone()), ..query };
+    answer(node, query, (&headers, limited), Some((stream, precondition(&headers)?))).await
 }
 
+/// `expected` is the stream of the address, and what the request expects of it.
 async fn answer(
     node: Arc<Node>,
     query: EventsQuery,
-    headers: &HeaderMap,
+    (headers, limited): (&HeaderMap, Limited),
+    expected: Option<(String, Precondition)>,
 ) -> Result<Response, Problem> {
     let resumed = headers.get("last-event-id").and_then(|id| id.to_str().ok());
     let after = resumed.or(query.after.as_deref()).filter(|after| !after.is_empty());
@@ -112,7 +119,26 @@ async fn answer(
         return Err(LogError::Unavailable("follow another node".into()).into());
     }
     let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
-    if !accept.is_some_and(|accept| accept.contains("text/event-stream")) {
+    let follows = accept.is_some_and(|accept| accept.contains("text/event-stream"));
+    let mut tag = None;
+    if let Some((stream, expected)) =
+        expected.filter(|(_, expected)| !follows || !expected.is_empty())
+    {
+        match node.readers.version(stream.clone(), head).await {
+            Ok(version) => {
+                tag = Some(entity_tag(version));
+                let Precondition { one_of, none_of } = expected;
+                Precondition { one_of, none_of: None }.check(&stream, version)?;
+                if none_of.is_some_and(|versions| versions.has(version)) {
+                    return Ok((StatusCode::NOT_MODIFIED, tag, ()).into_response());
+                }
+            }
+            // The events before the damage can still be read.
+            Err(LogError::Damaged { .. }) if expected.is_empty() => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    if !follows {
         if shared < resume.position() {
             let detail = format!(
                 "expected a position of this log up to {shared}, found {}: continue after {shared}",
@@ -122,21 +148,17 @@ async fn answer(
                 Problem::new(StatusCode::GONE, "cursor-gone", detail).with("shared", shared.get())
             );
         }
-        return Ok(listing(node, &history, (shared, head), wanted));
+        return Ok((tag, listing(node, &history, (shared, head), wanted)).into_response());
     }
     let epoch = history.epoch();
     let answer = if shared < resume.position() {
         Frame::Rewind { epoch, history: history.clone(), position: shared }
     } else {
-        let last = match shared {
-            Position::START => Vec::new(),
-            shared => node.readers.read(shared.previous(), 1).await?,
-        };
-        let event_id = last.first().and_then(|record| record.event().ok()).map(|event| event.id);
+        let event_id = id_at(&node, shared, &wanted).await?;
         Frame::Continue { epoch, history: history.clone(), event_id }
     };
     let pause = Duration::from_millis(query.heartbeat.unwrap_or(500).clamp(100, 60_000));
-    let body = FollowerStream::new(node, (history, shared, wanted), &answer, pause).body();
+    let body = FollowerStream::new(node, (history, shared, wanted), &answer, pause, limited).body();
     let kind = [
         (header::CONTENT_TYPE, "text/event-stream"),
         (header::CACHE_CONTROL, "no-store"),
@@ -144,6 +166,21 @@ async fn answer(
         (header::HeaderName::from_static("x-accel-buffering"), "no"),
     ];
     Ok((kind, body).into_response())
+}
+
+/// Returns the id of the event at a position, if the filter lets it through. The reader may have no
+/// right to others.
+async fn id_at(
+    node: &Node,
+    position: Position,
+    wanted: &EventFilter,
+) -> Result<Option<String>, LogError> {
+    if position == Position::START {
+        return Ok(None);
+    }
+    let record = node.readers.read(position.previous(), 1).await?.pop();
+    let event = record.and_then(|record| record.event().ok());
+    Ok(event.filter(|event| wanted.has(&event.subject, &event.event_type)).map(|event| event.id))
 }
 
 /// Returns the events up to the head as NDJSON.
@@ -177,7 +214,9 @@ fn listing(
             Some((Ok(Piece::data(Bytes::from(lines))), last))
         }
     });
-    let kind = [(header::CONTENT_TYPE, HeaderValue::from_static("application/x-ndjson"))];
+    // After a restore or an erasure, the same version stands for other events.
+    let kind =
+        [(header::CONTENT_TYPE, "application/x-ndjson"), (header::CACHE_CONTROL, "no-store")];
     let mut response = (kind, Body::new(StreamBody::new(pages))).into_response();
     if let Ok(cursor) = HeaderValue::from_str(&cursor) {
         response.headers_mut().insert("everview-cursor", cursor);
@@ -219,16 +258,23 @@ pub(super) async fn append(
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, Problem> {
-    take(&node, &headers, &body, None).await
+    let events = intake::events(&headers, &body, None)?;
+    if events.is_empty() {
+        // There is no stream whose version could be told.
+        return Ok(axum::Json(json!({ "positions": [] })).into_response());
+    }
+    Ok(done(&node.writer.append(Append { events, expected: None }).await?))
 }
 
-/// Appends events to one stream. `If-Match` can set the version that the stream must have.
+/// Appends events to one stream. `If-Match` and `If-None-Match` can set the versions that the stream
+/// may have.
 #[utoipa::path(
     post,
     path = "/streams/{stream}/events",
     params(
         ("stream" = String, Path, example = "order-2"),
-        ("If-Match" = Option<String>, Header, description = "The number of events that the stream must have", example = "\"0\""),
+        ("If-Match" = Option<String>, Header, description = "The numbers of events that the stream may have, or `*` for any but 0", example = "\"0\""),
+        ("If-None-Match" = Option<String>, Header, description = "The numbers of events that the stream must not have, or `*` for a new stream"),
     ),
     request_body(
         content = Value,
@@ -255,54 +301,45 @@ pub(super) async fn append(
 pub(super) async fn append_to(
     State(node): State<Arc<Node>>,
     Path(stream): Path<String>,
-    headers: HeaderMap,
+    (headers, Limited(is_limited)): (HeaderMap, Limited),
     body: Bytes,
 ) -> Result<Response, Problem> {
-    take(&node, &headers, &body, Some(stream)).await
-}
-
-async fn take(
-    node: &Node,
-    headers: &HeaderMap,
-    body: &[u8],
-    stream: Option<String>,
-) -> Result<Response, Problem> {
-    let expected = expected_version(headers)?;
-    let expected = match (expected, &stream) {
-        (Some(version), Some(stream)) => Some((stream.clone(), version)),
-        (Some(_), None) => {
-            let detail = "expected If-Match on /streams/STREAM/events only, where it is the version of \
-                          that stream";
-            return Err(Problem::bad_request("version-unexpected", detail));
-        }
-        (None, _) => None,
-    };
-    let events = intake::events(headers, body, stream.as_deref())?;
-    if events.is_empty() {
-        return Err(Problem::bad_request("events-missing", "expected an event, found none"));
+    let precondition = precondition(&headers)?;
+    let events = intake::events(&headers, &body, Some(&stream))?;
+    if is_limited {
+        check_ids(&node, &events).await?;
     }
-    let appended = node.writer.append(Append { events, expected }).await?;
-    Ok(done(&appended))
+    let expected = Some((stream, precondition));
+    Ok(done(&node.writer.append(Append { events, expected }).await?))
 }
 
-/// Returns the version in a header such as `If-Match: "3"`.
-pub(super) fn expected_version(headers: &HeaderMap) -> Result<Option<u64>, Problem> {
-    let Some(value) = headers.get(header::IF_MATCH) else { return Ok(None) };
-    let version = value.to_str().ok().and_then(|value| value.trim().trim_matches('"').parse().ok());
-    let version = version.ok_or_else(|| {
-        let detail = "expected a version such as \"3\" in If-Match, found something else";
-        Problem::bad_request("version-invalid", detail)
-    })?;
-    Ok(Some(version))
+/// Refuses the ids that the node gives to the events of commands, which may be those of others.
+async fn check_ids(node: &Node, events: &[(NewEvent, String)]) -> Result<(), Problem> {
+    let is_such = |id: &str| id.starts_with("command/") || id.starts_with("stream/");
+    let such = (1_usize..).zip(events).filter(|(_, (event, _))| is_such(&event.id));
+    let such: Vec<_> = such.map(|(number, (event, _))| (number, event.source.clone())).collect();
+    if such.is_empty() {
+        return Ok(());
+    }
+    let reserved = node.writer.with_bus(|bus| {
+        such.into_iter().find(|(_, source)| bus.sources().any(|known| known == source))
+    });
+    let Some((number, source)) = reserved.await? else { return Ok(()) };
+    let detail = format!(
+        "ids of `{source}` that begin with `command/` or `stream/` are those of commands: choose \
+         another id"
+    );
+    Err(Problem::new(StatusCode::FORBIDDEN, "name-reserved", detail).with("event", number))
 }
 
 fn done(appended: &Appended) -> Response {
     let positions: Vec<u64> = appended.positions.iter().map(|position| position.get()).collect();
     let status = if appended.is_repeated { StatusCode::OK } else { StatusCode::CREATED };
     let body = json!({ "positions": positions, "version": appended.version });
-    let kind = [
-        (header::CONTENT_TYPE, "application/json".to_owned()),
-        (header::ETAG, format!("\"{}\"", appended.version)),
-    ];
-    (status, kind, format!("{body}\n")).into_response()
+    let kind = [(header::CONTENT_TYPE, "application/json")];
+    (status, kind, entity_tag(appended.version), format!("{body}\n")).into_response()
+}
+
+fn entity_tag(version: u64) -> [(header::HeaderName, String); 1] {
+    [(header::ETAG, format!("\"{version}\""))]
 }

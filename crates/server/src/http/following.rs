@@ -9,8 +9,8 @@ use std::time::Duration;
 use axum::body::Body;
 use bytes::Bytes;
 use everview_cluster::History;
-use everview_core::Position;
-use everview_protocol::wire::Frame;
+use everview_core::{Digest, Position};
+use everview_protocol::wire::{Frame, Pulse};
 use futures_util::{StreamExt as _, stream};
 use http_body_util::StreamBody;
 use hyper::body::Frame as Piece;
@@ -18,6 +18,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until};
 
 use super::Problem;
+use super::guard::Limited;
 use crate::feed::{EventFilter, Next, frames};
 use crate::log::LogError;
 use crate::metrics::FollowerGuard;
@@ -32,6 +33,7 @@ pub(super) struct FollowerStream {
     /// The history that the follower was told. The connection ends with it.
     history: History,
     wanted: EventFilter,
+    limited: Limited,
     position: Position,
     /// The first event of the response, until it is sent.
     answer: Option<Bytes>,
@@ -54,6 +56,7 @@ impl FollowerStream {
         (history, position, wanted): (History, Position, EventFilter),
         answer: &Frame,
         pause: Duration,
+        limited: Limited,
     ) -> Self {
         let mut text = String::new();
         answer.write(&mut text);
@@ -68,6 +71,7 @@ impl FollowerStream {
             node,
             history,
             wanted,
+            limited,
             position,
             answer,
             heads,
@@ -84,8 +88,10 @@ impl FollowerStream {
         let ended = self.node.feed.until_other_than(&self.history);
         // A heartbeat of the next history makes a follower ask this node again, instead of another one.
         let (node, lineage) = (Arc::clone(&self.node), self.history.lineage());
+        let limited = self.limited;
         let last = move || {
-            (node.feed.history().lineage() != lineage).then(|| Ok(Piece::data(node.heartbeat())))
+            (node.feed.history().lineage() != lineage)
+                .then(|| Ok(Piece::data(heartbeat(&node, limited))))
         };
         let pieces = stream::unfold(self, |mut following| async {
             let bytes = following.next().await?;
@@ -110,7 +116,7 @@ impl FollowerStream {
                     return None;
                 }
                 self.heartbeat = Instant::now() + spread(self.pause);
-                return Some(self.node.heartbeat());
+                return Some(heartbeat(&self.node, self.limited));
             }
             let stream = Arc::clone(&self.stream);
             let mut news = pin!(stream.notified());
@@ -127,7 +133,9 @@ impl FollowerStream {
                 Next::Older => {
                     let bytes = self.read().await.unwrap_or_else(|error| {
                         self.has_failed = true;
-                        format!("event: problem\ndata: {}\n\n", Problem::from(error).body()).into()
+                        let problem = Problem::from(error);
+                        let told = problem.discreet().filter(|_| self.limited.0).unwrap_or(problem);
+                        format!("event: problem\ndata: {}\n\n", told.body()).into()
                     });
                     if !bytes.is_empty() {
                         return Some(bytes);
@@ -156,6 +164,17 @@ impl FollowerStream {
         }
         Ok(frames(&records, &self.history, &self.wanted))
     }
+}
+
+/// Returns the next heartbeat. That of a limited follower has no digest of the views, against which
+/// it could try guesses about the data of others.
+fn heartbeat(node: &Node, Limited(is_limited): Limited) -> Bytes {
+    if !is_limited {
+        return node.heartbeat();
+    }
+    let (position, digest, mut text) = (Position::START, Digest::default(), String::new());
+    Frame::Heartbeat(Pulse { position, digest, ..node.pulse() }).write(&mut text);
+    text.into()
 }
 
 /// Shortens a pause by up to a fifth, at random. Otherwise followers that reconnected together

@@ -14,6 +14,7 @@ use futures_util::StreamExt as _;
 use serde::Deserialize;
 
 use super::Problem;
+use super::problem::DiscreetBody;
 use crate::access::{Access, CHECK_PAUSE, Identity, Need, Refusal, Taken};
 use crate::node::{Node, RefusedRequest};
 
@@ -50,6 +51,19 @@ impl<S: Sync> FromRequestParts<S> for Caller {
     }
 }
 
+/// True if the node asks for keys, and that of a request is missing or opens only some streams and
+/// views.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Limited(pub(super) bool);
+
+impl<S: Sync> FromRequestParts<S> for Limited {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
+        Ok(parts.extensions.remove().unwrap_or_default())
+    }
+}
+
 /// Lets a request pass if there is no access file, or if it allows the request.
 pub(super) async fn check(
     State((Guard { access, .. }, node)): State<(Guard, Arc<Node>)>,
@@ -64,7 +78,16 @@ pub(super) async fn check(
     let method =
         ["GET", "POST", "PUT", "DELETE"].into_iter().find(|name| request.method() == *name);
     request.extensions_mut().insert(Caller(by.clone()));
+    let is_limited = identity.as_ref().map_or(true, Identity::is_limited);
+    request.extensions_mut().insert(Limited(is_limited));
     let mut response = check_with((access, identity), route.as_ref(), request, next).await;
+    if is_limited && let Some(DiscreetBody(body)) = response.extensions_mut().remove() {
+        response.headers_mut().remove(header::CONTENT_LENGTH);
+        *response.body_mut() = body.into();
+    }
+    // A cache in between would give the answer to others, since it takes no cookie for a key.
+    let caching = response.headers_mut().entry(header::CACHE_CONTROL);
+    caching.or_insert(HeaderValue::from_static("no-store"));
     let status @ (401 | 403 | 429) = response.status().as_u16() else { return response };
     let route = route.as_ref().map_or("/", MatchedPath::as_str);
     let route = format!("{} {route}", method.unwrap_or("OTHER"));

@@ -24,7 +24,8 @@ pub(crate) struct Allowed {
 }
 
 /// The request headers that pages may send, and the response headers that they may read.
-const SENT: &str = "authorization, content-type, idempotency-key, if-match, last-event-id, accept";
+const SENT: &str =
+    "authorization, content-type, idempotency-key, if-match, if-none-match, last-event-id, accept";
 const READ: &str = "etag, everview-cursor, everview-digest, everview-next, everview-position, \
                     ratelimit, ratelimit-policy, retry-after";
 

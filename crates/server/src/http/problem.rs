@@ -23,13 +23,36 @@ pub(super) struct Problem {
     /// A sentence for people.
     detail: String,
     /// Further fields for programs, such as the numbers in `detail`.
-    more: Map<String, Value>,
+    more: Box<Map<String, Value>>,
+    /// The sentence for a limited caller, if `detail` or `more` may be about data of others.
+    discreet: Option<&'static str>,
 }
+
+/// What a limited caller is told of a problem of the node. The reason may name files, addresses,
+/// views and events.
+const WITHHELD: &str =
+    "the node has a problem, and tells the reason only to keys that are not limited";
+
+/// The body that an error response has for a limited caller.
+#[derive(Clone)]
+pub(super) struct DiscreetBody(pub(super) String);
 
 impl Problem {
     /// Creates an error with a status, a code and a sentence.
     pub(super) fn new(status: StatusCode, code: &'static str, detail: impl Into<String>) -> Self {
-        Self { status, code, detail: detail.into(), more: Map::new() }
+        let discreet = status.is_server_error().then_some(WITHHELD);
+        Self { status, code, detail: detail.into(), more: Box::default(), discreet }
+    }
+
+    /// Sets the sentence for limited callers. With none, they are told everything.
+    pub(super) const fn for_limited(mut self, detail: Option<&'static str>) -> Self {
+        self.discreet = detail;
+        self
+    }
+
+    /// Returns the error for a limited caller, if it is another one.
+    pub(super) fn discreet(&self) -> Option<Self> {
+        Some(Self::new(self.status, self.code, self.discreet?))
     }
 
     /// Creates an error with status 400.
@@ -58,7 +81,7 @@ impl Problem {
 impl Problem {
     /// Returns the body of the response.
     pub(super) fn body(self) -> Value {
-        let Self { status, code, detail, more } = self;
+        let Self { status, code, detail, more, .. } = self;
         let mut body = json!({
             "type": format!("urn:everview:problem:{code}"),
             "title": status.canonical_reason().unwrap_or_default(),
@@ -67,7 +90,7 @@ impl Problem {
             "detail": detail,
         });
         if let Value::Object(members) = &mut body {
-            members.extend(more);
+            members.extend(*more);
         }
         body
     }
@@ -85,7 +108,9 @@ impl IntoResponse for Problem {
             .get("leader")
             .and_then(Value::as_str)
             .map(|node| Extension(Leader(node.into())));
-        (self.status, kind, leader, format!("{}\n", self.body())).into_response()
+        let discreet = self.discreet().map(|problem| format!("{}\n", problem.body()));
+        let discreet = discreet.map(|body| Extension(DiscreetBody(body)));
+        (self.status, kind, leader, discreet, format!("{}\n", self.body())).into_response()
     }
 }
 
@@ -114,6 +139,7 @@ pub(super) async fn explain(request: Request, next: Next) -> Response {
 impl From<Stopped> for Problem {
     fn from(stopped: Stopped) -> Self {
         Self::new(StatusCode::SERVICE_UNAVAILABLE, "stopping", stopped.to_string())
+            .for_limited(None)
     }
 }
 
@@ -151,8 +177,17 @@ impl From<WriteError> for Problem {
                     .with("expected", expected)
                     .with("found", found)
             }
+            WriteError::Precondition { stream, found } => {
+                Self::new(StatusCode::PRECONDITION_FAILED, "version-conflict", detail)
+                    .with("stream", stream)
+                    .with("found", found)
+            }
             WriteError::OtherEvent { position, .. } => {
-                Self::new(StatusCode::CONFLICT, "id-taken", detail).with("position", position.get())
+                let discreet = "another event has the same source and id: give every event an id \
+                                of its own";
+                Self::new(StatusCode::CONFLICT, "id-taken", detail)
+                    .with("position", position.get())
+                    .for_limited(Some(discreet))
             }
             WriteError::Elsewhere(address) => {
                 Self::new(StatusCode::TEMPORARY_REDIRECT, "not-leader", detail)
@@ -182,7 +217,8 @@ impl Problem {
             DispatchError::Refused { .. } => (StatusCode::FORBIDDEN, "refused"),
             _ => (StatusCode::INTERNAL_SERVER_ERROR, "command-undecided"),
         };
-        let problem = Self::new(status, code, detail);
+        // A decider sees only the stream of the command.
+        let problem = Self::new(status, code, detail).for_limited(None);
         match error {
             DispatchError::Conflict { stream, expected, found } => problem
                 .with("stream", stream.as_str())
@@ -196,7 +232,8 @@ impl Problem {
 impl From<ReadError> for Problem {
     fn from(error: ReadError) -> Self {
         match error {
-            ReadError::UnknownView { .. } => Self::not_found(error.to_string()),
+            ReadError::UnknownView { .. } => Self::not_found(error.to_string())
+                .for_limited(Some("there is no view of this name")),
             _ => Self::bad_request("query-invalid", error.to_string()),
         }
     }

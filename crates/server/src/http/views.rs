@@ -210,7 +210,8 @@ async fn reach(node: &Node, position: Position) -> Result<(), Problem> {
             let detail =
                 format!("expected the views at {position} within 10 s, found them at {found}");
             Err(Problem::new(StatusCode::GATEWAY_TIMEOUT, "position-not-reached", detail)
-                .with("position", found.get()))
+                .with("position", found.get())
+                .for_limited(None))
         }
     }
 }

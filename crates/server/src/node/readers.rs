@@ -36,6 +36,36 @@ impl Readers {
     ///
     /// As those of [`LogReader::read`].
     pub(crate) async fn read(&self, after: Position, most: usize) -> Result<Vec<Record>, LogError> {
+        self.lend(move |reader| reader.read(after, most)).await
+    }
+
+    /// Returns the number of events that a stream has up to a position.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogReader::stream`].
+    pub(crate) async fn version(&self, stream: String, until: Position) -> Result<u64, LogError> {
+        self.lend(move |reader| {
+            // A reader finds only the next event of a stream, so the last one is searched by halves.
+            let (mut version, mut last, mut end) = (0, 0, until.get());
+            while last < end {
+                let middle = u64::midpoint(last, end);
+                match reader.stream(&stream, Position::new(middle), 1)?.first() {
+                    Some(next) if next.position <= until => {
+                        (version, last) = (next.version, next.position.get());
+                    }
+                    _ => end = middle,
+                }
+            }
+            Ok(version)
+        })
+        .await
+    }
+
+    async fn lend<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut dyn LogReader) -> Result<T, LogError> + Send + 'static,
+    ) -> Result<T, LogError> {
         let permit = Arc::clone(&self.permits).acquire_owned().await;
         let permit = permit.map_err(|error| LogError::Other(error.into()))?;
         let (free, damage) = (Arc::clone(&self.free), Arc::clone(&self.damage));
@@ -46,7 +76,7 @@ impl Readers {
             let free = || free.lock().unwrap_or_else(PoisonError::into_inner);
             let taken = free().pop();
             let mut reader = taken.ok_or_else(|| LogError::Other("no reader is left".into()))?;
-            let records = reader.read(after, most);
+            let records = task(&mut *reader);
             if let Err(error @ (LogError::Damaged { .. } | LogError::Corrupt { .. })) = &records {
                 damage.get_or_init(|| error.to_string());
             }

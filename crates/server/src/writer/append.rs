@@ -1,5 +1,8 @@
 //! Checks the versions and ids of events, and adds them to a group.
 
+use std::borrow::Cow;
+
+use everview_core::json::Json;
 use everview_core::{NewEvent, Position};
 
 use super::{Append, Appended, Group, WriteError, WriterThread};
@@ -27,49 +30,77 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     }
 
     fn add(&mut self, group: &mut Group, append: Append) -> Result<Appended, WriteError> {
-        let conflict = match append.expected {
-            Some((stream, expected)) => {
-                let found = group.version(&stream, self.log.as_mut())?;
-                (found != expected).then_some(WriteError::Version { stream, expected, found })
+        let (mut conflict, mut version) = (Ok(()), 0);
+        if let Some((stream, precondition)) = &append.expected {
+            let found = group.version(stream, self.log.as_mut())?;
+            conflict = precondition.check(stream, found);
+            if append.events.is_empty() {
+                let positions = Vec::new();
+                return conflict.map(|()| Appended {
+                    positions,
+                    version: found,
+                    is_repeated: true,
+                });
             }
-            None => None,
-        };
-        let (start, mut version) = (group.len(), 0);
-        let mut positions = Vec::with_capacity(append.events.len());
+        }
+        let last = append.events.last().map(|(event, _)| event.subject.clone()).unwrap_or_default();
+        let (start, mut positions) = (group.len(), Vec::with_capacity(append.events.len()));
         for (event, json) in append.events {
-            version = group.version(&event.subject, self.log.as_mut())?;
-            let known = self.find(group, &event)?;
-            version += u64::from(known.is_none());
-            positions.push(known.unwrap_or_else(|| group.add(event, json, version)));
+            let next = group.version(&event.subject, self.log.as_mut())? + 1;
+            let counts = event.subject == last;
+            let known = self.find(group, &event, &json)?;
+            let (position, own) = known.unwrap_or_else(|| (group.add(event, json, next), next));
+            // Not the present version: the sender has not seen the events that came since.
+            version = version.max(if counts { own } else { 0 });
+            positions.push(position);
         }
         let is_repeated = group.len() == start;
         match conflict {
-            Some(conflict) if !is_repeated => Err(conflict),
+            Err(conflict) if !is_repeated => Err(conflict),
             _ => Ok(Appended { positions, version, is_repeated }),
         }
     }
 
-    /// Returns the position of an event that is in the log or in the group. If another event has
-    /// its source and id, this is an error.
-    fn find(&mut self, group: &Group, event: &NewEvent) -> Result<Option<Position>, WriteError> {
+    /// Returns the position and version of an event that is in the log or in the group. If another
+    /// event has its source and id, this is an error.
+    fn find(
+        &mut self,
+        group: &Group,
+        event: &NewEvent,
+        json: &str,
+    ) -> Result<Option<(Position, u64)>, WriteError> {
+        let is_same = |known: &NewEvent, known_json: &str| {
+            known == event && (known_json == json || bytes_of(known_json) == bytes_of(json))
+        };
         let known = match group.find(&event.source, &event.id) {
-            Some((position, known)) => Some((position, known.clone())),
+            Some((position, draft)) => {
+                Some((position, draft.version, is_same(&draft.event, &draft.json)))
+            }
             None => match self.log.as_mut().find(&event.source, &event.id)? {
                 Some(position) => {
-                    let records = self.reader.read(position.previous(), 1)?;
-                    let known = records.first().and_then(|record| record.event().ok());
-                    known.map(|known| (position, known))
+                    self.reader.read(position.previous(), 1)?.pop().and_then(|record| {
+                        Some((
+                            position,
+                            record.version,
+                            is_same(&record.event().ok()?, &record.json),
+                        ))
+                    })
                 }
                 None => None,
             },
         };
         match known {
-            Some((position, known)) if known != *event => Err(WriteError::OtherEvent {
+            Some((position, _, false)) => Err(WriteError::OtherEvent {
                 source_name: event.source.clone(),
                 id: event.id.clone(),
                 position,
             }),
-            known => Ok(known.map(|(position, _)| position)),
+            known => Ok(known.map(|(position, version, _)| (position, version))),
         }
     }
+}
+
+/// Returns the `data_base64` of an event, which a [`NewEvent`] does not have.
+fn bytes_of(json: &str) -> Option<Cow<'_, str>> {
+    Json::parse(json).ok()?.get("data_base64")?.as_str()
 }

@@ -2,18 +2,21 @@
 //!
 //! The receipt of a command is written with its events. A repeated idempotency key therefore gets
 //! the first answer for as long as the log exists, also if that was a rejection.
+//!
+//! Nothing that is written to one stream can block a command on another: the idempotency keys of
+//! limited senders count within their stream, and an event whose id is taken gets a longer one.
 
 use std::borrow::Cow;
 use std::cell::{OnceCell, RefCell};
 
-use everview_core::command::{Envelope, EventStore, Outcome, Receipt, StoreError};
+use everview_core::command::{Command, DispatchError, EventStore, Outcome, Receipt, StoreError};
 use everview_core::json::Json;
 use everview_core::{AppendError, Epoch, Event, NewEvent, Position};
 use everview_protocol::wire::EventStamp;
 use serde::{Deserialize, Serialize};
 
 use super::group::Group;
-use super::{WriteError, WriterThread, as_line, check_unreserved};
+use super::{Dispatch, WriteError, WriterThread, as_line, check_unreserved};
 use crate::clock;
 use crate::log::{EventLog, LogError, LogReader, Record};
 
@@ -25,19 +28,29 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     pub(super) fn decide(
         &mut self,
         group: &mut Group,
-        envelope: &Envelope,
+        Dispatch { envelope, precondition, is_limited }: &Dispatch,
     ) -> Result<Outcome, WriteError> {
-        check_unreserved(&envelope.command.stream)?;
+        let command = &envelope.command;
+        check_unreserved(&command.stream)?;
+        let (mut envelope, mut unmet) = (Cow::Borrowed(envelope), None);
+        if command.expected_version.is_none() && !precondition.is_empty() {
+            let found = group.version(&command.stream, self.log.as_mut())?;
+            unmet = precondition.check(&command.stream, found).err();
+            // The bus refuses it only if it is not repeated.
+            envelope.to_mut().command.expected_version = Some(found + u64::from(unmet.is_some()));
+        }
         let Self { bus, log, reader, .. } = self;
         let (start, epoch) = (group.savepoint(), log.as_mut().history().epoch());
         let log_and_group =
             LogAndGroup { log: log.as_mut(), reader: reader.as_mut(), group: &mut *group };
         let mut store = DecisionLog {
             log_and_group: log_and_group.into(),
+            command,
+            is_limited: *is_limited,
             streams: ReadStreams::default(),
             failure: RefCell::default(),
         };
-        let outcome = bus.dispatch_envelope(&mut store, epoch, clock::now(), envelope);
+        let outcome = bus.dispatch_envelope(&mut store, epoch, clock::now(), &envelope);
         let failure = store.failure.take();
         match failure {
             // The command was decided without some events or receipts, so neither its events nor its
@@ -46,7 +59,10 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
                 group.roll_back(start);
                 Err(error)
             }
-            None => Ok(outcome?),
+            None => outcome.map_err(|error| match (error, unmet) {
+                (DispatchError::Conflict { .. }, Some(unmet)) => unmet,
+                (error, _) => error.into(),
+            }),
         }
     }
 }
@@ -132,6 +148,8 @@ impl ReadStreams {
 /// The log as the command bus reads and writes it.
 struct DecisionLog<'a> {
     log_and_group: RefCell<LogAndGroup<'a>>,
+    command: &'a Command,
+    is_limited: bool,
     streams: ReadStreams,
     /// An error that the bus is not told. Nothing that was decided after it may be written.
     failure: RefCell<Option<WriteError>>,
@@ -146,13 +164,37 @@ impl DecisionLog<'_> {
             .ok()
     }
 
-    fn check(&mut self, event: &NewEvent) -> Result<(), AppendError> {
-        let NewEvent { source, id, data, .. } = event;
-        if self.has_event(source, id) {
-            return Err(AppendError::Duplicate { source_name: source.clone(), id: id.clone() });
+    /// Returns an event with an id that no other one has. Clients still see by its beginning which
+    /// command caused it.
+    fn with_free_id<'e>(&self, event: &'e NewEvent) -> Cow<'e, NewEvent> {
+        let is_taken = |NewEvent { source, id, .. }: &NewEvent| {
+            self.read(|LogAndGroup { log, group, .. }| {
+                Ok(group.find(source, id).is_some() || log.find(source, id)?.is_some())
+            })
+        };
+        let mut free = Cow::Borrowed(event);
+        while is_taken(&free) == Some(true) {
+            let ending = blake3::hash(format!("{}\n{}", free.id, event.subject).as_bytes());
+            free.to_mut().id = format!("{}~{}", event.id, &ending.to_hex()[..16]);
         }
-        let parsed = Json::parse(data).map(|_| ());
-        parsed.map_err(|error| AppendError::InvalidData { id: id.clone(), error })
+        free
+    }
+
+    /// Returns the name under which the log has a key that counts only within the command's stream.
+    /// No header can hold such a name.
+    fn in_stream(&self, key: &str) -> String {
+        format!("{key}\n{}", self.command.stream)
+    }
+
+    fn stored_receipt(&self, name: &str, key: &str) -> Option<Receipt> {
+        self.read(|LogAndGroup { log, group, .. }| {
+            let answer = match group.remembered(name) {
+                Some(answer) => Some(answer.to_owned()),
+                None => log.answer(name)?,
+            };
+            answer.map(|answer| StoredReceipt::read(key, &answer)).transpose()
+        })
+        .flatten()
     }
 }
 
@@ -177,13 +219,13 @@ impl EventStore for DecisionLog<'_> {
         let start = self.log_and_group.get_mut().group.savepoint();
         let mut positions = Vec::with_capacity(events.len());
         for (version, event) in (expected_version + 1..).zip(events) {
-            let checked = self.check(event);
+            let event = self.with_free_id(event);
             let group = &mut *self.log_and_group.get_mut().group;
-            if let Err(error) = checked {
+            if let Err(error) = Json::parse(&event.data) {
                 group.roll_back(start);
-                return Err(error.into());
+                return Err(AppendError::InvalidData { id: event.id.clone(), error }.into());
             }
-            match as_line(event) {
+            match as_line(&event) {
                 Ok((event, json)) => positions.push(group.add(event, json, version)),
                 Err(reason) => *self.failure.get_mut() = Some(reason.into()),
             }
@@ -191,29 +233,20 @@ impl EventStore for DecisionLog<'_> {
         Ok(positions)
     }
 
-    fn has_event(&mut self, source: &str, id: &str) -> bool {
-        let is_there = self.read(|LogAndGroup { log, group, .. }| {
-            Ok(group.find(source, id).is_some() || log.find(source, id)?.is_some())
-        });
-        is_there.unwrap_or_default()
-    }
-
     fn receipt(&self, key: &str) -> Option<Receipt> {
-        self.read(|LogAndGroup { log, group, .. }| {
-            let answer = match group.remembered(key) {
-                Some(answer) => Some(answer.to_owned()),
-                None => log.answer(key)?,
-            };
-            answer.map(|answer| StoredReceipt::read(key, &answer)).transpose()
+        self.stored_receipt(&self.in_stream(key), key).or_else(|| {
+            let shared = self.stored_receipt(key, key)?;
+            (!self.is_limited || shared.is_of(self.command)).then_some(shared)
         })
-        .flatten()
     }
 
     fn keep_receipt(&mut self, receipt: Receipt) -> Option<Receipt> {
         let Ok(answer) = serde_json::to_string(&StoredReceipt::new(&receipt)) else {
             return Some(receipt);
         };
-        self.log_and_group.get_mut().group.remember(receipt.key.to_string(), answer);
+        let key =
+            if self.is_limited { self.in_stream(&receipt.key) } else { receipt.key.to_string() };
+        self.log_and_group.get_mut().group.remember(key, answer);
         None
     }
 }

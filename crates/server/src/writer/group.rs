@@ -110,9 +110,9 @@ impl Group {
     }
 
     /// Returns the event of this group that has a source and id.
-    pub(super) fn find(&self, source: &str, id: &str) -> Option<(Position, &NewEvent)> {
+    pub(super) fn find(&self, source: &str, id: &str) -> Option<(Position, &Draft)> {
         let index = *self.names.get(&(source.to_owned(), id.to_owned()))?;
-        Some((self.position(index), &self.drafts[index].event))
+        Some((self.position(index), &self.drafts[index]))
     }
 
     /// Adds an event and returns its position. `version` is its number in its stream.

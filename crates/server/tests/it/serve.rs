@@ -2,11 +2,13 @@
 
 mod bad_input;
 mod commands;
+mod conditions;
 mod erasure;
 mod events;
 mod following;
 mod guard;
 mod interface;
+mod limited;
 mod odd_events;
 mod slow;
 mod views;

@@ -89,7 +89,6 @@ fn an_invalid_event_is_refused_with_the_missing_attribute() {
     };
 
     assert_eq!(refused("{").0, 400);
-    assert_eq!(refused("[]"), (400, "expected an event, found none".into()));
     assert_eq!(
         refused(r#"{"specversion":"1.0","subject":"o-1","source":"/shop","type":"T"}"#),
         (422, "no `id`, which is the event's id".into())

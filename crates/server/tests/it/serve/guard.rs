@@ -1,7 +1,7 @@
 //! TLS, API keys and rates.
 
 use std::fs;
-use std::io::{Read as _, Write as _};
+use std::io::{BufRead as _, Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,9 +10,12 @@ use std::time::{Duration, Instant};
 
 use everview_server::{ServeError, Server};
 use serde_json::Value;
+use tokio_rustls::rustls::client::WantsClientCert;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
-use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
-use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use tokio_rustls::rustls::{
+    ClientConfig, ClientConnection, ConfigBuilder, RootCertStore, StreamOwned,
+};
 
 use super::{Node, event};
 
@@ -216,6 +219,52 @@ fn a_browser_logs_in_with_a_key_and_keeps_it_in_a_cookie() {
     let cookie = response.headers()["set-cookie"].to_str().unwrap().to_owned();
     assert!(cookie.contains("HttpOnly; SameSite=Strict"), "{cookie}");
     assert!(!start(cookie.split(';').next().unwrap()).contains("API key"));
+    assert!(!cookie.contains("Secure"), "a browser would not send it without TLS");
+    for (name, value) in [
+        ("origin", node.0.address("").replace("http", "https")),
+        ("x-forwarded-proto", "https".into()),
+        ("forwarded", "for=192.0.2.1;Proto=\"https\"".into()),
+    ] {
+        let login = agent.post(node.0.address("/login")).header(name, value);
+        let response = login.send_form([("key", &*key)]).unwrap();
+        assert!(response.headers()["set-cookie"].to_str().unwrap().ends_with("; Secure"), "{name}");
+    }
+    let views = agent.get(node.0.address("/views")).header("cookie", cookie).call().unwrap();
+    assert_eq!(views.headers()["cache-control"], "no-store");
+}
+
+#[cfg(unix)]
+#[test]
+fn other_users_cannot_read_the_files_of_a_node() {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    fn below(folder: &Path) -> Vec<PathBuf> {
+        let entries = fs::read_dir(folder).into_iter().flatten().map(|entry| entry.unwrap().path());
+        entries.flat_map(|entry| [below(&entry), vec![entry]].concat()).collect()
+    }
+    let mut node = Node::start();
+    let folder = node.folder.path().to_owned();
+    let open = || {
+        let is_open = |file: &PathBuf| {
+            fs::metadata(file).is_ok_and(|about| about.permissions().mode() & 0o077 != 0)
+        };
+        below(&folder).into_iter().filter(is_open).collect::<Vec<_>>()
+    };
+    node.post("/events", &event("1", "Noted", "{}"));
+    everview(&folder, &["backup", "backup", "--data", "."]);
+    everview(&folder, &["restore", "backup", "--data", "new/data"]);
+    assert_eq!(open(), [""; 0].map(PathBuf::from));
+    node.running.take().unwrap().stop();
+    assert_eq!(open(), [""; 0].map(PathBuf::from));
+
+    // As earlier releases left them.
+    fs::remove_dir_all(folder.join("new")).unwrap();
+    for file in below(&folder) {
+        fs::set_permissions(file, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+    node.running = Some(super::serve(&folder));
+
+    assert_eq!(open(), [folder.join("backup")], "only the node's own files are changed");
 }
 
 #[test]
@@ -316,17 +365,78 @@ fn mutual_tls_lets_in_only_clients_with_a_known_certificate() {
     running.stop();
 }
 
-/// Returns the certificate of a server, and its answer to a request over TLS.
-fn answer(address: SocketAddr, trusted: &Path) -> Result<(Vec<u8>, String), std::io::Error> {
+#[test]
+fn a_client_that_is_taken_out_of_the_file_loses_its_connections_and_sessions() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = |name: &str| folder.path().join(name);
+    for name in ["node.crt", "old.crt", "new.crt", "kept.crt"] {
+        everview(folder.path(), &["certificate", "--out", name]);
+    }
+    let trust = |names: &[&str]| {
+        let pem = names.iter().flat_map(|name| fs::read(file(name)).unwrap());
+        fs::write(file("next"), pem.collect::<Vec<u8>>()).unwrap();
+        fs::rename(file("next"), file("clients")).unwrap();
+    };
+    trust(&["old.crt", "kept.crt"]);
+    let server = Server::new(file("data")).listen(([127, 0, 0, 1], 0).into());
+    let running =
+        server.mutual_tls(file("node.crt"), file("node.key"), file("clients")).start().unwrap();
+    // Each keeps its sessions.
+    let [old, new, kept] = ["old", "new", "kept"].map(|name| {
+        let own = CertificateDer::from_pem_file(file(&format!("{name}.crt"))).unwrap();
+        let key = PrivateKeyDer::from_pem_file(file(&format!("{name}.key"))).unwrap();
+        Arc::new(trusting(&file("node.crt")).with_client_auth_cert(vec![own], key).unwrap())
+    });
+    let follow = |client: &Arc<ClientConfig>| {
+        let mut stream = connect(running.address(), Arc::clone(client))?;
+        stream.write_all(
+            b"GET /events HTTP/1.1\r\nhost: localhost\r\naccept: text/event-stream\r\n\r\n",
+        )?;
+        stream.read_exact(&mut [0; 10]).map(|()| stream)
+    };
+    let wait_for_end = |mut stream: StreamOwned<_, _>| {
+        let start = Instant::now();
+        while stream.read_exact(&mut [0; 100]).is_ok() {
+            assert!(start.elapsed() < Duration::from_secs(10));
+        }
+    };
+    let (withdrawn, mut going_on) = (follow(&old).unwrap(), follow(&kept).unwrap());
+    assert!(follow(&new).is_err());
+
+    trust(&["new.crt", "kept.crt"]);
+
+    wait_for_end(withdrawn);
+    assert!(follow(&old).is_err() && follow(&new).is_ok());
+    let noted = everview_core::NewEvent::from_json(&event("later", "Noted", "{}")).unwrap();
+    running.everview().append([noted]).unwrap();
+    let mut lines = std::io::BufReader::new(&mut going_on).lines();
+    assert!(lines.any(|line| line.unwrap().contains("later")));
+    trust(&[]);
+    wait_for_end(going_on);
+    assert!(follow(&kept).is_err());
+    running.stop();
+}
+
+fn trusting(file: &Path) -> ConfigBuilder<ClientConfig, WantsClientCert> {
     let mut roots = RootCertStore::empty();
-    roots.add(CertificateDer::from_pem_file(trusted).unwrap()).unwrap();
+    roots.add(CertificateDer::from_pem_file(file).unwrap()).unwrap();
     let provider = Arc::new(tokio_rustls::rustls::crypto::aws_lc_rs::default_provider());
     let config =
         ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
-    let config = config.unwrap().with_root_certificates(roots).with_no_client_auth();
-    let name = ServerName::try_from("localhost").unwrap();
-    let client = ClientConnection::new(Arc::new(config), name).unwrap();
-    let mut stream = StreamOwned::new(client, TcpStream::connect(address)?);
+    config.unwrap().with_root_certificates(roots)
+}
+
+fn connect(
+    address: SocketAddr,
+    config: Arc<ClientConfig>,
+) -> Result<StreamOwned<ClientConnection, TcpStream>, std::io::Error> {
+    let client = ClientConnection::new(config, ServerName::try_from("localhost").unwrap()).unwrap();
+    Ok(StreamOwned::new(client, TcpStream::connect(address)?))
+}
+
+/// Returns the certificate of a server, and its answer to a request over TLS.
+fn answer(address: SocketAddr, trusted: &Path) -> Result<(Vec<u8>, String), std::io::Error> {
+    let mut stream = connect(address, trusting(trusted).with_no_client_auth().into())?;
     stream.write_all(b"GET /healthz HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")?;
     let mut text = String::new();
     stream.read_to_string(&mut text)?;
