@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::body::{Body, HttpBody as _};
 use axum::extract::{Request, State};
-use axum::http::StatusCode;
+use axum::http::{StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use bytes::{Bytes, BytesMut};
@@ -69,6 +69,12 @@ pub(super) async fn receive(
             return Problem::new(StatusCode::REQUEST_TIMEOUT, "body-late", detail).into_response();
         }
     };
+    let mut encodings = about.headers.get_all(header::CONTENT_ENCODING).iter();
+    if encodings.any(|name| !name.as_bytes().eq_ignore_ascii_case(b"identity")) {
+        let detail = "expected a body that is not compressed, found one with a Content-Encoding";
+        let problem = Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "encoding-unknown", detail);
+        return ([(header::ACCEPT_ENCODING, "identity")], problem).into_response();
+    }
     let answer = async move {
         // Other bodies wait for this memory until the request is done.
         let _place = place;

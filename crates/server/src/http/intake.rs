@@ -1,11 +1,18 @@
 //! Reads `CloudEvents` from the body of a request, or from its headers (binary mode).
 
-use axum::http::{HeaderMap, header};
+use std::borrow::Cow;
+
+use axum::http::{HeaderMap, StatusCode, header};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use everview_core::json::{Json, quote};
 use everview_core::{NewEvent, RefuseReason};
 
 use super::Problem;
 use crate::writer::with_event;
+
+/// The attributes that say which event it is, and where it belongs. The stream is the last one.
+const NAMES: [&str; 4] = ["id", "source", "type", "subject"];
 
 /// Returns the events of a request, each with its JSON as one line. Events without a `subject`
 /// belong to `stream`.
@@ -14,33 +21,30 @@ pub(super) fn events(
     body: &[u8],
     stream: Option<&str>,
 ) -> Result<Vec<(NewEvent, String)>, Problem> {
-    let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
-    let kind = kind.unwrap_or("application/json").split(';').next().unwrap_or_default().trim();
-    if headers.contains_key("ce-id") || headers.contains_key("ce-type") {
-        let json = binary(headers, kind, body)?;
+    let content_type = match headers.get(header::CONTENT_TYPE) {
+        Some(value) => String::from_utf8_lossy(value.as_bytes()),
+        None => "application/json".into(),
+    };
+    let kind = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+    if is_binary(headers, &kind, body) {
+        let json = binary(headers, (&content_type, &kind), body)?;
         return Ok(vec![event(1, record(1, &json)?, stream)?]);
     }
-    let text = core::str::from_utf8(body).map_err(|error| {
-        let detail =
-            format!("expected UTF-8, found something else at byte {}", error.valid_up_to());
-        Problem::bad_request("json-invalid", detail)
-    })?;
-    if kind == "application/x-ndjson" {
-        let lines = text.lines().filter(|line| !line.trim().is_empty());
-        let read = |(number, line)| event(number, record(number, line)?, stream);
-        return (1..).zip(lines).map(read).collect();
-    }
-    let is_json = kind.ends_with("json");
-    if !is_json {
+    if !kind.ends_with("json") {
         let detail = format!(
             "expected application/cloudevents+json, application/cloudevents-batch+json, \
              application/x-ndjson, or an event in `ce-` headers, found {kind}"
         );
-        return Err(Problem::new(
-            axum::http::StatusCode::UNSUPPORTED_MEDIA_TYPE,
-            "media-type-unknown",
-            detail,
-        ));
+        return Err(Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "media-type-unknown", detail));
+    }
+    let text = utf8(body)?;
+    if kind == "application/x-ndjson" {
+        if text.trim().is_empty() {
+            return Err(Problem::bad_request("events-missing", "expected an event, found none"));
+        }
+        let lines = text.lines().filter(|line| !line.trim().is_empty());
+        let read = |(number, line)| event(number, record(number, line)?, stream);
+        return (1..).zip(lines).map(read).collect();
     }
     let json = Json::parse(text)
         .map_err(|error| Problem::bad_request("json-invalid", format!("not JSON: {error}")))?;
@@ -51,8 +55,40 @@ pub(super) fn events(
     Ok(vec![event(1, json, stream)?])
 }
 
+/// Returns true if the body is only the data of an event. A whole event may have copies of its
+/// attributes in the headers, so the type of the body decides.
+fn is_binary(headers: &HeaderMap, kind: &str, body: &[u8]) -> bool {
+    let has_attributes = headers.contains_key("ce-id") || headers.contains_key("ce-type");
+    // Whole events are also accepted as plain JSON.
+    let is_the_event = || {
+        let json = Json::parse(str::from_utf8(body).ok()?).ok()?;
+        json.get("specversion")?;
+        let is_copy = |name: &str| {
+            let copy = attribute_text(headers.get(format!("ce-{name}"))?.as_bytes())?;
+            (text_of(json.get(name)?)? == copy).then_some(())
+        };
+        is_copy("id").and(is_copy("source"))
+    };
+    has_attributes
+        && !kind.starts_with("application/cloudevents")
+        && !(kind.ends_with("json") && is_the_event().is_some())
+}
+
+fn utf8(body: &[u8]) -> Result<&str, Problem> {
+    str::from_utf8(body).map_err(|error| {
+        let detail =
+            format!("expected UTF-8, found something else at byte {}", error.valid_up_to());
+        Problem::bad_request("json-invalid", detail)
+    })
+}
+
 fn record(number: usize, text: &str) -> Result<Json<'_>, Problem> {
     Json::parse(text.trim()).map_err(|error| Problem::event(number, &RefuseReason::from(error)))
+}
+
+/// Returns an attribute as engines read it: a number is its digits, and `null` is none.
+fn text_of(value: Json<'_>) -> Option<Cow<'_, str>> {
+    value.as_str().or_else(|| (!value.is_null()).then(|| value.text().into()))
 }
 
 fn event(
@@ -60,10 +96,23 @@ fn event(
     record: Json<'_>,
     stream: Option<&str>,
 ) -> Result<(NewEvent, String), Problem> {
+    let refuse = |field: &str, expected, found: &str| {
+        let (field, found) = (field.into(), found.into());
+        Problem::event(number, &RefuseReason::Field { field, expected, found })
+    };
+    let mut values = [None; NAMES.len()];
+    for (name, value) in record.members() {
+        // Other programs that read the log may take the first one, and so another stream.
+        if let Some(index) = NAMES.iter().position(|known| *known == name)
+            && values[index].replace(value).is_some_and(|first| first != value && !first.is_null())
+        {
+            return Err(refuse(&name, "one value", "two"));
+        }
+    }
     // Outside of strings, JSON may have a space for a line end.
     let mut line = record.text().replace(['\n', '\r'], " ");
-    let subject = record.get("subject").filter(|subject| !subject.is_null());
-    match (subject.and_then(Json::as_str), stream) {
+    let [.., subject] = values;
+    match (subject.and_then(text_of), stream) {
         // `NewEvent::from_json` reports JSON that is not an object.
         _ if !line.starts_with('{') => {}
         (Some(subject), Some(stream)) if subject != stream => {
@@ -86,47 +135,83 @@ fn event(
         }
         _ => {}
     }
-    with_event(line).map_err(|reason| Problem::event(number, &reason))
+    let (event, line) = with_event(line).map_err(|reason| Problem::event(number, &reason))?;
+    let texts = [&event.id, &event.source, &event.event_type, &event.subject];
+    match texts.iter().position(|text| text.is_empty()) {
+        Some(index) => Err(refuse(NAMES[index], "a text", "an empty one")),
+        None => Ok((event, line)),
+    }
 }
 
-/// Returns an event as JSON. Its attributes are in the headers, and its data is the body.
-fn binary(headers: &HeaderMap, kind: &str, body: &[u8]) -> Result<String, Problem> {
+/// Returns an event as JSON. Its attributes are in the headers, and its data is the body. `kind` is
+/// the content type without its parameters, in lower case.
+fn binary(
+    headers: &HeaderMap,
+    (content_type, kind): (&str, &str),
+    body: &[u8],
+) -> Result<String, Problem> {
     let mut json = String::from("{");
     for (name, value) in headers {
         let Some(attribute) = name.as_str().strip_prefix("ce-") else { continue };
+        let text = attribute_text(value.as_bytes()).ok_or_else(|| {
+            let detail = format!("expected UTF-8 in the `%XX` of {name}, found other bytes");
+            Problem::bad_request("header-invalid", detail)
+        })?;
         quote(attribute, &mut json);
         json.push(':');
-        quote(&attribute_text(value.as_bytes()), &mut json);
+        quote(&text, &mut json);
         json.push(',');
     }
     json.push_str("\"datacontenttype\":");
-    quote(kind, &mut json);
-    match core::str::from_utf8(body) {
-        Ok("") => {}
-        Ok(text) if kind.ends_with("json") => {
-            let data = Json::parse(text).map_err(|error| {
-                Problem::bad_request("json-invalid", format!("the data is not JSON: {error}"))
-            })?;
-            json.push_str(",\"data\":");
-            json.push_str(data.text());
-        }
-        Ok(text) => {
-            json.push_str(",\"data\":");
-            quote(text, &mut json);
-        }
-        Err(_) => {
-            let detail = "expected data that is JSON or text, found bytes that are neither: send them \
-                          as `data_base64` of a structured event";
-            return Err(Problem::bad_request("data-invalid", detail));
-        }
+    if body.is_empty() {
+        quote(kind, &mut json);
+    } else if kind.ends_with("json") {
+        let data = Json::parse(utf8(body)?).map_err(|error| {
+            Problem::bad_request("json-invalid", format!("the data is not JSON: {error}"))
+        })?;
+        quote(kind, &mut json);
+        json.push_str(",\"data\":");
+        json.push_str(data.text());
+    } else if let Some(text) = text_in(body, (content_type, kind)) {
+        quote(kind, &mut json);
+        json.push_str(",\"data\":");
+        quote(text, &mut json);
+    } else {
+        // Readers of the bytes need the parameters, such as the character set.
+        quote(content_type, &mut json);
+        json.push_str(",\"data_base64\":");
+        quote(&STANDARD.encode(body), &mut json);
     }
     json.push('}');
     Ok(json)
 }
 
-/// Returns the text of a header. `CloudEvents` encode characters outside of ASCII as `%XX`. Some
-/// libraries send them unencoded instead, in UTF-8 or, as Node.js does, in Latin-1.
-fn attribute_text(value: &[u8]) -> String {
-    let bytes: Vec<u8> = percent_encoding::percent_decode(value).collect();
-    String::from_utf8(bytes).unwrap_or_else(|_| value.iter().copied().map(char::from).collect())
+/// Returns a body if its type says that it is text, and it reads the same in UTF-8.
+fn text_in<'a>(body: &'a [u8], (content_type, kind): (&str, &str)) -> Option<&'a str> {
+    let mut parameters = content_type.split(';').filter_map(|part| part.split_once('='));
+    let charset = parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("charset"));
+    let is_text = match charset.map(|(_, name)| name.trim().trim_matches('"')) {
+        Some(name) if name.eq_ignore_ascii_case("utf-8") => true,
+        Some(_) => body.is_ascii() && !body.contains(&0),
+        None => {
+            let endings = ["xml", "yaml", "toml", "javascript", "urlencoded"];
+            kind.starts_with("text/") || endings.iter().any(|ending| kind.ends_with(ending))
+        }
+    };
+    str::from_utf8(body).ok().filter(|_| is_text)
+}
+
+/// Returns the text of a header, which may be in quotes. `CloudEvents` encode characters outside of
+/// ASCII as `%XX`. Some libraries send them unencoded instead, in UTF-8 or, as Node.js does, in
+/// Latin-1. Returns none if the encoded ones are not UTF-8.
+fn attribute_text(value: &[u8]) -> Option<String> {
+    let latin = |_| value.iter().copied().map(char::from).collect();
+    let mut text = str::from_utf8(value).map_or_else(latin, str::to_owned);
+    if let Some(quoted) = text.strip_prefix('"').and_then(|text| text.strip_suffix('"')) {
+        let mut signs = quoted.chars();
+        let unescaped =
+            || signs.next().and_then(|sign| if sign == '\\' { signs.next() } else { Some(sign) });
+        text = std::iter::from_fn(unescaped).collect();
+    }
+    percent_encoding::percent_decode_str(&text).decode_utf8().ok().map(Cow::into_owned)
 }

@@ -1,6 +1,7 @@
 //! Sends HTTP requests to a node with a log on disk.
 
 mod bad_input;
+mod binding;
 mod commands;
 mod conditions;
 mod erasure;
