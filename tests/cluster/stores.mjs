@@ -97,6 +97,8 @@ export class Postgres {
     this.run("pg_basebackup", "--no-sync", "--checkpoint=fast", "-R", "-D", "replica", "-d", this.url([this.ports[0]]));
     this.machines[1].command.push("-c", `primary_conninfo=${this.url([this.replication.port])}`);
     await this.machines[1].start();
+    // A replica that is cut off while it connects takes a minute to be promoted.
+    await until("the replica streams", () => this.sql(1, "SELECT status FROM pg_stat_wal_receiver") === "streaming");
   }
 
   leader() {
