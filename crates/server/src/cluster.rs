@@ -16,14 +16,21 @@ mod store;
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
-use std::thread::Thread;
+use std::thread::{self, Thread};
+use std::time::Instant;
 
 use tokio::sync::watch;
 
+use crate::command_line::eprint_line;
+use crate::command_line::output::printable;
+use crate::log::LogError;
 pub(crate) use entry::Change;
 pub(crate) use incident::Recorder;
 pub(crate) use members::Members;
 pub(crate) use replica::Replica;
+
+/// The folder in a data folder that has the copy of the shared log.
+const COPY: &str = "copy";
 
 /// Which nodes take writes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
@@ -76,6 +83,10 @@ pub struct SharedLog {
     #[arg(long, value_name = "FILE", requires = "log")]
     log_trust: Option<PathBuf>,
 
+    /// Pass over this entry of the log if it cannot be read; may be repeated
+    #[arg(long = "skip-entry", value_name = "NUMBER", requires = "log")]
+    skipped: Vec<u64>,
+
     /// The address at which `cargo xtask cluster` takes faults
     #[arg(long, hide = true, requires = "log")]
     faults: Option<String>,
@@ -115,6 +126,13 @@ impl SharedLog {
         Self { log_trust: Some(file.into()), ..self }
     }
 
+    /// Passes over the entry with this number if it cannot be read. This is for bytes of another
+    /// program that begin like an entry, and every node needs it.
+    pub fn skip_entry(mut self, number: u64) -> Self {
+        self.skipped.push(number);
+        self
+    }
+
     /// Returns the file with the trusted certificates.
     pub(crate) const fn trusted(&self) -> Option<&PathBuf> {
         self.log_trust.as_ref()
@@ -134,6 +152,21 @@ pub(crate) struct Cluster {
 impl Cluster {
     pub(crate) fn members(&self) -> MutexGuard<'_, Members> {
         self.members.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Listens for a heartbeat of every other node, and returns an error if one has this node's name.
+    pub(crate) fn meet_others(&self) -> Result<(), LogError> {
+        let end = self.members().listening + members::timing(|of| of.heartbeat_ms * 6 / 5);
+        thread::sleep(end.saturating_duration_since(Instant::now()));
+        let (mut members, now) = (self.members(), Instant::now());
+        members.check_name(now)?;
+        if let Some(other) = members.in_other_mode(now) {
+            eprint_line(&format!(
+                "everview: note: {} has another --mode, so a leader is not the only one to write",
+                printable(&other.node)
+            ));
+        }
+        Ok(())
     }
 
     /// Wakes the thread that writes.

@@ -15,7 +15,7 @@ use everview_core::{Epoch, NewEvent, Position, RefuseReason};
 
 pub(crate) use memory::MemoryLog;
 pub(crate) use private::{close_to_others, create_folder_for_owner, for_owner, write_for_owner};
-pub(crate) use sqlite::{ERASED_SECRET, GroupRows, SLOT_BYTES};
+pub(crate) use sqlite::{ERASED_SECRET, ErasedStreams, GroupRows, SLOT_BYTES};
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
 
 /// The most JSON that is read at once, in bytes. Only a single event may have more.
@@ -181,10 +181,13 @@ pub enum LogError {
     /// The shared log cannot be used with these settings.
     #[error("the shared log cannot be used: {0}")]
     Unsuitable(String),
+    /// The store of the shared log answers, but is full or forbids the write.
+    #[error("the shared log is full or refuses writes: {0}")]
+    Refused(String),
     /// The shared log does not take so much at once.
     #[error(
         "expected at most {most} bytes for the shared log, found {found}: send fewer events at \
-         once, or raise max_payload of NATS"
+         once, or raise max_payload of NATS and max_msg_size of its stream"
     )]
     TooLarge {
         /// The limit.

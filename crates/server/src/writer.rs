@@ -14,6 +14,7 @@ mod shared;
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, mpsc};
 use std::thread;
+use std::time::Instant;
 
 use everview_cluster::History;
 use everview_core::command::{CommandBus, DispatchError, Envelope, Need, Outcome};
@@ -139,6 +140,9 @@ enum Job {
     Cluster(ClusterJob, Answer<()>),
 }
 
+/// A job with its trace context and the time at which it was sent.
+type Request = (Context, Job, Instant);
+
 /// The type of a command that the node decides, and the fields that it needs.
 pub(crate) type CommandNeeds = (String, Vec<Need>);
 
@@ -199,8 +203,7 @@ struct WriterThread<L> {
 /// Sends requests to the thread that writes.
 #[derive(Debug, Clone)]
 pub(crate) struct Writer {
-    /// Each request with its trace context.
-    jobs: mpsc::Sender<(Context, Job)>,
+    jobs: mpsc::Sender<Request>,
     trouble: watch::Receiver<Option<String>>,
     cluster: Option<Arc<Cluster>>,
 }
@@ -234,7 +237,7 @@ impl Writer {
     fn spawn<L: AsMut<dyn EventLog> + Send + 'static>(
         (mut log, metrics, region): (L, Metrics, Option<u8>),
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
-        run: fn(WriterThread<L>, &Receiver<(Context, Job)>),
+        run: fn(WriterThread<L>, &Receiver<Request>),
     ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
         let (jobs, received) = channel();
         let is_damaged = log.as_mut().can_append().err().map(|error| error.to_string());
@@ -315,7 +318,8 @@ impl Writer {
 
     async fn send<T>(&self, job: impl FnOnce(Answer<T>) -> Job) -> Result<T, WriteError> {
         let (answer, answered) = oneshot::channel();
-        self.jobs.send((Context::current(), job(answer))).map_err(|_| WriteError::Stopped)?;
+        let request = (Context::current(), job(answer), Instant::now());
+        self.jobs.send(request).map_err(|_| WriteError::Stopped)?;
         if let Some(cluster) = &self.cluster {
             cluster.wake();
         }

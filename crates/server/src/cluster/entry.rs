@@ -33,7 +33,7 @@ pub(crate) enum Change {
     Erasure(u32),
     /// The text of new definitions.
     Definitions(String),
-    /// A measured failover, as JSON.
+    /// A measured failover, as JSON. Any other text has no effect.
     Incident(String),
 }
 
@@ -86,6 +86,20 @@ impl Entry {
         whole.and_then(|(entry, _)| postcard::from_bytes(entry).ok()).ok_or_else(|| {
             LogError::Corrupt { detail: format!("entry {number} of the shared log cannot be read") }
         })
+    }
+}
+
+/// Reads an entry. Returns none for the bytes of another program: those that do not begin like an
+/// entry, and unreadable ones whose number an operator has put into `skipped`.
+pub(super) fn read_or_skip(
+    (number, bytes): (u64, &[u8]),
+    wrapping: &Wrapping,
+    skipped: &[u64],
+) -> Result<Option<Entry>, LogError> {
+    match Entry::read(number, bytes, wrapping) {
+        Err(LogError::Foreign { .. }) => Ok(None),
+        Err(_) if skipped.contains(&number) => Ok(None),
+        read => read.map(Some),
     }
 }
 

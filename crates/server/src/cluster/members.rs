@@ -11,6 +11,7 @@ use everview_protocol::wire::{ClusterReport, MemberReport, MemberRole};
 use serde::{Deserialize, Serialize};
 
 use super::Mode;
+use crate::log::LogError;
 
 /// The longest that a node leaves the next entry to one that was refused before.
 const TURN: Duration = Duration::from_millis(100);
@@ -25,10 +26,19 @@ const FORGOTTEN: Duration = Duration::from_hours(1);
 pub(super) const THIS_NODE: NodeId = NodeId::new(0);
 const ANOTHER_NODE: NodeId = NodeId::new(1);
 
+/// The time at which a process started, and a random number. It tells nodes of one name apart.
+pub(super) type Start = (i64, u32);
+
 /// A message to all nodes, as JSON. It may be lost.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Notice {
-    Heartbeat(MemberReport),
+    Heartbeat {
+        #[serde(flatten)]
+        report: MemberReport,
+        /// The first release sends none, and so keeps its name against every later one.
+        #[serde(default)]
+        started: Start,
+    },
     /// A node has appended the entry with this number.
     Appended(String, u64),
     /// A node has been waiting to append since the entry with this number.
@@ -41,6 +51,7 @@ pub(crate) struct Members {
     pub(crate) mode: Mode,
     /// This node. It has no name until it listens.
     pub(crate) own: MemberReport,
+    pub(super) started: Start,
     /// The leader of the latest term.
     pub(crate) leader: Option<String>,
     /// The report of the cluster, without its nodes.
@@ -49,6 +60,8 @@ pub(crate) struct Members {
     pub(crate) requests: u64,
     /// The number of events that this node had, and the store has lost.
     pub(super) lost: u64,
+    /// The streams that this node has erased again, until the audit has them.
+    pub(crate) erased_again: Vec<String>,
     /// The number of the latest entry that a node has announced.
     pub(super) announced: u64,
     /// The last time at which this node had the whole log.
@@ -57,6 +70,7 @@ pub(crate) struct Members {
     pub(super) claimed: Option<(Instant, Instant)>,
     /// Since when this node could have heard the leader.
     pub(super) listening: Instant,
+    /// It has this node's own name while another node has a better right to that.
     others: BTreeMap<String, (MemberReport, Instant)>,
     waiting: BTreeMap<String, (u64, Instant)>,
 }
@@ -75,10 +89,12 @@ impl Members {
         Self {
             mode,
             own: MemberReport::default(),
+            started: Start::default(),
             leader: None,
             facts: ClusterReport::default(),
             requests: 0,
             lost: 0,
+            erased_again: Vec::new(),
             announced: 0,
             touched: None,
             claimed: None,
@@ -90,8 +106,12 @@ impl Members {
 
     pub(super) fn hear(&mut self, notice: Notice, now: Instant) {
         match notice {
-            Notice::Heartbeat(report) if report.node == self.own.node => {}
-            Notice::Heartbeat(report) => {
+            // A name belongs to the node that started first, unless this one does not listen yet.
+            Notice::Heartbeat { report, started }
+                if report.node == self.own.node
+                    && self.started <= started
+                    && !self.own.lineage.is_empty() => {}
+            Notice::Heartbeat { report, .. } => {
                 self.others.retain(|_, (_, heard)| now - *heard < FORGOTTEN);
                 self.others.insert(report.node.clone(), (report, now));
             }
@@ -101,6 +121,33 @@ impl Members {
             }
             Notice::Waiting(node, since) => drop(self.waiting.insert(node, (since, now))),
         }
+    }
+
+    /// Returns an error while another node has the name of this one.
+    pub(super) fn check_name(&mut self, now: Instant) -> Result<(), LogError> {
+        let name = &self.own.node;
+        match self.others.get(name) {
+            Some((other, heard)) if now - *heard < OUT_OF_TOUCH => {
+                Err(LogError::Unsuitable(format!(
+                    "the node at {} is named {name} too: give each node a --name of its own",
+                    other.address.as_deref().unwrap_or_default()
+                )))
+            }
+            Some(_) => {
+                self.others.remove(name);
+                Ok(())
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Returns a node that takes writes in the other mode.
+    pub(super) fn in_other_mode(&self, now: Instant) -> Option<&MemberReport> {
+        self.alive(now).find(|node| match self.mode {
+            Mode::ActiveActive => matches!(node.role, MemberRole::Leader | MemberRole::Standby),
+            Mode::ActivePassive => node.role == MemberRole::Active,
+            Mode::ReadOnly => false,
+        })
     }
 
     /// Returns true unless another node has been waiting for longer. Without turns, the node that
@@ -133,6 +180,7 @@ impl Members {
 
     pub(crate) fn role(&self) -> MemberRole {
         match self.mode {
+            _ if self.others.contains_key(&self.own.node) => MemberRole::Reader,
             Mode::ActiveActive => MemberRole::Active,
             Mode::ReadOnly => MemberRole::Reader,
             Mode::ActivePassive if self.leader.as_ref() == Some(&self.own.node) => {
@@ -216,7 +264,7 @@ mod tests {
         let mut members = Members::new(Mode::ActivePassive, start);
         (members.own.node, leader.node, members.leader) =
             ("B".into(), "A".into(), Some("A".into()));
-        members.hear(Notice::Heartbeat(leader), start);
+        members.hear(Notice::Heartbeat { report: leader, started: (0, 0) }, start);
         members.touch(start);
         (members, move |millis| start + Duration::from_millis(millis))
     }
@@ -239,9 +287,40 @@ mod tests {
         let (mut members, at) = standby();
         let mut reader = members.others["A"].0.clone();
         reader.role = MemberRole::Reader;
-        members.hear(Notice::Heartbeat(reader), at(1_400));
+        members.hear(Notice::Heartbeat { report: reader, started: (0, 0) }, at(1_400));
 
         assert!(is_free(&members, at(1_500)));
+    }
+
+    #[test]
+    fn a_node_gives_way_to_an_older_one_of_its_name_while_it_hears_that() {
+        let (mut members, at) = standby();
+        (members.started, members.own.lineage) = ((5, 0), "1".into());
+        let report = members.own.clone();
+        for started in [(5, 0), (6, 0)] {
+            members.hear(Notice::Heartbeat { report: report.clone(), started }, at(0));
+        }
+        assert!(members.check_name(at(1)).is_ok());
+
+        members.hear(Notice::Heartbeat { report, started: (4, 9) }, at(1));
+        assert!(members.check_name(at(2_000)).is_err() && members.role() == MemberRole::Reader);
+        assert!(members.check_name(at(2_001)).is_ok() && members.role() == MemberRole::Standby);
+    }
+
+    #[test]
+    fn heartbeats_are_understood_by_the_first_release_and_the_other_way_round() {
+        #[derive(Serialize, Deserialize)]
+        enum Released {
+            Heartbeat(MemberReport),
+        }
+        let own = standby().0.own;
+        let new = serde_json::to_vec(&Notice::Heartbeat { report: own.clone(), started: (1, 2) });
+        let old = serde_json::to_vec(&Released::Heartbeat(own.clone()));
+
+        let Released::Heartbeat(report) = serde_json::from_slice(&new.unwrap()).unwrap();
+        assert_eq!(report, own);
+        let heard = serde_json::from_slice(&old.unwrap()).unwrap();
+        assert!(matches!(heard, Notice::Heartbeat { report, started: (0, 0) } if report == own));
     }
 
     #[test]

@@ -2,8 +2,10 @@
 
 mod apply;
 mod connection;
+mod erasure;
 mod lease;
 mod secrets;
+mod trouble;
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -16,17 +18,20 @@ use everview_protocol::wire::MemberRole;
 use tokio::sync::watch;
 use tokio_rustls::rustls::ClientConfig;
 
-use super::entry::{Change, Entry, EntryHash, Wrapping, hash};
+use super::entry::{Change, Entry, EntryHash, Wrapping, hash, read_or_skip};
 use super::members::{Members, Notice, timing};
-use super::store::StoreAddress;
-use super::{Cluster, SharedLog};
+use super::store::{Placing, StoreAddress};
+use super::{COPY, Cluster, SharedLog};
 use crate::clock;
 use crate::command_line::eprint_line;
-use crate::log::{Draft, EventLog, LogError, LogKeys, Remembered, SqliteLog, new_term};
+use crate::log::{
+    Draft, ErasedStreams, EventLog, LogError, LogKeys, Remembered, SqliteLog, new_term,
+};
 use crate::traces::Spans;
 use crate::writer::Publish;
 use apply::Mark;
 use connection::StoreConnection;
+use trouble::Trouble;
 
 /// How long a node waits for the store when it starts. An election of `JetStream` fits in.
 const START_PATIENCE: Duration = Duration::from_secs(15);
@@ -34,15 +39,25 @@ const START_PATIENCE: Duration = Duration::from_secs(15);
 /// The pause before an unavailable store is tried again.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
+/// How often in a row a write may fail while the term after it arrives. A slow store needs that many
+/// until its timeout has grown. More would only add terms, each of which ends all followers.
+const MOST_SETBACKS: u8 = 4;
+
 /// A copy of the shared log. All calls block.
 pub(crate) struct Replica {
     pub(crate) cluster: Arc<Cluster>,
     pub(crate) copy: SqliteLog,
     /// Called with each change of the copy.
     pub(crate) publish: Publish,
+    pub(crate) trouble: Trouble,
     folder: PathBuf,
     store: StoreConnection,
     mark: Mark,
+    /// The numbers of unreadable entries that have no effect.
+    skipped: Vec<u64>,
+    erased_streams: ErasedStreams,
+    /// The number of writes in a row that a term has shown not to have arrived.
+    setbacks: u8,
     /// False until the copy is known to be a beginning of the log that this connection leads to.
     is_verified: bool,
     /// True until a term has begun on this connection. It may lead to a promoted replica, whose
@@ -83,7 +98,8 @@ impl Replica {
     ) -> Result<Self, LogError> {
         if SqliteLog::is_in(folder) {
             return Err(LogError::Unsuitable(format!(
-                "{} has a log of its own: choose another folder with --data",
+                "{0} has a log of its own, whose events the cluster lacks: move {0}/log away, or \
+                 choose another folder with --data",
                 folder.display()
             )));
         }
@@ -91,6 +107,7 @@ impl Replica {
         members.own.node = settings.name.unwrap_or_default();
         members.own.address = settings.advertise.map(|url| url.trim_end_matches('/').into());
         members.facts.faults = settings.faults;
+        members.started = (clock::now().millis(), getrandom::u32().unwrap_or_default());
         let definitions = watch::Sender::new(None);
         let cluster =
             Arc::new(Cluster { members: members.into(), definitions, writer: OnceLock::new() });
@@ -100,8 +117,10 @@ impl Replica {
             store.connect()?;
             let facts = store.call(async |store| store.set_up().await)?;
             // Wrong keys must be noticed here, or the copy would be taken for that of another log.
-            if let Some((number, bytes)) = store.call(async |store| store.read(0).await)?.first() {
-                Entry::read(*number, bytes, &store.wrapping)?;
+            for (number, bytes) in store.call(async |store| store.read(0).await)? {
+                if read_or_skip((number, &bytes), &store.wrapping, &settings.skipped)?.is_some() {
+                    break;
+                }
             }
             store.load_secrets(0).map(|()| facts)
         })?;
@@ -116,9 +135,13 @@ impl Replica {
             cluster,
             copy,
             publish: Box::new(drop),
+            trouble: Trouble::default(),
             folder: folder.into(),
             store,
             mark: Mark::default(),
+            skipped: settings.skipped,
+            erased_streams: ErasedStreams::default(),
+            setbacks: 0,
             is_verified: false,
             needs_term: true,
             ahead_since: None,
@@ -166,9 +189,11 @@ impl Replica {
         if members.own.lineage.is_empty() {
             return Ok(());
         }
+        members.check_name(now)?;
         if is_due {
             members.own.role = members.role();
-            self.store.announce(&Notice::Heartbeat(members.own.clone()));
+            let (report, started) = (members.own.clone(), members.started);
+            self.store.announce(&Notice::Heartbeat { report, started });
         }
         let is_standby = members.role() == MemberRole::Standby;
         drop(members);
@@ -231,6 +256,11 @@ impl Replica {
         let entry = self.entry(change)?;
         self.sent = SentEntry { hash: hash(&entry), spans, is_copied: false };
         let mut result = self.send(&entry).map(drop);
+        let first_failure = match &result {
+            Err(LogError::Refused(_) | LogError::TooLarge { .. }) => return result.map(|()| false),
+            Err(LogError::Unavailable(reason)) => Some(reason.clone()),
+            _ => None,
+        };
         while let Err(error) = result {
             if deadline <= Instant::now() || !matches!(error, LogError::Unavailable(_)) {
                 let reason = match error {
@@ -250,6 +280,14 @@ impl Replica {
                 Ok(())
             });
         }
+        if self.sent.is_copied {
+            self.setbacks = 0;
+        } else if let Some(reason) = first_failure {
+            self.setbacks = (self.setbacks + 1) % MOST_SETBACKS;
+            if self.setbacks == 0 {
+                return Err(LogError::Unavailable(format!("this write fails each time: {reason}")));
+            }
+        }
         Ok(self.sent.is_copied)
     }
 
@@ -263,7 +301,10 @@ impl Replica {
 
     fn send(&mut self, entry: &Bytes) -> Result<bool, LogError> {
         let after = self.mark.number;
-        if !self.store.call(async |store| store.append(after, entry.clone()).await)? {
+        let placing = self.store.call(async |store| store.append(after, entry.clone()).await);
+        let is_placed = placing.and_then(Placing::is_placed);
+        self.trouble.record_append(entry.len(), &is_placed);
+        if !is_placed? {
             self.ask_for_turn();
             return self.read_to(after + 1).map(|()| false);
         }
@@ -277,7 +318,7 @@ impl Replica {
 
 /// Opens the copy in a data folder. One that cannot be read is put aside.
 fn open_copy(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<SqliteLog, LogError> {
-    let copy = folder.join("copy");
+    let copy = folder.join(COPY);
     match SqliteLog::open_copy(&copy, keys.clone()) {
         // The keys fit the store, and the secrets come from there.
         Err(LogError::Keys { .. }) => Err(of_other_log(folder)),

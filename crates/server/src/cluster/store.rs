@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use serde::{Deserialize, Serialize};
 use tokio_rustls::rustls::ClientConfig;
 
 use crate::log::LogError;
@@ -34,14 +35,20 @@ pub(super) trait Store: Send + Sync {
     /// Returns for how long a deposed server of the store may answer with an earlier head.
     fn staleness(&self) -> Duration;
 
+    /// Returns the timeline of the server, if it has one. Returns the reason not to follow it if it
+    /// was replaced by that of `known`, and the address has another host.
+    fn timeline(&self, _known: Option<Timeline>) -> Result<Option<Timeline>, String> {
+        Ok(None)
+    }
+
     /// Returns the number of the last entry.
     async fn head(&self) -> Result<u64, LogError>;
 
     /// Returns the next entries with their numbers. The latest ones may still be missing.
     async fn read(&self, after: u64) -> Result<Vec<(u64, Bytes)>, LogError>;
 
-    /// Appends an entry if the head is `after`. Returns false if it is not.
-    async fn append(&self, after: u64, entry: Bytes) -> Result<bool, LogError>;
+    /// Appends an entry if the head is `after`.
+    async fn append(&self, after: u64, entry: Bytes) -> Result<Placing, LogError>;
 
     /// Returns the revision and the content of a block of secrets.
     async fn secrets(&self, block: u32) -> Result<Option<(u64, Bytes)>, LogError>;
@@ -51,6 +58,43 @@ pub(super) trait Store: Send + Sync {
 
     /// Sends bytes to all nodes that are connected now.
     async fn announce(&self, notice: Bytes) -> Result<(), LogError>;
+}
+
+/// The answer of the store to an entry.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Placing {
+    Placed,
+    /// Another entry has its place.
+    Overtaken,
+    /// Another entry is on its way there, and has been for long. A new connection does not help.
+    Blocked,
+}
+
+impl Placing {
+    pub(super) fn is_placed(self) -> Result<bool, LogError> {
+        match self {
+            Self::Placed => Ok(true),
+            Self::Overtaken => Ok(false),
+            Self::Blocked => Err(LogError::Unavailable(
+                "a write waits for a synchronous standby, or its table is locked".into(),
+            )),
+        }
+    }
+}
+
+/// The place of a `PostgreSQL` server in a row of promotions.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) struct Timeline {
+    /// The number that a primary shares with its replicas.
+    system: i64,
+    /// Each promotion raises it.
+    number: i32,
+}
+
+impl Timeline {
+    const fn is_replaced_by(self, other: Self) -> bool {
+        self.system == other.system && self.number < other.number
+    }
 }
 
 /// Called with the bytes that a node announces.

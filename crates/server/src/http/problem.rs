@@ -153,6 +153,7 @@ impl From<&LogError> for Problem {
             }
             LogError::TooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "entry-too-large"),
             LogError::Full => (StatusCode::INSUFFICIENT_STORAGE, "disk-full"),
+            LogError::Refused(_) => (StatusCode::INSUFFICIENT_STORAGE, "log-refuses"),
             LogError::ReadOnly { .. } => (StatusCode::SERVICE_UNAVAILABLE, "log-read-only"),
             LogError::Damaged { .. } => (StatusCode::INTERNAL_SERVER_ERROR, "log-damaged"),
             _ => (StatusCode::INTERNAL_SERVER_ERROR, "log-failed"),

@@ -13,6 +13,7 @@
 mod answer;
 mod backup;
 mod copy;
+mod erased;
 mod event;
 mod file;
 mod fingerprint;
@@ -39,6 +40,7 @@ use self::terms::End;
 use super::private::create_folder_for_owner;
 use super::{Draft, ERASED_STREAM, Erasure, EventLog, LogError, LogReader, Remembered, new_term};
 pub use backup::{RestoreOptions, Restored};
+pub(crate) use erased::ErasedStreams;
 pub use keys::LogKeys;
 pub(crate) use rows::GroupRows;
 pub(crate) use subjects::{ERASED_SECRET, SLOT_BYTES};

@@ -51,6 +51,9 @@ pub(crate) enum Action {
         stream: String,
         events: u64,
     },
+    SubjectErasedAgain {
+        stream: String,
+    },
     RequestsRefused {
         #[serde(flatten)]
         request: RefusedRequest,

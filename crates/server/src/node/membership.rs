@@ -67,6 +67,11 @@ impl Node {
                     }
                 });
             }
+            for stream in std::mem::take(&mut cluster.members().erased_again) {
+                let node = Arc::clone(&self);
+                let action = Action::SubjectErasedAgain { stream };
+                tokio::spawn(async move { node.audit.record(&action).await });
+            }
             tokio::time::sleep(Duration::from_secs(1) / MOMENTS).await;
         }
     }

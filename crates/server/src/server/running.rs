@@ -42,7 +42,8 @@ impl Entrance {
         node.set_stopping(false);
         if let Some(cluster) = &node.cluster {
             let scheme = if tls.is_some() { "https" } else { "http" };
-            let own = &mut cluster.members().own;
+            let mut members = cluster.members();
+            let own = &mut members.own;
             if own.address.is_none() && address.ip().is_unspecified() {
                 return Err(ServeError::Unadvertised { address });
             }
@@ -50,6 +51,8 @@ impl Entrance {
             if own.node.is_empty() {
                 own.node = url.rsplit("://").next().unwrap_or(url).into();
             }
+            drop(members);
+            cluster.meet_others()?;
             runtime.spawn(Arc::clone(node).watch_cluster(Arc::clone(cluster)));
         }
         runtime.block_on(node.record_start(access.as_deref().map(Access::digest)));

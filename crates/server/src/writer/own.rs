@@ -5,10 +5,9 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use everview_core::Position;
-use opentelemetry::Context;
 
 use super::group::{Group, GroupParts};
-use super::{Job, LogChange, MAX_GROUP_EVENTS, Publish, WriteError, WriterThread};
+use super::{Job, LogChange, MAX_GROUP_EVENTS, Publish, Request, WriteError, WriterThread};
 use crate::feed::Commit;
 use crate::log::EventLog;
 
@@ -27,7 +26,7 @@ impl AsMut<dyn EventLog> for OwnLog {
 }
 
 impl WriterThread<OwnLog> {
-    pub(super) fn run(mut self, jobs: &Receiver<(Context, Job)>) {
+    pub(super) fn run(mut self, jobs: &Receiver<Request>) {
         while let Some(first) = self.next(jobs) {
             let mut group = Group::new(self.log.as_mut().head());
             self.take(first, &mut group);
@@ -43,7 +42,7 @@ impl WriterThread<OwnLog> {
     /// Waits for the next request. Returns None when the last `Writer` is dropped. If the log
     /// refused events, this tries it again meanwhile, because clients may wait for `/readyz` before
     /// they send more.
-    fn next(&mut self, jobs: &Receiver<(Context, Job)>) -> Option<(Context, Job)> {
+    fn next(&mut self, jobs: &Receiver<Request>) -> Option<Request> {
         loop {
             if self.trouble.borrow().is_none() {
                 return jobs.recv().ok();
@@ -60,7 +59,7 @@ impl WriterThread<OwnLog> {
         }
     }
 
-    fn take(&mut self, (trace, job): (Context, Job), group: &mut Group) {
+    fn take(&mut self, (trace, job, _): Request, group: &mut Group) {
         if matches!(job, Job::Append(..) | Job::Command(..)) {
             group.spans.begin("append", &trace);
         }

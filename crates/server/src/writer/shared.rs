@@ -12,7 +12,7 @@ use everview_core::command::Outcome;
 use everview_protocol::wire::MemberRole;
 use opentelemetry::Context;
 
-use super::{Appended, Group, Job, MAX_GROUP_EVENTS, WriteError, WriterThread};
+use super::{Appended, Group, Job, MAX_GROUP_EVENTS, Request, WriteError, WriterThread};
 use crate::cluster::{Change, Replica};
 use crate::log::{ERASED_STREAM, Erasure, EventLog as _, LogError, OWN_SOURCE};
 use crate::traces::Spans;
@@ -57,25 +57,25 @@ enum Done {
 type Attempt = Result<Vec<Result<Done, WriteError>>, LogError>;
 
 impl WriterThread<Replica> {
-    pub(super) fn run(mut self, jobs: &Receiver<(Context, Job)>) {
+    pub(super) fn run(mut self, jobs: &Receiver<Request>) {
         self.log.cluster.writer.get_or_init(thread::current);
+        self.log.trouble.reason = self.trouble.clone();
         let mut queue = VecDeque::new();
         loop {
             match jobs.try_recv() {
-                Ok((_, Job::Bus(task))) => task(&mut self.bus),
-                Ok((trace, job)) => {
-                    queue.push_back(Pending { job, trace, deadline: Instant::now() + PATIENCE });
+                Ok((_, Job::Bus(task), _)) => task(&mut self.bus),
+                Ok((trace, job, sent)) => {
+                    queue.push_back(Pending { job, trace, deadline: sent + PATIENCE });
                 }
                 Err(TryRecvError::Disconnected) => return,
                 Err(TryRecvError::Empty) => {
                     let writes = queue.iter().filter(|pending| pending.job.needs_leader()).count();
                     self.log.cluster.members().requests = writes as u64;
-                    let stepped = self.step(&mut queue);
-                    self.trouble.send_replace(stepped.as_ref().err().map(LogError::to_string));
-                    match stepped {
+                    match self.step(&mut queue).inspect(|_| self.log.trouble.pass()) {
                         Ok(true) => {}
                         Ok(false) => thread::park_timeout(TICK),
                         Err(error) => {
+                            self.log.trouble.fail(&error);
                             refuse(&mut queue, error);
                             thread::sleep(2 * TICK);
                         }
@@ -88,7 +88,9 @@ impl WriterThread<Replica> {
     /// Keeps up with the log, and tries the first jobs. Returns false if there was nothing to try.
     fn step(&mut self, queue: &mut VecDeque<Pending>) -> Result<bool, LogError> {
         self.log.keep_up()?;
+        self.log.erase_again()?;
         if queue.is_empty() {
+            self.log.try_store();
             return Ok(false);
         }
         let reads = |pending: &Pending| matches!(pending.job, Job::Cluster(ClusterJob::CatchUp, _));
@@ -175,7 +177,7 @@ impl WriterThread<Replica> {
         let change = self.log.group(group.content())?;
         let written = self.log.append(change, group.spans, jobs[0].deadline);
         match written {
-            Err(LogError::TooLarge { .. }) if 1 < results.len() => {
+            Err(LogError::TooLarge { .. } | LogError::Refused(_)) if 1 < results.len() => {
                 return self.write_group(&jobs[..results.len() / 2]);
             }
             Ok(true) => self.metrics.committed(events, start.elapsed()),

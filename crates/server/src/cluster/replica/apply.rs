@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Replica, of_other_log};
 use crate::clock;
-use crate::cluster::entry::{Change, Entry, EntryHash, encode, hash};
+use crate::cluster::entry::{Change, Entry, EntryHash, encode, hash, read_or_skip};
 use crate::command_line::eprint_line;
 use crate::feed::Commit;
 use crate::log::{EventLog as _, GroupRows, LogError};
@@ -23,6 +23,7 @@ use crate::writer::LogChange;
 const MARK: &str = "mark";
 const DEFINITIONS: &str = "definitions";
 const INCIDENTS: &str = "incidents";
+const TIMELINE: &str = "timeline";
 
 /// The number of incidents that a node lists.
 const LISTED: usize = 10;
@@ -52,6 +53,7 @@ impl Replica {
         if self.mark.head != self.copy.head().get() {
             return self.start_over();
         }
+        self.read_erasures()?;
         let definitions =
             self.copy.note(DEFINITIONS)?.map(|bytes| self.store.wrapping.open(0, &bytes));
         let definitions = definitions.transpose()?.and_then(|text| String::from_utf8(text).ok());
@@ -66,6 +68,9 @@ impl Replica {
     /// Makes the copy a beginning of the shared log, which ends at the entry `head`.
     pub(super) fn verify(&mut self, head: u64) -> Result<(), LogError> {
         self.is_verified = false;
+        let known = self.copy.note(TIMELINE)?.and_then(|bytes| postcard::from_bytes(&bytes).ok());
+        let timeline = self.store.current()?.timeline(known);
+        let timeline = timeline.map_err(|reason| self.store.give_up(reason))?;
         let Mark { number, first, .. } = self.mark;
         if head < number
             && self.ahead_since.get_or_insert_with(Instant::now).elapsed()
@@ -82,9 +87,11 @@ impl Replica {
             eprint_line("everview: this node's copy of the log is damaged, and is made anew");
             self.start_over()?;
         }
+        if let Some(timeline) = timeline {
+            self.copy.set_note((TIMELINE, &encode(&timeline)?))?;
+        }
         // After a restore, secrets may be lost or erased without an entry that says so.
-        self.store.load_secrets(0)?;
-        self.publish_erasures();
+        self.load_secrets()?;
         (self.is_verified, self.ahead_since) = (true, None);
         Ok(())
     }
@@ -129,7 +136,8 @@ impl Replica {
         self.sent.is_copied = false;
         (self.mark, self.needs_term, self.waiting_since) = (Mark::default(), true, None);
         (self.publish)(LogChange::Rewritten(self.copy.history().clone(), self.copy.head()));
-        self.store.load_secrets(0)
+        self.read_erasures()?;
+        self.load_secrets()
     }
 
     fn hash_of(&mut self, number: u64) -> Result<EntryHash, LogError> {
@@ -163,21 +171,28 @@ impl Replica {
     /// applied again after a crash.
     pub(super) fn apply(&mut self, number: u64, bytes: &[u8]) -> Result<(), LogError> {
         if number != self.mark.number + 1 {
-            let detail = format!("the shared log has no entry {}", self.mark.number + 1);
-            return Err(LogError::Corrupt { detail });
+            let next = self.mark.number + 1;
+            return Err(LogError::Unsuitable(format!(
+                "expected entry {next}, found entry {number}. If no node wrote that one, delete \
+                 it; otherwise restore the store"
+            )));
         }
-        let Entry { previous, change, .. } = Entry::read(number, bytes, &self.store.wrapping)?;
+        let entry = read_or_skip((number, bytes), &self.store.wrapping, &self.skipped);
+        let entry = entry.map_err(|error| {
+            LogError::Unsuitable(format!(
+                "this node stops before entry {number} ({error}). If no node wrote it, start \
+                 every node with --skip-entry {number}"
+            ))
+        })?;
         let mut mark = Mark { number, last: hash(bytes), ..self.mark.clone() };
         if number == 1 {
             mark.first = mark.last;
         }
-        let is_void = previous != self.mark.last;
-        // Either its writer had another history, or this node has.
-        if is_void {
-            self.compare_last()?;
-        }
+        let change = match entry {
+            Some(Entry { previous, change, .. }) if previous == self.mark.last => change,
+            other => return self.pass_over(mark, other.is_some()),
+        };
         match change {
-            _ if is_void => {}
             Change::Group(rows) => return self.insert(rows, mark),
             Change::Term { lineage, epoch, leader } => {
                 let (lineage, epoch) = (Lineage::new(lineage), Epoch::new(epoch));
@@ -190,10 +205,7 @@ impl Replica {
                 }
                 mark.leader = leader;
             }
-            Change::Erasure(slot) => {
-                self.store.destroy_secret(slot)?;
-                self.publish_erasures();
-            }
+            Change::Erasure(slot) => self.erase(slot)?,
             Change::Definitions(text) => {
                 self.copy
                     .set_note((DEFINITIONS, &self.store.wrapping.wrap(0, text.as_bytes())?))?;
@@ -202,16 +214,37 @@ impl Replica {
             Change::Incident(json) => self.list_incident(serde_json::from_str(&json).ok())?,
         }
         self.copy.set_note((MARK, &encode(&mark)?))?;
-        self.sent.is_copied |= !is_void && self.sent.hash == mark.last;
+        self.sent.is_copied |= self.sent.hash == mark.last;
+        self.mark = mark;
+        Ok(())
+    }
+
+    /// Moves the mark past an entry without effect: one that follows another entry than the copy's
+    /// last, or one that no node wrote.
+    fn pass_over(&mut self, mark: Mark, is_of_node: bool) -> Result<(), LogError> {
+        // Either its writer had another history, or this node has.
+        self.compare_last()?;
+        let before = self.mark.number;
+        if !is_of_node {
+            eprint_line(&format!(
+                "everview: entry {} of the shared log is skipped, since no node wrote it",
+                mark.number
+            ));
+        } else if 0 < before
+            && Entry::read(before, &self.page(before - 1)?[0].1, &self.store.wrapping).is_err()
+        {
+            // The writer of this entry read something else there, which must not be dropped.
+            let detail = format!("entry {before} of the shared log was changed");
+            return Err(LogError::Corrupt { detail });
+        }
+        self.copy.set_note((MARK, &encode(&mark)?))?;
         self.mark = mark;
         Ok(())
     }
 
     fn insert(&mut self, rows: GroupRows, mut mark: Mark) -> Result<(), LogError> {
         mark.slots = mark.slots.max(rows.slots());
-        if self.store.need_secrets(mark.slots)? {
-            self.publish_erasures();
-        }
+        self.prepare_secrets(&rows, mark.slots)?;
         let (after, events) = (self.copy.head(), self.copy.drafts(&rows)?);
         mark.head += events.len() as u64;
         self.copy.insert(rows, (MARK, &encode(&mark)?))?;
@@ -224,12 +257,6 @@ impl Replica {
             (self.publish)(LogChange::Appended(Arc::new(Commit::new(after, term, events, spans))));
         }
         Ok(())
-    }
-
-    fn publish_erasures(&mut self) {
-        if self.copy.notice_erasures() {
-            (self.publish)(LogChange::Rewritten(self.copy.history().clone(), self.copy.head()));
-        }
     }
 
     fn list_incident(&mut self, incident: Option<IncidentReport>) -> Result<(), LogError> {

@@ -1,5 +1,6 @@
-//! The connection to the store, for a thread that blocks. Any error ends it.
+//! The connection to the store, for a thread that blocks. Any error but a refusal ends it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -26,6 +27,9 @@ const GAP: Duration = Duration::from_secs(1);
 
 pub(super) struct StoreConnection {
     pub(super) wrapping: Wrapping,
+    /// The slots that this node knows to be erased, and those of them that the store still has.
+    pub(super) erased: BTreeSet<u32>,
+    pub(super) undestroyed: BTreeSet<u32>,
     address: StoreAddress,
     hear: Hear,
     store: Option<Arc<dyn Store>>,
@@ -61,6 +65,8 @@ impl StoreConnection {
             .build()?;
         Ok(Self {
             wrapping,
+            erased: BTreeSet::new(),
+            undestroyed: BTreeSet::new(),
             address,
             hear,
             store: None,
@@ -99,7 +105,7 @@ impl StoreConnection {
     ) -> Result<T, LogError> {
         let (store, start) = (self.current()?, Instant::now());
         let result = self.within(self.timeout, call(&*store));
-        if result.is_ok() {
+        if matches!(result, Ok(_) | Err(LogError::Refused(_) | LogError::TooLarge { .. })) {
             let now = Instant::now();
             self.has_gap |= GAP < now - std::mem::replace(&mut self.last_answer, now);
             self.answers = self.answers.saturating_add(1);

@@ -10,7 +10,7 @@ const BLOCK: u32 = 2_048;
 type Secrets = Vec<[u8; SLOT_BYTES]>;
 
 impl StoreConnection {
-    /// Reads the secrets from a slot on, instead of those in memory.
+    /// Reads the secrets from a slot on, instead of those in memory. Erased ones stay erased.
     pub(super) fn load_secrets(&mut self, from: u32) -> Result<(), LogError> {
         let Some(keys) = self.wrapping.0.clone() else { return Ok(()) };
         let first = from.min(known(&keys)) / BLOCK;
@@ -19,7 +19,14 @@ impl StoreConnection {
             found.extend(secrets);
             block += 1;
         }
-        keys.subjects.change(|slots| drop(slots.splice((first * BLOCK) as usize.., found)));
+        let start = first * BLOCK;
+        self.undestroyed.retain(|slot| *slot < start);
+        for slot in self.erased.range(start..) {
+            if found.get_mut((slot - start) as usize).is_some_and(erase) {
+                self.undestroyed.insert(*slot);
+            }
+        }
+        keys.subjects.change(|slots| drop(slots.splice(start as usize.., found)));
         Ok(())
     }
 
@@ -52,20 +59,37 @@ impl StoreConnection {
         }
     }
 
-    /// Destroys a secret in the store and in memory. Every node does so, in case the first one dies.
-    pub(super) fn destroy_secret(&mut self, slot: u32) -> Result<(), LogError> {
+    /// Erases a secret in memory, and keeps it from being read again.
+    pub(super) fn forget_secret(&mut self, slot: u32) -> Result<(), LogError> {
         let keys = self.wrapping.0.clone().ok_or(LogError::NotEncrypted)?;
-        while keys.subjects.get(slot)?.is_some() {
+        if keys.subjects.get(slot)?.is_some() {
+            keys.subjects.change(|slots| erase(&mut slots[slot as usize]));
+            self.undestroyed.insert(slot);
+        }
+        self.erased.insert(slot);
+        Ok(())
+    }
+
+    /// Destroys a forgotten secret in the store. Every node does so, in case the first one dies.
+    pub(super) fn destroy_secret(&mut self, slot: u32) -> Result<(), LogError> {
+        while self.undestroyed.contains(&slot) {
             let (revision, mut secrets) = self.block(slot / BLOCK)?.ok_or_else(|| missing(slot))?;
-            if std::mem::replace(&mut secrets[(slot % BLOCK) as usize], *ERASED_SECRET)
-                == *ERASED_SECRET
-            {
-                keys.subjects.change(|slots| slots[slot as usize] = *ERASED_SECRET);
-            } else {
+            if erase(&mut secrets[(slot % BLOCK) as usize]) {
                 self.set_block(slot / BLOCK, revision, &secrets)?;
+            } else {
+                self.undestroyed.remove(&slot);
             }
         }
         Ok(())
+    }
+
+    /// Returns the slots before `end` that only the store says are erased.
+    pub(super) fn unknown_erasures(&self, end: u32) -> Vec<u32> {
+        let Some(keys) = &self.wrapping.0 else { return Vec::new() };
+        keys.subjects.change(|slots| {
+            let erased = (0..end).zip(slots).filter(|(_, secret)| **secret == *ERASED_SECRET);
+            erased.map(|(slot, _)| slot).filter(|slot| !self.erased.contains(slot)).collect()
+        })
     }
 
     fn block(&mut self, block: u32) -> Result<Option<(u64, Secrets)>, LogError> {
@@ -78,6 +102,11 @@ impl StoreConnection {
         let bytes = self.wrapping.wrap(place(block), secrets.as_flattened())?;
         self.call(async |store| store.set_secrets(block, revision, bytes.into()).await)
     }
+}
+
+/// Overwrites a secret. Returns false if it was erased already.
+fn erase(secret: &mut [u8; SLOT_BYTES]) -> bool {
+    std::mem::replace(secret, *ERASED_SECRET) != *ERASED_SECRET
 }
 
 /// Returns a place that no entry has.

@@ -16,13 +16,24 @@ use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
-use super::{CONNECT_TIMEOUT, Hear, PAGE_BYTES, PAGE_ENTRIES, Store, StoreAddress, unavailable};
+use super::{
+    CONNECT_TIMEOUT, Hear, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, StoreAddress, unavailable,
+};
 use crate::log::LogError;
 
 /// The error codes of `JetStream` for a missing stream, a missing message, and another last message.
 const NO_STREAM: &[u64] = &[10_059];
 const NO_MESSAGE: &[u64] = &[10_037];
 const OTHER_SEQUENCE: &[u64] = &[10_071, 10_164];
+
+/// The error codes for a message above `max_msg_size`, for a limit of the account or the server, and
+/// for a message that the stream has not stored.
+const TOO_LARGE: u64 = 10_054;
+const NO_RESOURCES: &[u64] = &[10_002, 10_023, 10_028, 10_047];
+const NOT_STORED: u64 = 10_077;
+
+/// The most bytes of the headers of a message.
+const HEADER_BYTES: usize = 128;
 
 /// The time after which the head is asked for once more.
 const ASK_AGAIN: Duration = Duration::from_millis(100);
@@ -83,7 +94,9 @@ impl JetStream {
         expected: &[u64],
     ) -> Result<Option<Value>, LogError> {
         let answer = self.client.request(format!("$JS.API.{path}"), body.to_string().into()).await;
-        self.answer(&answer.map_err(unavailable)?, expected)
+        let answer = self.parse(&answer.map_err(unavailable)?)?;
+        let Some(error) = answer.get("error") else { return Ok(Some(answer)) };
+        if has_code(error, expected) { Ok(None) } else { Err(LogError::Unavailable(reason(error))) }
     }
 
     /// Publishes a message if the sequence that a header names is as expected.
@@ -92,21 +105,29 @@ impl JetStream {
         subject: String,
         (header, sequence): (&str, u64),
         bytes: Bytes,
-    ) -> Result<bool, LogError> {
-        let mut headers = HeaderMap::new();
+    ) -> Result<Placing, LogError> {
+        let (mut headers, found) = (HeaderMap::new(), bytes.len());
         headers.insert(header, sequence.to_string());
         let answer = self.client.request_with_headers(subject, headers, bytes).await;
-        Ok(self.answer(&answer.map_err(unavailable)?, OTHER_SEQUENCE)?.is_some())
+        let answer = self.parse(&answer.map_err(unavailable)?)?;
+        match answer.get("error") {
+            None => Ok(Placing::Placed),
+            Some(error) if has_code(error, OTHER_SEQUENCE) => Ok(Placing::Overtaken),
+            Some(error) if has_code(error, &[TOO_LARGE]) => {
+                let stream = answer["stream"].as_str().unwrap_or(&self.name);
+                let info = self.call(format!("STREAM.INFO.{stream}"), json!({}), &[]).await?;
+                let most = info.and_then(|info| info["config"]["max_msg_size"].as_u64());
+                let most = most.and_then(|most| usize::try_from(most).ok()).unwrap_or(found);
+                Err(LogError::TooLarge { most: most.saturating_sub(HEADER_BYTES), found })
+            }
+            Some(error) if is_refusal(error) => Err(LogError::Refused(reason(error))),
+            Some(error) => Err(LogError::Unavailable(reason(error))),
+        }
     }
 
-    fn answer(&self, message: &Message, expected: &[u64]) -> Result<Option<Value>, LogError> {
+    fn parse(&self, message: &Message) -> Result<Value, LogError> {
         self.check_connection()?;
-        let answer: Value = serde_json::from_slice(&message.payload).map_err(unavailable)?;
-        let Some(error) = answer.get("error") else { return Ok(Some(answer)) };
-        if expected.iter().any(|code| error["err_code"] == *code) {
-            return Ok(None);
-        }
-        Err(LogError::Unavailable(format!("JetStream answers {}", error["description"])))
+        serde_json::from_slice(&message.payload).map_err(unavailable)
     }
 
     /// The library cannot be kept from reconnecting.
@@ -140,6 +161,23 @@ impl JetStream {
         }
         Ok(found)
     }
+}
+
+fn has_code(error: &Value, codes: &[u64]) -> bool {
+    codes.iter().any(|code| error["err_code"] == *code)
+}
+
+/// Returns true if the message is in no replica of the stream, and would be refused again.
+fn is_refusal(error: &Value) -> bool {
+    // A disk that fails has the same code as `maximum bytes exceeded`.
+    let is_limit = error["description"].as_str().is_some_and(|text| text.starts_with("maximum"));
+    error["code"] == 400
+        || has_code(error, NO_RESOURCES)
+        || (is_limit && has_code(error, &[NOT_STORED]))
+}
+
+fn reason(error: &Value) -> String {
+    format!("JetStream answers {}", error["description"])
 }
 
 #[async_trait]
@@ -225,7 +263,7 @@ impl Store for JetStream {
         Err(LogError::Unavailable("no server of JetStream has the log".into()))
     }
 
-    async fn append(&self, after: u64, entry: Bytes) -> Result<bool, LogError> {
+    async fn append(&self, after: u64, entry: Bytes) -> Result<Placing, LogError> {
         self.publish(format!("{}.log", self.name), ("Nats-Expected-Last-Sequence", after), entry)
             .await
     }

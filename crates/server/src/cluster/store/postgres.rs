@@ -2,22 +2,20 @@
 //!
 //! Every write is a single statement, so a frozen node holds no lock.
 
-use std::future::poll_fn;
+mod hosts;
+
 use std::time::Duration;
 
 use async_trait::async_trait;
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use tokio::task::JoinSet;
-use tokio_postgres::config::{Host, LoadBalanceHosts, SslMode, TargetSessionAttrs};
-use tokio_postgres::tls::MakeTlsConnect;
+use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
-use tokio_postgres::{AsyncMessage, Client, Config, NoTls, Row, Socket};
-use tokio_postgres_rustls::MakeRustlsConnect;
+use tokio_postgres::{Client, Error, Row};
 
-use super::{CONNECT_TIMEOUT, Hear, PAGE_BYTES, PAGE_ENTRIES, Store, StoreAddress, unavailable};
+use super::{PAGE_BYTES, PAGE_ENTRIES, Placing, Store, Timeline, unavailable};
 use crate::log::LogError;
+pub(super) use hosts::connect;
 
 /// The lock keeps nodes that start together from creating the tables twice.
 const TABLES: &str = "
@@ -49,49 +47,16 @@ const SET_SECRETS: &str = "
     INSERT INTO public.everview_secrets AS known VALUES ($1, 1, $3)
     ON CONFLICT (block) DO UPDATE SET revision = $2 + 1, secrets = $3 WHERE known.revision = $2";
 
-pub(super) struct Postgres {
+/// The beginnings of the codes of errors that pass, or that another host may not have: a lost
+/// connection, a demoted primary, a deadlock, no memory, a lock, a shutdown, a failing system.
+const PASSING: [&str; 8] = ["08", "25", "40", "532", "55", "57", "58", "XX"];
+
+pub(in crate::cluster) struct Postgres {
     client: Client,
-    _connection: JoinSet<()>,
-}
-
-/// Connects to the primary among the hosts of the address.
-pub(super) async fn connect(address: &StoreAddress, hear: Hear) -> Result<Postgres, LogError> {
-    let mut config: Config = address.url.parse().map_err(|_| {
-        LogError::Unsuitable("expected postgres://USER:PASSWORD@HOST:PORT,HOST:PORT/NAME".into())
-    })?;
-    for host in config.get_hosts() {
-        if let Host::Tcp(host) = host {
-            address.check_guarded(host)?;
-        }
-    }
-    config.get_hostaddrs().iter().try_for_each(|ip| address.check_guarded(&ip.to_string()))?;
-    // In a fixed order, a frozen first host would hide the others.
-    config.load_balance_hosts(LoadBalanceHosts::Random).connect_timeout(CONNECT_TIMEOUT);
-    config.target_session_attrs(TargetSessionAttrs::ReadWrite).application_name("everview");
-    match address.tls.clone() {
-        Some(tls) => {
-            listen(config.ssl_mode(SslMode::Require), MakeRustlsConnect::new(tls), hear).await
-        }
-        None => listen(&config, NoTls, hear).await,
-    }
-}
-
-async fn listen(
-    config: &Config,
-    tls: impl MakeTlsConnect<Socket, Stream: Send + 'static>,
-    hear: Hear,
-) -> Result<Postgres, LogError> {
-    let (client, mut connection) = config.connect(tls).await.map_err(unavailable)?;
-    let mut tasks = JoinSet::new();
-    tasks.spawn(async move {
-        while let Some(Ok(message)) = poll_fn(|context| connection.poll_message(context)).await {
-            if let AsyncMessage::Notification(notice) = message {
-                hear(&BASE64_STANDARD.decode(notice.payload()).unwrap_or_default());
-            }
-        }
-    });
-    client.batch_execute("LISTEN everview").await.map_err(unavailable)?;
-    Ok(Postgres { client, _connection: tasks })
+    /// None if the server does not tell it.
+    timeline: Option<Timeline>,
+    has_other_hosts: bool,
+    tasks: JoinSet<()>,
 }
 
 impl Postgres {
@@ -101,12 +66,24 @@ impl Postgres {
         statement: &'static str,
         numbers: &[u64],
         bytes: Option<&[u8]>,
-    ) -> Result<Vec<Row>, LogError> {
+    ) -> Result<Vec<Row>, Error> {
         let numbers: Vec<i64> = numbers.iter().map(|number| number.cast_signed()).collect();
         let mut all: Vec<(&(dyn ToSql + Sync), Type)> = Vec::new();
         all.extend(numbers.iter().map(|number| (number as _, Type::INT8)));
         all.extend(bytes.iter().map(|bytes| (bytes as _, Type::BYTEA)));
-        self.client.query_typed(statement, &all).await.map_err(unavailable)
+        self.client.query_typed(statement, &all).await
+    }
+}
+
+/// Converts the error of a write. A statement that the server has refused has changed nothing.
+fn not_written(error: Error) -> LogError {
+    let passes = |code: &SqlState| PASSING.iter().any(|start| code.code().starts_with(start));
+    match error.as_db_error() {
+        // Its details would have the row, with the events of other clients.
+        Some(refusal) if !passes(refusal.code()) => {
+            LogError::Refused(format!("PostgreSQL answers {:?}", refusal.message()))
+        }
+        _ => unavailable(error),
     }
 }
 
@@ -142,31 +119,54 @@ impl Store for Postgres {
         Duration::ZERO
     }
 
+    fn timeline(&self, known: Option<Timeline>) -> Result<Option<Timeline>, String> {
+        match self.timeline.zip(known) {
+            Some((own, known)) if self.has_other_hosts && own.is_replaced_by(known) => {
+                Err(format!(
+                    "expected timeline {} of PostgreSQL, found only an old primary with timeline \
+                     {}. To go back to that one, name no other host in --log",
+                    known.number, own.number
+                ))
+            }
+            _ => Ok(self.timeline),
+        }
+    }
+
     async fn head(&self) -> Result<u64, LogError> {
         let last = "SELECT number, ''::bytea FROM public.everview_log ORDER BY 1 DESC LIMIT 1";
-        self.run(last, &[], None).await?.first().map_or(Ok(0), |row| Ok(numbered(row)?.0))
+        let rows = self.run(last, &[], None).await.map_err(unavailable)?;
+        rows.first().map_or(Ok(0), |row| Ok(numbered(row)?.0))
     }
 
     async fn read(&self, after: u64) -> Result<Vec<(u64, Bytes)>, LogError> {
         let page = [after, PAGE_ENTRIES.into(), PAGE_BYTES.into()];
-        self.run(READ, &page, None).await?.iter().map(numbered).collect()
+        self.run(READ, &page, None).await.map_err(unavailable)?.iter().map(numbered).collect()
     }
 
-    async fn append(&self, after: u64, entry: Bytes) -> Result<bool, LogError> {
-        Ok(!self.run(APPEND, &[after], Some(&entry)).await?.is_empty())
+    async fn append(&self, after: u64, entry: Bytes) -> Result<Placing, LogError> {
+        match self.run(APPEND, &[after], Some(&entry)).await {
+            Ok(rows) if rows.is_empty() => Ok(Placing::Overtaken),
+            Ok(_) => Ok(Placing::Placed),
+            Err(error) if error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) => {
+                Ok(Placing::Blocked)
+            }
+            Err(error) => Err(not_written(error)),
+        }
     }
 
     async fn secrets(&self, block: u32) -> Result<Option<(u64, Bytes)>, LogError> {
         let select = "SELECT revision, secrets FROM public.everview_secrets WHERE block = $1";
-        self.run(select, &[block.into()], None).await?.first().map(numbered).transpose()
+        let rows = self.run(select, &[block.into()], None).await.map_err(unavailable)?;
+        rows.first().map(numbered).transpose()
     }
 
     async fn set_secrets(&self, block: u32, revision: u64, bytes: Bytes) -> Result<(), LogError> {
-        self.run(SET_SECRETS, &[block.into(), revision], Some(&bytes)).await.map(drop)
+        let set = self.run(SET_SECRETS, &[block.into(), revision], Some(&bytes)).await;
+        set.map(drop).map_err(not_written)
     }
 
     async fn announce(&self, notice: Bytes) -> Result<(), LogError> {
         let notify = "SELECT pg_notify('everview', replace(encode($1, 'base64'), chr(10), ''))";
-        self.run(notify, &[], Some(&notice)).await.map(drop)
+        self.run(notify, &[], Some(&notice)).await.map(drop).map_err(unavailable)
     }
 }

@@ -9,7 +9,7 @@ use everview_cluster::History;
 use rusqlite::{Connection, OptionalExtension as _, params};
 
 use super::rows::Allot;
-use super::{End, GroupRows, Indexer, LogKeys, SqliteLog};
+use super::{End, GroupRows, Indexer, LogKeys, SqliteLog, erased};
 use crate::log::{Draft, LogError, Remembered};
 
 /// The name of a note, and its content.
@@ -74,13 +74,14 @@ impl SqliteLog {
         self.shared.damaged().is_some()
     }
 
-    /// Removes everything.
+    /// Removes everything but the knowledge of which streams were erased.
     pub(crate) fn clear(&mut self) -> Result<(), LogError> {
         self.with_connection(|log, connection| {
             let transaction = connection.transaction()?;
+            transaction.execute_batch(erased::CLEAR_OTHER_NOTES)?;
             transaction.execute_batch(
                 "DELETE FROM events; DELETE FROM entries; DELETE FROM indexed;
-                 DELETE FROM terms; DELETE FROM answers; DELETE FROM notes",
+                 DELETE FROM terms; DELETE FROM answers",
             )?;
             // Before the commit, or readers would take the missing events for damage.
             log.shared.clear();

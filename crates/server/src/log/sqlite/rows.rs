@@ -54,6 +54,11 @@ impl GroupRows {
         let slots = self.events.iter().filter_map(|event| event.sealed.as_ref());
         slots.map(|(slot, _)| slot.saturating_add(1)).max().unwrap_or(0)
     }
+
+    /// Returns the stream and the slot of each encrypted event.
+    pub(super) fn subjects(&self) -> impl Iterator<Item = (Fingerprint, u32)> {
+        self.events.iter().filter_map(|event| Some((event.names[0], event.sealed.as_ref()?.0)))
+    }
 }
 
 impl SqliteLog {

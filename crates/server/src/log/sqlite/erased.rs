@@ -1,0 +1,56 @@
+//! The erasures that a node's copy has seen. They stand also if the shared log loses them.
+//!
+//! An erasure is noted by its slot. Another history may give that slot to another stream, so before
+//! the copy is made anew, the notes are changed to name the streams.
+
+use std::collections::{BTreeSet, HashSet};
+
+use super::fingerprint::Fingerprint;
+use super::index::Column;
+use super::{GroupRows, SqliteLog};
+use crate::log::LogError;
+
+/// Deletes all notes, except for one about each erased stream. It needs the events.
+pub(super) const CLEAR_OTHER_NOTES: &str = "
+    INSERT OR IGNORE INTO notes SELECT 'erased stream ' || hex(stream), stream FROM events
+    WHERE slot IN (SELECT content FROM notes WHERE name GLOB 'erased slot *');
+    DELETE FROM notes WHERE name NOT GLOB 'erased stream *'";
+
+/// The streams that were erased in the histories that a copy had before.
+#[derive(Debug, Default)]
+pub(crate) struct ErasedStreams(HashSet<Fingerprint>);
+
+impl ErasedStreams {
+    /// Returns the slots that a group uses for these streams.
+    pub(crate) fn slots_in(&self, rows: &GroupRows) -> Vec<u32> {
+        let erased = rows.subjects().filter(|(stream, _)| self.0.contains(stream));
+        erased.map(|(_, slot)| slot).collect()
+    }
+}
+
+impl SqliteLog {
+    /// Notes that a slot is erased in the history of the copy.
+    pub(crate) fn note_erasure(&mut self, slot: u32) -> Result<(), LogError> {
+        self.with_connection(|_, connection| {
+            let insert = "INSERT OR IGNORE INTO notes VALUES ('erased slot ' || ?1, ?1)";
+            Ok(connection.prepare_cached(insert)?.execute([slot]).map(drop)?)
+        })
+    }
+
+    /// Returns the slots that erased streams have in the copy, and the streams of earlier histories.
+    pub(crate) fn erasures(&mut self) -> Result<(BTreeSet<u32>, ErasedStreams), LogError> {
+        self.with_connection(|log, connection| {
+            let mut select = connection.prepare("SELECT content FROM notes WHERE name GLOB ?1")?;
+            let slots = select.query_map(["erased slot *"], |row| row.get(0))?;
+            let mut slots: BTreeSet<u32> = slots.collect::<Result<_, _>>()?;
+            let mut streams = HashSet::new();
+            for stream in select.query_map(["erased stream *"], |row| row.get(0))? {
+                let stream = stream?;
+                let last = log.shared.recent.last(connection, Column::Stream, stream)?;
+                slots.extend(last.and_then(|(_, end)| end.slot));
+                streams.insert(stream);
+            }
+            Ok((slots, ErasedStreams(streams)))
+        })
+    }
+}
