@@ -14,7 +14,7 @@ mod replica;
 mod store;
 
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread::{self, Thread};
 use std::time::Instant;
@@ -23,7 +23,7 @@ use tokio::sync::watch;
 
 use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
-use crate::log::LogError;
+use crate::log::{LogError, SqliteLog};
 pub(crate) use entry::Change;
 pub(crate) use incident::Recorder;
 pub(crate) use members::Members;
@@ -173,4 +173,21 @@ impl Cluster {
     pub(crate) fn wake(&self) {
         self.writer.get().into_iter().for_each(Thread::unpark);
     }
+}
+
+/// Returns an error if a log in this data folder would take the place of a cluster's, as when
+/// `--log` was forgotten.
+pub(crate) fn check_not_in_cluster(folder: &Path) -> Result<(), LogError> {
+    if !SqliteLog::is_in(&folder.join(COPY)) {
+        return Ok(());
+    }
+    let name = folder.display().to_string();
+    if !SqliteLog::is_in(folder) {
+        return Err(LogError::InCluster { folder: name });
+    }
+    // The first release made such a log, and it may have events.
+    eprint_line(&format!(
+        "everview: note: {name} also has the copy of a shared log. No cluster gets these events"
+    ));
+    Ok(())
 }

@@ -96,6 +96,15 @@ pub enum LogError {
         /// The folder of the log.
         folder: String,
     },
+    /// The folder has a copy of a shared log, and a log of its own would know nothing of that.
+    #[error(
+        "{folder} belongs to a node of a cluster: serve it with --log, or choose another folder \
+         with --data"
+    )]
+    InCluster {
+        /// The data folder.
+        folder: String,
+    },
     /// A later version of Everview wrote the log.
     #[error(
         "{file} is a log of format {found}, and this version reads formats up to {newest}: \

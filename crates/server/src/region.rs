@@ -12,7 +12,9 @@ use everview_core::Position;
 use everview_protocol::wire::EventStamp;
 
 use crate::clock;
-use crate::log::{Draft, LogError, LogReader};
+use crate::command_line::eprint_line;
+use crate::log::{Draft, EventLog, LogError, LogReader};
+use crate::writer::NodeLog;
 pub(crate) use conflicts::conflicts;
 pub(crate) use exchange::Exchange;
 
@@ -51,6 +53,22 @@ impl Region {
     /// Trusts the certificates in a PEM file. If a peer asks for one, the node shows its own.
     pub fn trust(self, file: impl Into<PathBuf>) -> Self {
         Self { peer_trust: Some(file.into()), ..self }
+    }
+}
+
+/// Tells an operator who may have forgotten `--region`. Leaving a region is allowed, as when the
+/// other one is gone for good.
+pub(crate) fn note_if_left(log: &NodeLog) {
+    let log: &dyn EventLog = match log {
+        NodeLog::Own(log) => &**log,
+        NodeLog::Shared(replica) => &replica.copy,
+    };
+    let last = log.reader().and_then(|mut reader| reader.read(log.head().previous(), 1));
+    if last.unwrap_or_default().iter().any(|record| EventStamp::of(&record.json).is_some()) {
+        eprint_line(
+            "everview: note: this log was that of a region. Without --region, the other one never \
+             gets the events that this node writes",
+        );
     }
 }
 

@@ -13,12 +13,12 @@ use everview_core::{DefineError, Definitions, Engine, Limits};
 use everview_protocol::definitions::DefinitionsError;
 
 use crate::access::{Access, AccessError};
-use crate::cluster::{Replica, SharedLog};
+use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
 use crate::command_line::eprint_line;
 use crate::http::Allowed;
 use crate::log::{LogError, LogKeys, SqliteLog};
 use crate::node::DefinitionsText;
-use crate::region::{Exchange, Region};
+use crate::region::{self, Exchange, Region};
 use crate::tls::{self, Acceptor, Certificate, CertificateError};
 use crate::writer::NodeLog;
 use crate::{Everview, example};
@@ -297,6 +297,9 @@ impl Server {
         } else {
             NodeLog::Own(Box::new(open_log(&self.folder, keys.clone())?))
         };
+        if self.region.is_none() {
+            region::note_if_left(&log);
+        }
         let given = self.definitions.as_deref();
         let (text, definitions) =
             DefinitionsText::read(&self.folder, given, first, keys.as_deref())?;
@@ -384,6 +387,7 @@ pub(crate) fn new_engine(
 pub(crate) fn open_log(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<SqliteLog, ServeError> {
     let failed = |error| ServeError::File { file: folder.display().to_string(), error };
     crate::log::create_folder_for_owner(folder).map_err(failed)?;
+    check_not_in_cluster(folder)?;
     let log = SqliteLog::open_with(folder, keys)?;
     if let Some(bytes) = log.cut() {
         eprint_line(&format!(

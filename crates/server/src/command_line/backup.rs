@@ -6,6 +6,7 @@ use everview_core::Position;
 
 use super::eprint_line;
 use super::serve::usual_folder;
+use crate::cluster::check_not_in_cluster;
 use crate::log::{LogError, LogKeys, RestoreOptions, SqliteLog};
 
 /// The options of `everview backup`.
@@ -62,6 +63,7 @@ impl Restore {
     /// Runs `everview restore`.
     pub(crate) fn run(self) -> Result<(), LogError> {
         let folder = self.data.unwrap_or_else(usual_folder);
+        check_not_in_cluster(&folder)?;
         let options =
             RestoreOptions { replace: self.replace, until: self.until.map(Position::new) };
         let restored = match &self.log_keys {
