@@ -1,6 +1,7 @@
 //! Starting and stopping a node from a Rust program.
 
 mod running;
+mod views_file;
 
 use std::fmt;
 use std::io;
@@ -24,6 +25,7 @@ use crate::writer::NodeLog;
 use crate::{Everview, example};
 use running::Entrance;
 pub use running::Running;
+use views_file::ViewsFile;
 
 /// Creates the engine on the thread of the views.
 pub(crate) type MakeEngine = Box<dyn FnOnce() -> Result<Engine, ServeError> + Send>;
@@ -186,7 +188,7 @@ impl Server {
     }
 
     /// Reads the definitions of the views from a file, and stores them for the next start. Without
-    /// a file the node uses the last definitions.
+    /// a file, or if it has not changed since the node last read it, the last definitions are used.
     pub fn definitions(mut self, file: impl Into<PathBuf>) -> Self {
         self.definitions = Some(file.into());
         self
@@ -282,7 +284,7 @@ impl Server {
         let entrance = self.entrance()?;
         let keys = self.log_keys.map(|file| open_keys(&file, &self.folder)).transpose()?;
         let mut first = self.first_definitions;
-        let log = if let Some(shared) = self.shared_log {
+        let mut log = if let Some(shared) = self.shared_log {
             let tls = shared
                 .trusted()
                 .map(|file| tls::client::config(file, entrance.certificate.clone()));
@@ -300,19 +302,15 @@ impl Server {
         if self.region.is_none() {
             region::note_if_left(&log);
         }
-        let given = self.definitions.as_deref();
+        let read = |path| ViewsFile::unless_outdated(path, &self.folder, &mut log, keys.as_deref());
+        let file = self.definitions.map(read).transpose()?.flatten();
+        let given = file.as_ref().map(|file| file.path.clone());
         let (text, definitions) =
-            DefinitionsText::read(&self.folder, given, first, keys.as_deref())?;
+            DefinitionsText::read(&self.folder, given.as_deref(), first, keys.as_deref())?;
         let are_proposed = text.are_proposed();
-        let has_file = given.is_some();
         let setup = NodeSetup {
             register_commands: self.register_commands,
-            make_engine: new_engine(
-                self.register_views,
-                definitions,
-                are_proposed,
-                self.definitions.clone(),
-            ),
+            make_engine: new_engine(self.register_views, definitions, are_proposed, given),
             definitions: text,
             is_audited: entrance.access.is_some() || keys.is_some(),
             keys,
@@ -322,12 +320,7 @@ impl Server {
         let exchange = self.region.map(|region| Exchange::new(region, own)).transpose()?;
         let running = entrance.open(Everview::start(Some(self.folder), log, setup)?)?;
         let (runtime, node) = (&running.runtime, Arc::clone(running.everview().node()));
-        if has_file && let Err(error) = runtime.block_on(node.store_definitions()) {
-            // A full disk must not keep the node from starting.
-            eprint_line(&format!(
-                "everview: the definitions are not stored for the next start: {error}"
-            ));
-        }
+        views_file::keep_definitions(runtime, Arc::clone(&node), file, are_proposed);
         if let Some(exchange) = exchange {
             let (thread, node) =
                 (std::thread::Builder::new().name("exchange".into()), Arc::downgrade(&node));
@@ -335,11 +328,6 @@ impl Server {
         }
         if let Some(rate) = self.example {
             runtime.spawn(example::run(Arc::clone(&node), rate));
-        }
-        if let Some(cluster) = node.cluster.clone() {
-            runtime.spawn(async move { node.follow_definitions(&cluster, has_file).await });
-        } else if are_proposed {
-            runtime.spawn(async move { node.propose_views().await });
         }
         Ok(running)
     }

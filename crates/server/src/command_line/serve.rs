@@ -23,7 +23,7 @@ pub(crate) struct ServeOptions {
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:4300")]
     listen: SocketAddr,
 
-    /// The definitions of the views, TOML or JSON; without it the last definitions are used
+    /// The definitions of the views, TOML or JSON; they replace the last ones if the file has changed
     #[arg(long, value_name = "DEFS")]
     views: Option<PathBuf>,
 

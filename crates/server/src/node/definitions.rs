@@ -70,6 +70,11 @@ impl DefinitionsText {
         Ok((Self { text, are_proposed }, definitions))
     }
 
+    /// Returns the text of a definitions file.
+    pub(crate) fn of_file(path: &Path, keys: Option<&LogKeys>) -> Result<String, ServeError> {
+        read(path, keys)
+    }
+
     /// Returns true if nobody chose them.
     pub(crate) const fn are_proposed(&self) -> bool {
         self.are_proposed
@@ -120,12 +125,12 @@ impl Node {
         building.await?.map_err(|error| ReplaceError::Define(Box::new(error)))
     }
 
-    /// Takes over the definitions in the shared log. First it puts its own there, if they come
-    /// from a file or the log has none.
-    pub(crate) async fn follow_definitions(&self, cluster: &Cluster, has_file: bool) {
-        let mut shared = cluster.definitions.subscribe();
+    /// Puts the node's definitions into the shared log, if they come from a changed file or the log
+    /// has none. Returns false if that fails.
+    pub(crate) async fn share_definitions(&self, cluster: &Cluster, is_changed: bool) -> bool {
+        let shared = cluster.definitions.subscribe();
         let own = self.definitions.lock().await;
-        let is_new = |known: &String| has_file && *known != own.text;
+        let is_new = |known: &String| is_changed && *known != own.text;
         while !own.are_proposed && shared.borrow().as_ref().is_none_or(is_new) {
             match self.writer.in_cluster(ClusterJob::Define(own.text.clone())).await {
                 Err(WriteError::Log(error)) if matches!(*error, LogError::Unavailable(_)) => {
@@ -133,12 +138,18 @@ impl Node {
                 }
                 Err(error) => {
                     eprint_line(&format!("everview: the definitions are not shared: {error}"));
+                    return false;
                 }
                 Ok(()) => {}
             }
             break;
         }
-        drop(own);
+        true
+    }
+
+    /// Takes over the definitions in the shared log.
+    pub(crate) async fn follow_definitions(&self, cluster: &Cluster) {
+        let mut shared = cluster.definitions.subscribe();
         shared.mark_changed();
         while shared.changed().await.is_ok() {
             let mut current = self.definitions.lock().await;

@@ -13,6 +13,7 @@ mod limited;
 mod odd_events;
 mod slow;
 mod views;
+mod views_file;
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;

@@ -10,7 +10,7 @@ use everview_core::Epoch;
 use everview_protocol::wire::IncidentReport;
 use serde::{Deserialize, Serialize};
 
-use super::{Replica, of_other_log};
+use super::{Replica, of_other_log, patiently};
 use crate::clock;
 use crate::cluster::entry::{Change, Entry, EntryHash, encode, hash, read_or_skip};
 use crate::command_line::eprint_line;
@@ -240,6 +240,25 @@ impl Replica {
         self.copy.set_note((MARK, &encode(&mark)?))?;
         self.mark = mark;
         Ok(())
+    }
+
+    /// Returns true if the shared log has had these definitions. This may read all of it.
+    pub(crate) fn has_had_definitions(&mut self, text: &str) -> Result<bool, LogError> {
+        let mut after = 0;
+        patiently(|| {
+            self.catch_up()?;
+            while after < self.mark.number {
+                for (number, bytes) in self.page(after)? {
+                    let change = Entry::read(number, &bytes, &self.store.wrapping);
+                    let change = change.map(|entry| entry.change);
+                    if matches!(change, Ok(Change::Definitions(known)) if known == text) {
+                        return Ok(true);
+                    }
+                    after = number;
+                }
+            }
+            Ok(false)
+        })
     }
 
     fn insert(&mut self, rows: GroupRows, mut mark: Mark) -> Result<(), LogError> {
