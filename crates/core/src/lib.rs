@@ -60,7 +60,9 @@ pub use input::{
     Format, Mapping, MappingError, Notice, Reader, RefuseReason, Refused, Remark, sample, text_of,
 };
 pub use limits::Limits;
-pub use log::{AppendError, DUPLICATE_WINDOW, Gap, Log, OutOfOrder, StoredError, Stretch};
+pub use log::{
+    AppendError, AtTime, DUPLICATE_WINDOW, Disorder, Gap, Log, OutOfOrder, StoredError, Stretch,
+};
 pub use position::{Epoch, Position};
 pub use projection::{BatchProjector, ProjectError, Projector, RowChange, Rows};
 pub use reading::{

@@ -8,6 +8,7 @@ mod earlier;
 mod fields;
 mod names;
 mod parts;
+mod past;
 mod read;
 mod receipts;
 mod seen;
@@ -35,6 +36,8 @@ use chronology::Chronology;
 pub use chronology::OutOfOrder;
 pub(crate) use names::NameTable;
 use parts::LogPart;
+use past::TimeBlocks;
+pub use past::{AtTime, Disorder};
 pub(crate) use read::{EventText, Glance};
 pub(crate) use seen::{EventKey, Seen};
 use segment::Entry;
@@ -107,6 +110,7 @@ pub struct Log {
     seeds: Vec<u64>,
     ahead: LookedAt,
     chronology: Chronology,
+    time_blocks: TimeBlocks,
     /// The receipts of the latest commands.
     receipts: Rc<Receipts>,
 }
@@ -397,6 +401,7 @@ impl Log {
             }
         }
         self.cut_segments(self.len);
+        self.time_blocks.truncate(self.len);
         let kept = kept.max(self.len);
         while let Some((_, source, before)) = self.sequenced.pop_if(|(index, ..)| *index >= kept) {
             self.sequences[source as usize] = before;
