@@ -90,13 +90,16 @@ impl Generator<'_> {
             1 if is_named && has(&own, Kind::Integer) => {
                 let counted = self.column(Kind::Integer, &own);
                 let aggregate = Sql::same(self.pick(&["COUNT", "SUM", "MAX"]));
+                let having = ["", " HAVING COUNT(*) < 2", " HAVING COUNT(*) > 0"];
+                let having = Sql::same(self.pick(&having));
                 sql!(
-                    "1 < (SELECT {}({}) FROM {} WHERE {} = {})",
+                    "2 > (SELECT {}({}) FROM {} WHERE {} = {}{})",
                     aggregate,
                     counted,
                     name,
                     outside,
-                    inside
+                    inside,
+                    having
                 )
             }
             2 => sql!("{} >= (SELECT MAX({}) FROM {} WHERE {})", outside, inside, name, condition),

@@ -148,7 +148,11 @@ pub(crate) struct Dictionary {
     /// The last text that looked like a moment. Reading one takes long, and it often comes again.
     last_moment: Cell,
     number_codes: HashMap<NumberName, usize, FixedState>,
+    computed: u64,
 }
+
+/// The bytes that an entry takes beside its text, roughly.
+const ENTRY_BYTES: u64 = 32;
 
 /// The key of a number: whether it is a decimal, its mantissa and its places.
 type NumberName = (bool, i128, i32);
@@ -202,7 +206,20 @@ impl Dictionary {
 
     /// Returns the cell of a text.
     pub(crate) fn text(&mut self, text: &str) -> Cell {
-        moment(text).unwrap_or_else(|| of_text(text, self.texts.add(text)))
+        moment(text).unwrap_or_else(|| {
+            let next = self.texts.len();
+            let code = self.texts.add(text);
+            if code == next {
+                self.computed += text.len() as u64 + ENTRY_BYTES;
+            }
+            of_text(text, code)
+        })
+    }
+
+    /// Returns the bytes of all computed values that were ever added. They count towards the budget
+    /// of the view that computed them.
+    pub(crate) const fn computed(&self) -> u64 {
+        self.computed
     }
 
     /// Returns the cell of a text in bytes.
@@ -251,10 +268,11 @@ impl Dictionary {
     }
 
     fn add_number(&mut self, number: &Value) -> Cell {
-        let Self { numbers, number_codes, .. } = self;
+        let Self { numbers, number_codes, computed, .. } = self;
         let code = *number_codes.entry(number_name(number)).or_insert(numbers.len());
         if code == numbers.len() {
             numbers.push(number.clone());
+            *computed += 2 * ENTRY_BYTES;
         }
         Cell::of_code(LARGE, code)
     }
@@ -310,6 +328,9 @@ impl Dictionary {
             let usual = key.strip_suffix(b"000Z").and_then(Timestamp::from_plain);
             return usual.map_or_else(|| self.text_bytes(&key), Self::moment);
         }
+        if let Some(midnight) = moment::of_date(text.as_bytes()) {
+            return Self::moment(midnight);
+        }
         match number_of(text) {
             Some(number) => self.cell(&number),
             None => cell,
@@ -317,10 +338,10 @@ impl Dictionary {
     }
 
     /// Returns true if `=` treats two texts as equal. Texts with different cells are equal if they
-    /// name the same moment.
+    /// name the same moment. One of them may be a date, which is a plain text otherwise.
     #[inline]
     pub(crate) fn is_same_text(&self, a: Cell, b: Cell) -> bool {
-        a == b || a.names_moment() && b.names_moment() && self.compare_texts(a, b).is_eq()
+        a == b || (a.names_moment() || b.names_moment()) && self.compare_texts(a, b).is_eq()
     }
 
     /// Returns the order of two texts in expressions.

@@ -159,6 +159,12 @@ pub(crate) fn number_of(text: &str) -> Option<Value> {
     (number.to_string() == text).then(|| Value::Decimal(number).canonical())
 }
 
+/// Returns the number in a text however it is written, such as `19.90` or `007`.
+pub(crate) fn amount_of(text: &str) -> Option<Decimal> {
+    let digits = text.strip_prefix('-').unwrap_or(text);
+    digits.starts_with(|first: char| first.is_ascii_digit()).then(|| text.parse().ok())?
+}
+
 impl PartialEq for Value {
     fn eq(&self, other: &Self) -> bool {
         match (self, other) {

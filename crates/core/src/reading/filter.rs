@@ -3,7 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::interval::Intervals;
+use super::interval::{Intervals, is_open_for_texts};
 use crate::cell::{Cell, Dictionary};
 pub(super) use crate::query::Operand;
 use crate::query::RowScope;
@@ -32,6 +32,14 @@ struct ColumnFilter {
     /// True if the condition holds for all values in the intervals. Otherwise each row must be
     /// checked.
     is_exact: bool,
+    /// True if texts in the intervals must be checked even so.
+    checks_texts: bool,
+}
+
+impl ColumnFilter {
+    const fn new(column: usize, intervals: Intervals, is_exact: bool) -> Self {
+        Self { column, intervals, is_exact, checks_texts: false }
+    }
 }
 
 impl Filter {
@@ -76,7 +84,7 @@ impl Filter {
         parts.filter(move |(_, part)| part.on.as_ref().is_some_and(is_on)).map(|(number, _)| number)
     }
 
-    /// Returns true if a row meets all parts except those in `served`.
+    /// Returns true if a row meets all parts, of which an index has served some.
     pub(super) fn passes(
         &self,
         row: &[Cell],
@@ -85,7 +93,9 @@ impl Filter {
     ) -> Result<bool, EvaluateError> {
         let mut scope = RowScope { row, dictionary };
         for (number, part) in self.parts.iter().enumerate() {
-            if !served.contains(&number) && !part.expr.is_true("WHERE", &mut scope)? {
+            let is_open = |on: &ColumnFilter| on.checks_texts && row[on.column].is_text();
+            let is_checked = !served.contains(&number) || part.on.as_ref().is_some_and(is_open);
+            if is_checked && !part.expr.is_true("WHERE", &mut scope)? {
                 return Ok(false);
             }
         }
@@ -133,21 +143,22 @@ fn served(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<ColumnFil
                 Operator::And => a.intervals.and(&b.intervals, dictionary),
                 _ => a.intervals.or(b.intervals, dictionary),
             };
-            let is_exact = a.is_exact && b.is_exact;
-            (a.column == b.column).then_some(ColumnFilter { column: a.column, intervals, is_exact })
+            (a.column == b.column).then_some(ColumnFilter {
+                column: a.column,
+                intervals,
+                is_exact: a.is_exact && b.is_exact,
+                checks_texts: a.checks_texts || b.checks_texts,
+            })
         }
         Expr::Call(Function::Like, arguments) => like(arguments, dictionary),
         Expr::Binary(Operator::Equal, a, b) if matches!(**a, Expr::Call(..)) => {
             prefix(a, b, dictionary)
         }
-        _ => {
-            let (column, intervals) = compared(expr, dictionary)?;
-            Some(ColumnFilter { column, intervals, is_exact: true })
-        }
+        _ => compared(expr, dictionary),
     }
 }
 
-fn compared(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<(usize, Intervals)> {
+fn compared(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<ColumnFilter> {
     match expr {
         Expr::Binary(operator, a, b) => {
             let (column, operator, other) = match (column_of(a), column_of(b)) {
@@ -156,7 +167,9 @@ fn compared(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<(usize,
                 _ => return None,
             };
             let constant = constant(other, dictionary)?;
-            Some((column, Intervals::compared(operator, constant, dictionary)?))
+            let intervals = Intervals::compared(operator, constant, dictionary)?;
+            let checks_texts = is_open_for_texts(operator, constant);
+            Some(ColumnFilter { column, intervals, is_exact: true, checks_texts })
         }
         Expr::In(first, rest) => {
             let column = column_of(first)?;
@@ -166,11 +179,15 @@ fn compared(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<(usize,
                 let equal = Intervals::compared(Operator::Equal, constant, dictionary)?;
                 any = any.or(equal, dictionary);
             }
-            Some((column, any))
+            Some(ColumnFilter::new(column, any, true))
         }
-        Expr::IsNull(inner) => Some((column_of(inner)?, Intervals::null(true))),
+        Expr::IsNull(inner) => {
+            Some(ColumnFilter::new(column_of(inner)?, Intervals::null(true), true))
+        }
         Expr::Not(inner) => match &**inner {
-            Expr::IsNull(inner) => Some((column_of(inner)?, Intervals::null(false))),
+            Expr::IsNull(inner) => {
+                Some(ColumnFilter::new(column_of(inner)?, Intervals::null(false), true))
+            }
             _ => None,
         },
         _ => None,
@@ -209,7 +226,7 @@ fn prefix(
     let is_exact = !begins_number(&text) && !text.starts_with(|c: char| c.is_ascii_digit());
     let intervals = Intervals::prefixed(&text, dictionary);
     let intervals = with_numbers(intervals, begins_number(&text), dictionary);
-    is_prefix.then_some(ColumnFilter { column, intervals, is_exact })
+    is_prefix.then_some(ColumnFilter::new(column, intervals, is_exact))
 }
 
 /// Returns true if the text of a number or boolean may begin with this prefix.
@@ -256,7 +273,7 @@ fn like(arguments: &[Expr<Operand>], dictionary: &mut Dictionary) -> Option<Colu
         any = any.or(with, dictionary);
     }
     let any = with_numbers(any, prefixes.iter().any(|prefix| begins_number(prefix)), dictionary);
-    Some(ColumnFilter { column, intervals: any, is_exact: false })
+    Some(ColumnFilter::new(column, any, false))
 }
 
 /// Returns the operator for exchanged operands.

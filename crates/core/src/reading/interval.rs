@@ -9,7 +9,7 @@ use crate::cell::{Cell, Dictionary};
 use crate::order;
 use crate::sql::Operator;
 use crate::time::moment;
-use crate::value::number_of;
+use crate::value::{amount_of, number_of};
 use crate::{Civil, Timestamp, Value};
 
 /// A boundary between values in the order of all values.
@@ -107,6 +107,9 @@ impl Intervals {
     /// Returns the values for which a comparison with a constant holds. It compares as expressions
     /// do, so a boolean beside a number counts as 0 or 1. Booleans come before numbers in the order
     /// of values and have intervals of their own.
+    ///
+    /// Texts with numbers are not in the order of these. So if the comparison
+    /// [is open for texts](is_open_for_texts), the intervals have all texts that may be numbers.
     pub(super) fn compared(
         operator: Operator,
         constant: Cell,
@@ -128,7 +131,7 @@ impl Intervals {
                 IntervalCut::Above(Cell::TRUE)
             }
         };
-        let twin = twin(constant, dictionary);
+        let (written, twin) = (constant, twin(constant, dictionary));
         let constant = match constant {
             Cell::FALSE => dictionary.integer(0),
             Cell::TRUE => dictionary.integer(1),
@@ -147,6 +150,9 @@ impl Intervals {
             (false, true, false) => intervals.push(between(below, above)),
         }
         let intervals = Self(intervals).tidy(dictionary);
+        if operator.is_ordering() {
+            return intervals.with_amounts(operator, written, dictionary);
+        }
         let Some(twin) = twin else { return Some(intervals) };
         let point = Self(vec![Interval::point(twin)]);
         if holds(Ordering::Equal) {
@@ -157,6 +163,31 @@ impl Intervals {
             between(IntervalCut::Above(twin), IntervalCut::End),
         ];
         Some(intervals.and(&Self(others.into()), dictionary))
+    }
+
+    /// Corrects the intervals of `<` and its like, for which a text with a number is that number
+    /// beside another one.
+    fn with_amounts(
+        self,
+        operator: Operator,
+        constant: Cell,
+        dictionary: &mut Dictionary,
+    ) -> Option<Self> {
+        if is_open_for_texts(operator, constant) {
+            // A number begins with a sign or a digit, and `:` follows the digits.
+            let [low, high] = ["-", ":"].map(|text| IntervalCut::Below(dictionary.text(text)));
+            return Some(self.or(Self(vec![Interval { low, high }]), dictionary));
+        }
+        let Value::Text(text) = dictionary.value(constant) else { return Some(self) };
+        let Some(amount) = amount_of(&text) else { return Some(self) };
+        let (low, high) = (IntervalCut::Above(Cell::TRUE), IntervalCut::Below(dictionary.text("")));
+        let numbers = Self::compared(operator, dictionary.cell(&amount.into()), dictionary)?;
+        let numbers = numbers.and(&Self(vec![Interval { low, high }]), dictionary);
+        let others = vec![
+            Interval { low: IntervalCut::START, high: low },
+            Interval { low: high, high: IntervalCut::End },
+        ];
+        Some(self.and(&Self(others), dictionary).or(numbers, dictionary))
     }
 
     /// Returns an interval that contains all texts with a prefix, and possibly others. Texts with a
@@ -224,6 +255,13 @@ impl Intervals {
     pub(super) fn is_points(&self) -> bool {
         self.0.iter().all(|interval| interval.value().is_some())
     }
+}
+
+/// Returns true if intervals cannot tell for which texts a comparison with a constant holds.
+pub(super) fn is_open_for_texts(operator: Operator, constant: Cell) -> bool {
+    operator.is_ordering()
+        && !constant.is_text()
+        && !matches!(constant, Cell::NULL | Cell::TRUE | Cell::FALSE)
 }
 
 /// Returns the boundaries around a constant and the values of its kind that equal it. Different
@@ -295,7 +333,7 @@ fn after_prefix(prefix: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Intervals, after_prefix};
+    use super::{Intervals, after_prefix, is_open_for_texts};
     use crate::Value;
     use crate::cell::{Cell, Dictionary};
     use crate::sql::{Operator, binary};
@@ -325,6 +363,12 @@ mod tests {
             "a".into(),
             "0.5".into(),
             "1".into(),
+            "-2.50".into(),
+            "0.50".into(),
+            "007".into(),
+            "2026-01-02".into(),
+            "2026-01-02T00:00:00.000Z".into(),
+            "2026-01-01T23:00-01:00".into(),
             "2026-01-02T03:04:05.678Z".into(),
             "2026-01-02T03:04:05.678001Z".into(),
             "2026-01-02T05:04:05.678+02:00".into(),
@@ -345,9 +389,11 @@ mod tests {
                 for cell in &cells {
                     let holds = binary(operator, *cell, *constant, &mut dictionary).unwrap();
                     let (x, y) = (dictionary.value(*cell), dictionary.value(*constant));
-                    assert_eq!(
-                        contains(&intervals, *cell, &dictionary),
-                        holds == Cell::TRUE,
+                    let is_in = contains(&intervals, *cell, &dictionary);
+                    let is_checked =
+                        is_in && cell.is_text() && is_open_for_texts(operator, *constant);
+                    assert!(
+                        is_in == (holds == Cell::TRUE) || is_checked,
                         "{x} {} {y}: {intervals:?}",
                         operator.symbol()
                     );

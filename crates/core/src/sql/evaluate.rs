@@ -9,7 +9,7 @@ use super::expr::{Expr, Operator};
 use super::function::{Function, fits};
 use crate::cell::{Cell, Dictionary};
 use crate::time::moment;
-use crate::value::number_of;
+use crate::value::{amount_of, number_of};
 use crate::{Decimal, Value};
 
 /// An error while evaluating an expression. No row was changed.
@@ -29,7 +29,7 @@ pub enum EvaluateError {
         operation: &'static str,
     },
     /// The operation does not take operands of this kind.
-    #[error("`{operation}` expected {expected}, found {found}")]
+    #[error("`{operation}` expected {expected}, found {found}{}", cast_hint(expected, found))]
     Type {
         /// The operator or function.
         operation: &'static str,
@@ -64,6 +64,10 @@ pub enum EvaluateError {
         /// The number as written in the event.
         text: String,
     },
+}
+
+fn cast_hint(expected: &str, found: &str) -> &'static str {
+    if (expected, found) == ("a number", "text") { "; write CAST(… AS DECIMAL)" } else { "" }
 }
 
 /// Supplies the values of an expression's leaves.
@@ -239,6 +243,21 @@ pub(super) fn compare(a: &Value, b: &Value) -> Ordering {
     }
 }
 
+/// Orders two values as `<` does. It differs from [`compare`] in that a text with a number counts as
+/// that number beside another one, however it is written.
+pub(super) fn order(a: &Value, b: &Value) -> Ordering {
+    let amounts = match (a, b) {
+        (Value::Text(text), Value::Int(_) | Value::Decimal(_)) => {
+            amount_of(text).zip(b.as_decimal())
+        }
+        (Value::Int(_) | Value::Decimal(_), Value::Text(text)) => {
+            a.as_decimal().zip(amount_of(text))
+        }
+        _ => None,
+    };
+    amounts.map_or_else(|| compare(a, b), |(a, b)| a.cmp(&b))
+}
+
 /// Applies an operator other than `AND` and `OR`.
 pub(crate) fn binary(
     operator: Operator,
@@ -276,7 +295,8 @@ pub(crate) fn binary(
         }
         .into());
     }
-    Ok(holds(compare(&dictionary.value(a), &dictionary.value(b))).into())
+    let (a, b) = (dictionary.value(a), dictionary.value(b));
+    Ok(holds(if operator.is_ordering() { order(&a, &b) } else { compare(&a, &b) }).into())
 }
 
 fn whole(operator: Operator, a: i64, b: i64) -> Result<i64, EvaluateError> {

@@ -63,6 +63,11 @@ impl Operator {
         }
     }
 
+    /// Returns true for `<`, `<=`, `>` and `>=`.
+    pub(crate) const fn is_ordering(self) -> bool {
+        matches!(self, Self::Less | Self::LessOrEqual | Self::Greater | Self::GreaterOrEqual)
+    }
+
     /// Returns the test of a comparison operator, or `None` for other operators.
     pub(crate) fn comparison(self) -> Option<fn(Ordering) -> bool> {
         Some(match self {
@@ -187,6 +192,17 @@ impl fmt::Display for Name {
 }
 
 impl Expr<Leaf> {
+    /// Calls `see` with each node, also with those in the arguments of aggregates.
+    pub(crate) fn for_each_node(&self, see: &mut dyn FnMut(&Self)) {
+        let _ = self.try_map::<Leaf, super::SqlError>(&mut |node| {
+            see(node);
+            if let Self::Leaf(Leaf::Aggregate(_, Some(argument), _)) = node {
+                argument.for_each_node(see);
+            }
+            Ok(matches!(node, Self::Leaf(_)).then_some(Self::Literal(Value::Null)))
+        });
+    }
+
     /// Returns the number of nodes, with those in the arguments of aggregates.
     pub(super) fn size(&self) -> usize {
         let sum = |exprs: &[Self]| exprs.iter().map(Self::size).sum::<usize>();

@@ -10,7 +10,7 @@ use alloc::borrow::Cow;
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
-use super::evaluate::{EvaluateError, compare};
+use super::evaluate::{EvaluateError, compare, order};
 use crate::Value;
 use crate::cell::{Cell, Dictionary};
 pub(super) use modifier::Modifier;
@@ -272,8 +272,8 @@ impl Function {
             | Self::Sign => self.of_numbers(&values)?,
             Self::Greatest | Self::Least => {
                 let order = |a: &Value, b: &Value| match self {
-                    Self::Least => compare(a, b),
-                    _ => compare(b, a),
+                    Self::Least => order(a, b),
+                    _ => order(b, a),
                 };
                 values.into_iter().min_by(order).unwrap_or_default()
             }

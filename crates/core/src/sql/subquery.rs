@@ -108,8 +108,11 @@ impl Parser<'_> {
 
     fn subquery(&mut self, kind: SubqueryKind) -> Result<String, SqlError> {
         let offset = self.offset();
-        let statement = statement(self)?;
+        let mut statement = statement(self)?;
         self.expect_symbol(")", "`)`")?;
+        if let (SubqueryKind::Value, [select]) = (&kind, statement.selects.as_mut_slice()) {
+            select.move_having_into_value()?;
+        }
         let name = self.new_name();
         self.nested.subqueries.push(Subquery { kind, statement, name: name.clone(), offset });
         Ok(name)
@@ -328,7 +331,8 @@ impl Subquery {
     fn of_nothing(&self) -> Option<Expr<Leaf>> {
         let [select] = self.statement.selects.as_slice() else { return None };
         let [SelectItem::Column { expr, .. }] = select.items.as_slice() else { return None };
-        if !select.group.is_empty() || !expr.has_aggregate() || select.having.is_some() {
+        let is_cut = self.statement.limit == Some(0) || self.statement.skipped > 0;
+        if !select.group.is_empty() || !expr.has_aggregate() || is_cut {
             return None;
         }
         let nothing = expr.try_map(&mut |node| {
@@ -353,7 +357,7 @@ impl Select {
     }
 
     /// Returns the expressions of all its clauses.
-    fn exprs(&self) -> impl Iterator<Item = &Expr<Leaf>> {
+    pub(crate) fn exprs(&self) -> impl Iterator<Item = &Expr<Leaf>> {
         let items = self.items.iter().filter_map(SelectItem::expr);
         let ons = self.joins.iter().filter_map(|join| match &join.on {
             JoinConstraint::Condition(on) => Some(on),
@@ -380,6 +384,29 @@ impl Select {
                 offset,
             )),
         }
+    }
+
+    /// Turns `SELECT x … HAVING c` without groups into `SELECT CASE WHEN c THEN x END …`, which is
+    /// the same value. A missing result then always means that there were no rows.
+    fn move_having_into_value(&mut self) -> Result<(), SqlError> {
+        let [SelectItem::Column { expr, name, .. }] = self.items.as_mut_slice() else {
+            return Ok(());
+        };
+        let is_aggregate = |having: &mut Expr<Leaf>| having.has_aggregate() || expr.has_aggregate();
+        let Some(having) = self.having.take_if(|it| self.group.is_empty() && is_aggregate(it))
+        else {
+            return Ok(());
+        };
+        let is_alias = |of: &Name| matches!(&*of.steps, [PathStep::Field(field)] if field.eq_ignore_ascii_case(name));
+        let having = having.try_map(&mut |node| {
+            Ok::<_, SqlError>(match node {
+                Expr::Leaf(Leaf::Name(of)) if is_alias(of) => Some(expr.clone()),
+                Expr::Leaf(_) => Some(node.clone()),
+                _ => None,
+            })
+        })?;
+        *expr = Expr::Case(vec![(having, expr.clone())], Box::new(Expr::Literal(Value::Null)));
+        Ok(())
     }
 
     /// Returns the order of its rows. A term may name the value by its number or alias.

@@ -213,7 +213,7 @@ fn errors_of_evaluation_name_the_operation_and_the_reason() {
         ("n / 0", "`/` by zero"),
         ("n % 0.0", "`%` by zero"),
         ("9223372036854775807 + 1", "`+` overflows"),
-        ("t * 2", "`*` expected a number, found text"),
+        ("t * 2", "`*` expected a number, found text; write CAST(… AS DECIMAL)"),
         ("t AND TRUE", "`AND` expected a condition, found text"),
         ("'{' ->> 'a'", "`->>` expected JSON, found '{'"),
         ("'{}' ->> '$a'", "`->>` expected a path such as $.items[0].price, found '$a'"),

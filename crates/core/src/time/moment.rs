@@ -2,13 +2,17 @@
 //!
 //! `2026-01-02T10:00:00Z` and `2026-01-02 11:00:00.000+01:00` are two texts for one moment. They
 //! are equal in an expression, and neighbours in the order of all texts. Each is sorted by its key:
-//! the longest way to write its moment.
+//! the longest way to write its moment. The key of a midnight in UTC is its date, so a date alone
+//! names that moment, and sorts as the plain text that it is.
 
 use alloc::format;
 use alloc::string::String;
 use core::cmp::Ordering;
 
-use super::TEXT_BYTES;
+use super::{TEXT_BYTES, Timestamp};
+
+/// The length of a date, such as `2026-01-02`.
+const DATE_BYTES: usize = 10;
 
 /// The length of a key: the longest text of a moment, with nanoseconds.
 const KEY_BYTES: usize = TEXT_BYTES + 3;
@@ -49,6 +53,16 @@ pub(crate) fn key(text: &[u8]) -> Option<MomentKey> {
     Some(key)
 }
 
+/// Returns the midnight in UTC that a text names, if it is a date alone.
+pub(crate) fn of_date(text: &[u8]) -> Option<Timestamp> {
+    if text.len() == DATE_BYTES { super::parse(text) } else { None }
+}
+
+/// Returns the bytes that a text with this key is sorted by.
+fn sorted<'a>(text: &'a [u8], key: Option<&'a MomentKey>) -> &'a [u8] {
+    key.map_or(text, |key| key.strip_suffix(b"T00:00:00.000000000Z").unwrap_or(key))
+}
+
 /// Returns the order of two texts. Those of one moment are neighbours, and only identical texts are
 /// equal.
 #[inline]
@@ -58,16 +72,20 @@ pub(crate) fn compare(a: &str, b: &str) -> Ordering {
 }
 
 /// Returns true if two texts can be compared as they are, because they are written in the same way.
+/// A midnight cannot, since its key is shorter.
 fn are_alike(a: &[u8], b: &[u8]) -> bool {
-    let ends = |text: &[u8]| text.last() == Some(&b'Z') && text.get(10) == Some(&b'T');
-    a.len() == b.len() && ends(a) && ends(b)
+    let is_usual = |text: &[u8]| {
+        text.last() == Some(&b'Z')
+            && text.get(DATE_BYTES) == Some(&b'T')
+            && !text[DATE_BYTES..].starts_with(b"T00:00")
+    };
+    a.len() == b.len() && is_usual(a) && is_usual(b)
 }
 
 #[cold]
 fn compare_keys(a: &[u8], b: &[u8]) -> Ordering {
     let (a_key, b_key) = (key(a), key(b));
-    let a_sorted = a_key.as_ref().map_or(a, |key| &key[..]);
-    let b_sorted = b_key.as_ref().map_or(b, |key| &key[..]);
+    let (a_sorted, b_sorted) = (sorted(a, a_key.as_ref()), sorted(b, b_key.as_ref()));
     // Of the texts for one moment, the key itself comes first.
     let order = a_sorted.cmp(b_sorted);
     order.then_with(|| (a != a_sorted).cmp(&(b != b_sorted))).then_with(|| a.cmp(b))
@@ -83,16 +101,19 @@ pub(crate) fn compare_meaning(a: &str, b: &str) -> Ordering {
 #[inline]
 pub(crate) fn is_same(a: &str, b: &str) -> bool {
     let (a, b) = (a.as_bytes(), b.as_bytes());
-    may_be(a)
-        && may_be(b)
+    (may_be(a) || may_be(b))
         && !are_alike(a, b)
-        && key(a).is_some_and(|key_of_a| key(b) == Some(key_of_a))
+        && sorted(a, key(a).as_ref()) == sorted(b, key(b).as_ref())
 }
 
 /// Returns the range of texts that name the same moment as `text`: the first of them, and the first
 /// text after them.
 pub(crate) fn edges(text: &str) -> Option<(String, String)> {
-    let first = String::from_utf8(key(text.as_bytes())?.into()).ok()?;
+    let (text, key) = (text.as_bytes(), key(text.as_bytes()));
+    if key.is_none() && of_date(text).is_none() {
+        return None;
+    }
+    let first = String::from_utf8(sorted(text, key.as_ref()).into()).ok()?;
     let after = format!("{first}\0");
     Some((first, after))
 }
@@ -103,9 +124,18 @@ mod tests {
     use core::cmp::Ordering;
 
     /// Texts in ascending order. Those of one moment are in one line.
-    const TEXTS: [&[&str]; 14] = [
+    const TEXTS: [&[&str]; 18] = [
         &[""],
-        &["2026-01-02"],
+        &["2026-01-01T23:59:59Z", "2026-01-02T00:59:59+01:00"],
+        &[
+            "2026-01-02",
+            "2026-01-01T23:00:00-01:00",
+            "2026-01-02 00:00",
+            "2026-01-02T00:00:00.000Z",
+        ],
+        &["2026-01-02 9:00 UTC"],
+        &["2026-01-02T 9:00:00.000Z"],
+        &["2026-01-02T00:00:00.001Z"],
         &["2026-01-02T09:59:59.999999999Z"],
         &[
             "2026-01-02T10:00:00.000000000Z",
@@ -148,6 +178,6 @@ mod tests {
                 }
             }
         }
-        assert!(compare(TEXTS[3][0], TEXTS[3][1]).is_lt());
+        assert!(compare(TEXTS[7][0], TEXTS[7][1]).is_lt());
     }
 }

@@ -121,7 +121,8 @@ fn events_of_old_versions_are_upcast_before_views_see_them() {
     let mut refused = engine(&views, &[old("a", r#"{"euros":"ten"}"#), EVENTS[0]]);
     assert_eq!(
         quarantine(&refused),
-        ["#1 from `Placed.v1` to `Placed`: compute.total: `+` expected a number, found text"]
+        ["#1 from `Placed.v1` to `Placed`: compute.total: `+` expected a number, found text; \
+             write CAST(… AS DECIMAL)"]
     );
     assert_eq!(rows(&refused, "orders"), ["a placed north 10"]);
     views
