@@ -2,6 +2,10 @@
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 #[cfg(not(target_family = "wasm"))]
+mod budget;
+#[cfg(not(target_family = "wasm"))]
+mod comparisons;
+#[cfg(not(target_family = "wasm"))]
 mod conformance;
 #[cfg(not(target_family = "wasm"))]
 mod docs;

@@ -5,8 +5,10 @@ mod capsule;
 mod checkpoint;
 mod chronology;
 mod define;
+mod deriving;
 mod diff;
 mod excursion;
+mod failing;
 mod fold;
 mod fork;
 mod forks;
@@ -25,6 +27,7 @@ mod snapshot;
 mod stored;
 mod timeline;
 mod unmatched;
+mod warning;
 mod why;
 
 use alloc::boxed::Box;
@@ -32,6 +35,7 @@ use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use crate::budget::ViewBudget;
 use crate::cell::Dictionary;
 use crate::projection::{
     AnyProjector, BatchProjector, Declared, EventBatch, NameCells, Paths, Scratch,
@@ -41,8 +45,9 @@ use crate::reading::Index;
 use crate::table::{CellChange, Slot, Table};
 use crate::upcast::{Coded, Upcasters};
 use crate::{
-    AppendError, ColumnType, Definitions, Digest, Epoch, EvaluateError, IndexDefinition, Key,
-    Limits, Log, NewEvent, Notice, Position, Projector, Row, Value,
+    AppendError, ColumnType, DefineError, Definitions, Digest, Epoch, EvaluateError,
+    IndexDefinition, Key, Limits, Log, NewEvent, Notice, OverBudget, Position, Projector, Row,
+    Value,
 };
 use build::Build;
 pub use build::{Progress, Rehearsal};
@@ -64,6 +69,7 @@ use retaining::Retaining;
 pub use snapshot::RestoreError;
 use timeline::Timeline;
 pub use unmatched::Unmatched;
+pub use warning::{Concern, Warning};
 pub use why::{Cause, Contribution, SourceRow, Why, WhyError};
 
 /// An event log and the views over it, which can be moved to any position.
@@ -130,6 +136,8 @@ pub struct Engine {
     timeline: Timeline,
     /// The views that are being built, if there are any.
     building: Option<Box<Build>>,
+    /// The reason why the last build was given up, if it was.
+    build_error: Option<DefineError>,
     /// The previous definition of the views, with the tables that the current views did not take
     /// over.
     previous: Option<Box<Build>>,
@@ -167,6 +175,7 @@ struct Views {
     checkpoints: Checkpoints,
     /// The most refused events to keep for each view.
     kept: usize,
+    budget: ViewBudget,
 }
 
 #[derive(Debug, Clone)]
@@ -183,6 +192,11 @@ struct ViewState {
     /// The derived view whose text contains this view, if it is a nested SELECT. Only that view can
     /// read it.
     outer_view: Option<String>,
+    /// The memory that counts towards its budget, in bytes.
+    bytes: u64,
+    failure: Option<OverBudget>,
+    /// True if its rows come from a snapshot of a release that may have computed them wrongly.
+    is_outdated: bool,
 }
 
 /// A view that is written in Rust.
@@ -224,6 +238,7 @@ impl Engine {
             views: Views::new(limits),
             timeline: Timeline::default(),
             building: None,
+            build_error: None,
             previous: None,
             indexes: Vec::new(),
             subscriptions: Subscriptions::default(),
@@ -382,6 +397,7 @@ impl Views {
     /// Returns true if they arrived. Data that cannot be read back stops them on the way or keeps
     /// them from starting.
     fn seek_tables(&mut self, position: Position, log: &Log, timeline: &mut Timeline) -> bool {
+        self.budget.events = log.head().get();
         if !timeline.seek_folded(position, &mut self.all) {
             return false;
         }
@@ -467,6 +483,11 @@ impl<'a> View<'a> {
     /// Returns true if the view is a query over other views.
     pub fn is_derived(self) -> bool {
         matches!(self.state.fold, Fold::Query { .. })
+    }
+
+    /// Returns the reason if the view has outgrown its budget. It has no rows then.
+    pub const fn failure(self) -> Option<OverBudget> {
+        self.state.failure
     }
 
     /// Returns the number of rows.

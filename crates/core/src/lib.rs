@@ -3,6 +3,7 @@
 
 extern crate alloc;
 
+mod budget;
 mod cell;
 mod closest;
 mod cold;
@@ -41,6 +42,7 @@ mod upcast;
 mod value;
 mod version;
 
+pub use budget::{OverBudget, VIEW_BUDGET};
 pub use cold::{ColdError, ColdFile, ColdStorage};
 pub use command::{Command, CommandBus, Decider, DispatchError, EventStore, Outcome};
 pub use decimal::{Decimal, DecimalError};
@@ -50,10 +52,10 @@ pub use definition::{
 };
 pub use digest::Digest;
 pub use engine::{
-    Capsule, CapsuleError, Cause, Checkpointed, CompareError, Contribution, Diff, Divergence, Edit,
-    Engine, Fork, ForkError, ForkPlan, Forks, InsertError, Inserted, Intake, LogEnd, LogHalf,
-    Memory, Progress, Quarantined, Rehearsal, RestoreError, RowHistory, SourceRow, Unmatched, View,
-    ViewsHalf, Why, WhyError, Written,
+    Capsule, CapsuleError, Cause, Checkpointed, CompareError, Concern, Contribution, Diff,
+    Divergence, Edit, Engine, Fork, ForkError, ForkPlan, Forks, InsertError, Inserted, Intake,
+    LogEnd, LogHalf, Memory, Progress, Quarantined, Rehearsal, RestoreError, RowHistory, SourceRow,
+    Unmatched, View, ViewsHalf, Warning, Why, WhyError, Written,
 };
 pub use event::{Event, NewEvent};
 pub use input::{

@@ -10,6 +10,7 @@ mod bind;
 mod explain;
 mod group;
 mod join;
+mod meter;
 mod over;
 mod result;
 mod stream;
@@ -20,14 +21,15 @@ use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use crate::Key;
 use crate::cell::{Cell, Dictionary};
 use crate::sql::{EvaluateError, Expr, Scope};
-use crate::table::{Slot, Table};
+use crate::table::{ChangedRow, Slot, Table};
+use crate::{Key, OverBudget};
 pub(crate) use bind::{SourceShape, bind, sources};
 pub(crate) use explain::{Origin, OriginRow};
 use group::{Group, GroupState};
 use join::{Join, JoinState};
+use meter::Meter;
 use result::{Items, ResultRows, ResultState};
 use stream::{Stream, StreamChange};
 pub(crate) use top::Term;
@@ -51,6 +53,16 @@ pub(crate) struct Query {
     errors: Rc<Errors>,
     /// True until it has read the rows of its sources.
     is_new: bool,
+    /// The bytes that it has added to the dictionary.
+    computed: u64,
+    work: u64,
+}
+
+/// The table that a query writes to, and the bytes that it may take.
+pub(crate) struct QueryOutput<'a> {
+    pub(crate) table: &'a mut Table,
+    pub(crate) dictionary: &'a mut Dictionary,
+    pub(crate) budget: u64,
 }
 
 /// A `SELECT … FROM … WHERE … GROUP BY …`.
@@ -95,6 +107,8 @@ struct QueryContext<'a> {
     table: &'a mut Table,
     dictionary: &'a mut Dictionary,
     errors: &'a mut Errors,
+    /// The work done in this context. A compared pair of rows counts as 1.
+    work: u64,
 }
 
 impl QueryContext<'_> {
@@ -126,6 +140,12 @@ const JOINED: u16 = 2;
 /// The number of changes that pass the joins together.
 const BATCH: usize = 1_024;
 
+/// The number of changes after which the budget is checked. Each may add a text of 1 MiB.
+const CHECKED_AFTER: usize = 64;
+
+/// The work of a change that reaches the result.
+const CHANGE_WORK: u64 = 8;
+
 impl Query {
     pub(crate) fn key_width(&self) -> usize {
         self.branches.first().map_or(0, |branch| branch.key_width)
@@ -154,8 +174,20 @@ impl Query {
                 group.begin(table);
             }
         }
-        self.finish(table, dictionary);
+        // A row of constants is within any budget that matters.
+        let _ = self.finish(&mut QueryOutput { table, dictionary, budget: u64::MAX });
         self.is_new = true;
+    }
+
+    /// Frees all state of a view that has failed. The query takes no changes after this.
+    pub(crate) fn drop_state(&mut self) {
+        (self.branches, self.errors) = (Vec::new(), Rc::default());
+        self.result = ResultRows::new(0, 0, Vec::new(), [None, None], None);
+    }
+
+    /// Returns all work so far. A compared pair of rows counts as 1.
+    pub(crate) const fn work(&self) -> u64 {
+        self.work
     }
 
     /// Returns the current state. Copies share what neither of them changes.
@@ -187,17 +219,29 @@ impl Query {
         &mut self,
         input: usize,
         source: &Table,
-        table: &mut Table,
-        dictionary: &mut Dictionary,
-    ) {
-        let (branch, input) = self.inputs[input];
-        let branch = &mut self.branches[branch];
-        let errors = Rc::make_mut(&mut self.errors);
-        let mut context = QueryContext { table, dictionary, errors };
-        let reads = core::mem::take(&mut branch.reads[input]);
+        output: &mut QueryOutput<'_>,
+    ) -> Result<(), OverBudget> {
         let (mut rows, mut changes) = (source.rows(), source.changes());
         let changes: &mut dyn Iterator<Item = _> =
             if self.is_new { &mut rows } else { &mut changes };
+        self.take_changes(input, source, changes, output)
+    }
+
+    /// Takes in these changes of a source. After an error, the query cannot be used.
+    pub(crate) fn take_changes(
+        &mut self,
+        input: usize,
+        source: &Table,
+        changes: &mut dyn Iterator<Item = ChangedRow<'_>>,
+        output: &mut QueryOutput<'_>,
+    ) -> Result<(), OverBudget> {
+        let (branch, input) = self.inputs[input];
+        let meter = self.meter(branch, output);
+        let branch = &mut self.branches[branch];
+        let errors = Rc::make_mut(&mut self.errors);
+        let mut context =
+            QueryContext { table: output.table, dictionary: output.dictionary, errors, work: 0 };
+        let reads = core::mem::take(&mut branch.reads[input]);
         let changes = changes.filter(|(_, before, after)| match (before, after) {
             (Some(before), Some(after)) => {
                 reads.iter().any(|column| before[*column] != after[*column])
@@ -205,9 +249,12 @@ impl Query {
             _ => true,
         });
         if branch.joins.is_empty() {
-            for (slot, before, after) in changes {
+            for (number, (slot, before, after)) in (1_usize..).zip(changes) {
                 let change = StreamChange { slot, key: source.key(slot), before, after };
                 branch.change(change, &mut self.result, &mut context);
+                if number.is_multiple_of(CHECKED_AFTER) {
+                    meter.check(branch, &context)?;
+                }
             }
         } else {
             let mut stream = Stream::new(source.key_width(), reads.len());
@@ -220,25 +267,36 @@ impl Query {
                 let [before, after] = [(before, &rows[0]), (after, &rows[1])]
                     .map(|(is_there, row)| is_there.map(|_| [&**row, &[]]));
                 stream.push(slot, [source.key(slot), &[]], before, after);
+                context.work += CHANGE_WORK;
                 if stream.len() == BATCH {
-                    branch.join(input, &stream, &mut self.result, &mut context);
+                    branch.join((input, &stream), &mut self.result, meter, &mut context)?;
                     stream.clear();
                 }
             }
-            branch.join(input, &stream, &mut self.result, &mut context);
+            branch.join((input, &stream), &mut self.result, meter, &mut context)?;
         }
         branch.reads[input] = reads;
+        self.work += context.work;
+        self.computed += context.dictionary.computed() - meter.computed;
+        Ok(())
     }
 
     /// Updates the result with the changes that were taken in.
-    pub(crate) fn finish(&mut self, table: &mut Table, dictionary: &mut Dictionary) {
-        let errors = Rc::make_mut(&mut self.errors);
-        let mut context = QueryContext { table, dictionary, errors };
+    pub(crate) fn finish(&mut self, output: &mut QueryOutput<'_>) -> Result<(), OverBudget> {
+        let QueryOutput { table, dictionary, budget } = output;
+        let (errors, before) = (Rc::make_mut(&mut self.errors), dictionary.computed());
+        let mut context = QueryContext { table, dictionary, errors, work: 0 };
         for branch in &mut self.branches {
             branch.finish(&mut self.result, &mut context);
         }
         self.result.finish(&mut context);
+        self.computed += dictionary.computed() - before;
         self.is_new = false;
+        if self.bytes(table) > *budget {
+            Err(OverBudget::Memory { bytes: *budget })
+        } else {
+            Ok(())
+        }
     }
 }
 
@@ -275,31 +333,47 @@ impl Branch {
         }
     }
 
-    /// Passes the changes of a source through the joins.
+    /// Passes the changes of a source through the joins. The pairs that a join makes go on in
+    /// batches, since there may be far more of them than memory.
     fn join(
         &mut self,
-        input: usize,
-        changes: &Stream,
+        (input, changes): (usize, &Stream),
         result: &mut ResultRows,
+        meter: Meter,
         context: &mut QueryContext<'_>,
-    ) {
-        if changes.len() == 0 {
-            return;
-        }
-        let first = input.saturating_sub(1);
-        let mut stream = self.joins[first].stream();
-        if input == 0 {
-            self.joins[first].change_left(changes, &mut stream, context);
-        } else {
-            self.joins[first].change_right(changes, &mut stream, context);
-        }
-        for join in &mut self.joins[first + 1..] {
-            let mut out = join.stream();
-            join.change_left(&stream, &mut out, context);
-            stream = out;
-        }
-        for change in stream.iter() {
-            self.change(change, result, context);
+    ) -> Result<(), OverBudget> {
+        let (first, mut next_change) = (input.saturating_sub(1), 0);
+        // The pairs that wait for the joins after the first, each with the index of the next one.
+        let mut waiting: Vec<(Stream, usize)> = Vec::new();
+        loop {
+            let number = first + waiting.len();
+            let (stream, next) = match waiting.last_mut() {
+                Some((stream, next)) => (&*stream, next),
+                None => (changes, &mut next_change),
+            };
+            if *next == stream.len() {
+                if waiting.pop().is_none() {
+                    return Ok(());
+                }
+                continue;
+            }
+            let mut out = self.joins[number].stream();
+            if number == first && input > 0 {
+                self.joins[number].change_right((stream, next), &mut out, context);
+            } else {
+                self.joins[number].change_left((stream, next), &mut out, context);
+            }
+            meter.check(self, context)?;
+            if number + 1 < self.joins.len() {
+                waiting.push((out, 0));
+                continue;
+            }
+            for (number, change) in (1_usize..).zip(out.iter_from(0)) {
+                self.change(change, result, context);
+                if number.is_multiple_of(CHECKED_AFTER) {
+                    meter.check(self, context)?;
+                }
+            }
         }
     }
 
@@ -310,6 +384,7 @@ impl Branch {
         result: &mut ResultRows,
         context: &mut QueryContext<'_>,
     ) {
+        context.work += CHANGE_WORK;
         let error = match &mut self.plan {
             ResultPlan::Group(group) => group.change(change, context),
             ResultPlan::Each(filter) => {

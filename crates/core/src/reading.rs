@@ -19,7 +19,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use crate::cold::ColdError;
-use crate::{Digest, Epoch, EvaluateError, Key, Position, Row, SqlError, Timestamp};
+use crate::{Digest, Epoch, EvaluateError, Key, OverBudget, Position, Row, SqlError, Timestamp};
 pub(crate) use aggregate::aggregate;
 pub use cursor::CursorError;
 pub(crate) use index::Index;
@@ -138,6 +138,14 @@ pub enum ReadError {
         name: String,
         /// The names of all views.
         known: String,
+    },
+    /// The view has outgrown its budget, and has no rows until it is defined again.
+    #[error("the view `{view}` has failed: {reason}")]
+    Failed {
+        /// The name of the view.
+        view: String,
+        /// The reason.
+        reason: OverBudget,
     },
     /// The condition, the order or an aggregate is invalid.
     #[error("{place}: {problem}")]

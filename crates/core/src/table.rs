@@ -13,6 +13,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cell::RefCell;
+use core::ops::Range;
 
 use crate::cell::{Cell, Dictionary};
 use crate::pages::{List, Pages};
@@ -115,6 +116,31 @@ impl TableState {
             }
             _ => digest::of(cells, dictionary),
         });
+    }
+}
+
+/// The change of a row: its slot, and its cells before and after.
+pub(crate) type ChangedRow<'a> = (Slot, Option<&'a [Cell]>, Option<&'a [Cell]>);
+
+/// The rows that a table had at some time.
+#[derive(Debug, Clone)]
+pub(crate) struct FrozenRows {
+    cells: Pages<Cell>,
+    slots: Slot,
+}
+
+impl FrozenRows {
+    pub(crate) const fn slots(&self) -> Slot {
+        self.slots
+    }
+
+    fn row(&self, slot: Slot) -> Option<&[Cell]> {
+        present(self.cells.get(slot as usize)?)
+    }
+
+    /// Returns the rows in these slots, as changes that add them.
+    pub(crate) fn added(&self, slots: Range<Slot>) -> impl Iterator<Item = ChangedRow<'_>> {
+        slots.filter_map(|slot| Some((slot, None, Some(self.row(slot)?))))
     }
 }
 
@@ -238,8 +264,7 @@ impl Table {
 
     #[inline(never)]
     fn add_slot(&mut self, key_cells: &[Cell]) -> Slot {
-        let keys = &self.keys;
-        let next = Slot::try_from(self.is_touched.len()).unwrap_or(Slot::MAX);
+        let (keys, next) = (&self.keys, self.slots());
         self.slots.add(key_cells, next, |slot| keys.get(slot as usize).unwrap_or_default());
         self.keys.get_mut(next as usize).copy_from_slice(key_cells);
         self.is_touched.push(false);
@@ -421,6 +446,26 @@ impl Table {
         (0..)
             .zip(self.cells.rows())
             .filter_map(|(slot, cells)| Some((slot, None, Some(present(cells)?))))
+    }
+
+    /// Returns the number of keys that ever had a row.
+    pub(crate) fn slots(&self) -> Slot {
+        Slot::try_from(self.is_touched.len()).unwrap_or(Slot::MAX)
+    }
+
+    /// Returns the rows as they are now. The copy shares what the table does not change.
+    pub(crate) fn frozen(&self) -> FrozenRows {
+        FrozenRows { cells: self.cells.clone(), slots: self.slots() }
+    }
+
+    /// Returns the net changes since the rows were frozen.
+    pub(crate) fn changes_since<'a>(
+        &'a self,
+        then: &'a FrozenRows,
+    ) -> impl Iterator<Item = ChangedRow<'a>> {
+        let slots = self.cells.unshared(&then.cells).filter_map(|row| Slot::try_from(row).ok());
+        let rows = slots.map(|slot| (slot, then.row(slot), self.row(slot)));
+        rows.filter(|(_, before, after)| before != after)
     }
 
     /// Returns the digest of the rows at the last settling.

@@ -4,9 +4,9 @@ use alloc::format;
 use alloc::string::String;
 
 use super::Append;
-use crate::Position;
 use crate::cold::ColdError;
 use crate::sql::{EvaluateError, SqlError};
+use crate::{OverBudget, Position};
 
 /// Views that cannot be defined. The engine keeps those it had.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -31,6 +31,9 @@ pub enum DefineProblem {
     /// An expression or a query that is not understood.
     #[error("{0}")]
     Sql(#[from] SqlError),
+    /// A view that cannot be built within its budget.
+    #[error(transparent)]
+    OverBudget(#[from] OverBudget),
     /// A table view without a key.
     #[error("a table view needs a key")]
     NoKey,

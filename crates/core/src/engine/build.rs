@@ -6,7 +6,7 @@
 //!
 //! A view whose definition did not change is not folded again. Its table moves to the new views,
 //! which is possible because all tables share one dictionary. Derived views are computed from the
-//! rows of their sources at the end.
+//! rows of their sources at the end ([`Deriving`]).
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
@@ -14,8 +14,13 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem::swap;
 
+use super::deriving::Deriving;
 use super::{Engine, EventBatch, Fold, Kinds, Program, Quarantined, Timeline, ViewState, Views};
-use crate::{DefineError, DefineProblem, Definitions, Position, Upcaster};
+use crate::{DefineError, DefineProblem, Definitions, OverBudget, Position, Upcaster};
+
+/// The work on derived views that takes about as long as folding one event, in compared pairs of
+/// rows.
+const EVENT_WORK: u64 = 64;
 
 /// The progress of views that are being built.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,6 +51,7 @@ pub(super) struct Build {
     pub(super) timeline: Timeline,
     /// True if these views were in use before.
     is_previous: bool,
+    deriving: Deriving,
 }
 
 impl Engine {
@@ -58,7 +64,7 @@ impl Engine {
     pub fn begin_define(&mut self, definitions: &Definitions) -> Result<(), DefineError> {
         let build = self.prepare(definitions, &self.program.clone())?;
         self.cancel_define();
-        self.building = Some(build);
+        (self.building, self.build_error) = (Some(build), None);
         Ok(())
     }
 
@@ -94,7 +100,9 @@ impl Engine {
             views: Views::new(self.limits),
             timeline: Timeline::new(self.log.base()),
             is_previous: false,
+            deriving: Deriving::default(),
         };
+        build.views.budget = self.views.budget;
         // Definitions that were accepted once stay valid whatever events there are.
         if *definitions != self.definitions {
             build.views.paths.known_attributes = Some(self.log.attributes());
@@ -125,7 +133,7 @@ impl Engine {
                 }
                 _ => false,
             };
-            views.all[index].is_elsewhere = is_unchanged;
+            views.all[index].is_elsewhere = is_unchanged && known.failure.is_none();
         }
     }
 
@@ -149,8 +157,28 @@ impl Engine {
     /// computes the new derived views.
     ///
     /// If no views are being built, nothing is left to do. Data that cannot be read back stops the
-    /// build for good: see [`Engine::failure`].
+    /// build for good: see [`Engine::failure`]. A view that outgrows its budget ends it: see
+    /// [`Engine::build_error`].
     pub fn build(&mut self, events: usize) -> Progress {
+        self.build_with(events, u64::MAX)
+    }
+
+    /// Builds like [`Engine::build`], but computes the new derived views in steps too, each about as
+    /// long as folding this many events. It is done when [`Engine::building`] returns `None`.
+    pub fn build_step(&mut self, events: usize) -> Progress {
+        self.build_with(events, (events.max(1) as u64).saturating_mul(EVENT_WORK))
+    }
+
+    /// Returns the error if the last build was given up, because a view outgrew its budget. The
+    /// views are then those from before.
+    ///
+    /// A build goes on if there is nothing to keep: if the engine has no views, or the same
+    /// definitions. The view then fails alone.
+    pub const fn build_error(&self) -> Option<&DefineError> {
+        self.build_error.as_ref()
+    }
+
+    fn build_with(&mut self, events: usize, work: u64) -> Progress {
         let target = self.timeline.folded;
         let total = target.get();
         let Some(build) = &mut self.building else { return Progress { done: total, total } };
@@ -159,16 +187,28 @@ impl Engine {
         let (log, Build { views, timeline, .. }) = (&self.log, &mut **build);
         let (is_last, playhead) = (done == total, self.timeline.position);
         let go = |views: &mut Views| {
-            views.seek_tables(Position::new(done), log, timeline)
+            (is_last && timeline.folded == target
+                || views.seek_tables(Position::new(done), log, timeline))
                 && (!is_last || views.seek_tables(playhead, log, timeline))
         };
         if log.failure().is_some() || !self.views.lend_to(views, go) {
             return Progress { done: timeline.folded.get().min(total.saturating_sub(1)), total };
         }
-        if is_last && let Some(build) = self.building.take() {
+        let may_fail = self.views.all.is_empty() || build.definitions == self.definitions;
+        let mut is_done = false;
+        if is_last && (may_fail || build.error().is_none()) {
+            swap(&mut self.views.dictionary, &mut build.views.dictionary);
+            is_done = build.deriving.advance(&mut build.views, &self.views.all, work);
+            swap(&mut self.views.dictionary, &mut build.views.dictionary);
+        }
+        if !may_fail && let Some(error) = build.error() {
+            (self.building, self.build_error) = (None, Some(error));
+        } else if !is_done {
+            return Progress { done: done.min(total.saturating_sub(1)), total };
+        } else if let Some(build) = self.building.take() {
             self.swap(*build);
         }
-        Progress { done, total }
+        Progress { done: total, total }
     }
 
     /// Replaces the current views, at the same playhead.
@@ -238,7 +278,7 @@ impl Engine {
     /// The previous tables were kept, so only later events are folded.
     pub fn undo_define(&mut self) -> bool {
         let Some(previous) = self.previous.take() else { return false };
-        self.building = Some(previous);
+        (self.building, self.build_error) = (Some(previous), None);
         true
     }
 
@@ -277,6 +317,18 @@ impl Engine {
 }
 
 impl Build {
+    /// Returns the error for a view that has failed, if there is one.
+    fn error(&self) -> Option<DefineError> {
+        let failed = self.views.all.iter().filter_map(|view| Some((view, view.failure?)));
+        let (view, reason) = failed.min_by_key(|(_, reason)| *reason == OverBudget::Source)?;
+        let place = if view.is_derived() { "sql" } else { "on" };
+        Some(DefineError {
+            view: view.definition().into(),
+            place: place.into(),
+            problem: reason.into(),
+        })
+    }
+
     /// Starts at the position of other views that have the same tables.
     fn go_on(&mut self, timeline: &Timeline, views: &Views) {
         self.timeline = timeline.clone();
@@ -321,6 +373,8 @@ impl ViewState {
     fn exchange(&mut self, other: &mut Self) {
         swap(&mut self.table, &mut other.table);
         swap(&mut self.quarantine, &mut other.quarantine);
+        (self.bytes, self.failure, self.is_outdated) =
+            (other.bytes, other.failure, other.is_outdated);
         if let (Fold::Query { query, .. }, Fold::Query { query: others, .. }) =
             (&mut self.fold, &mut other.fold)
         {

@@ -31,10 +31,14 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// Returns an error if a definition is invalid. The engine then keeps its views.
+    /// Returns an error if a definition is invalid, or if a view outgrows its budget
+    /// ([`Engine::build_error`]). The engine then keeps its views.
     pub fn define(&mut self, definitions: &Definitions) -> Result<(), DefineError> {
         self.begin_define(definitions)?;
         self.build(usize::MAX);
+        if let Some(error) = self.build_error.take() {
+            return Err(error);
+        }
         let defined = self.check_defined();
         if defined.is_err() {
             self.cancel_define();
@@ -196,6 +200,9 @@ impl Views {
             quarantine: Quarantine::default(),
             is_elsewhere: false,
             outer_view: None,
+            bytes: 0,
+            failure: None,
+            is_outdated: false,
         });
         Ok(())
     }

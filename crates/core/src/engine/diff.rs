@@ -113,6 +113,7 @@ impl Engine {
             table.changes().map(delta).collect()
         });
         self.log.check()?;
+        self.views.check(number)?;
         let columns = Arc::clone(&self.views.all[number].table.columns);
         order::sort(&mut deltas, |a, b| a.key.cmp(&b.key));
         Ok(Diff { from, to, columns, deltas })

@@ -78,8 +78,10 @@ impl Engine {
         let result = run(&mut Excursion { views, timeline, view, is_away, at });
         for (view, state, order) in kept {
             let view = &mut views.all[view];
-            view.restore(&state, false);
-            view.table.put_order(order);
+            if view.failure.is_none() {
+                view.restore(&state, false);
+                view.table.put_order(order);
+            }
         }
         result
     }

@@ -13,8 +13,9 @@ use crate::order;
 use crate::projection::{
     BATCH_EVENTS, BatchEvent, BatchSource, Batched, EventScope, KindOf, PendingEvent,
 };
+use crate::query::QueryOutput;
 use crate::table::{Clock, Recorder};
-use crate::{Event, Log, Position, ProjectError};
+use crate::{Event, Log, OverBudget, Position, ProjectError};
 
 /// Events that views refused, each with the index of the view.
 type Refusals = Vec<(Position, usize, ProjectError)>;
@@ -95,8 +96,17 @@ impl Views {
     fn fold_view(&mut self, index: usize, log: &Log, timeline: &Timeline, refused: &mut Refusals) {
         let (mut clock, mut text) = (self.retaining.clock(), EventText::default());
         let mut next = 0;
-        while let Some(number) = self.fold_flat(index, next, timeline) {
+        while self.all[index].failure.is_none()
+            && let Some(number) = self.fold_flat(index, next, timeline)
+        {
+            let before = self.dictionary.computed();
             self.fold_event((index, number), (log, timeline), (&mut clock, &mut text), refused);
+            let computed = self.dictionary.computed() - before;
+            if computed > 0 && matches!(self.all[index].fold, Fold::Declared(_)) {
+                let (bytes, most) = (self.all[index].bytes + computed, self.budget.bytes());
+                let over = OverBudget::Memory { bytes: most };
+                self.account(index, if bytes > most { Err(over) } else { Ok(bytes) });
+            }
             next = number + 1;
         }
     }
@@ -208,26 +218,41 @@ impl Views {
                 view.table.settle(&self.dictionary);
             }
         }
-        for &index in self.derived.iter().filter(|index| is_among(**index)) {
-            let mut has_taken = false;
-            for input in 0.. {
-                let Fold::Query { sources, query } = &self.all[index].fold else { break };
-                let Some(source) = sources.get(input).copied() else { break };
-                if !query.waits_for(&self.all[source].table) {
-                    continue;
+        for number in 0..self.derived.len() {
+            let index = self.derived[number];
+            if is_among(index) && self.all[index].failure.is_none() {
+                if let Some(bytes) = self.update_derived(index).transpose() {
+                    self.account(index, bytes);
                 }
-                let Ok([view, source]) = self.all.get_disjoint_mut([index, source]) else { break };
-                if let Fold::Query { query, .. } = &mut view.fold {
-                    query.take(input, &source.table, &mut view.table, &mut self.dictionary);
-                    has_taken = true;
-                }
+                self.all[index].table.settle(&self.dictionary);
             }
-            let view = &mut self.all[index];
-            if has_taken && let Fold::Query { query, .. } = &mut view.fold {
-                query.finish(&mut view.table, &mut self.dictionary);
-            }
-            view.table.settle(&self.dictionary);
         }
+    }
+
+    /// Gives a derived view the changes of its sources. If there were any, returns the bytes that it
+    /// takes now.
+    fn update_derived(&mut self, index: usize) -> Result<Option<u64>, OverBudget> {
+        let Self { all, dictionary, budget, .. } = self;
+        let (mut has_taken, budget) = (false, budget.bytes());
+        for input in 0.. {
+            let Fold::Query { sources, query } = &all[index].fold else { break };
+            let Some(source) = sources.get(input).copied() else { break };
+            if !query.waits_for(&all[source].table) {
+                continue;
+            }
+            let Ok([view, source]) = all.get_disjoint_mut([index, source]) else { break };
+            if let ViewState { fold: Fold::Query { query, .. }, table, .. } = view {
+                query.take(input, &source.table, &mut QueryOutput { table, dictionary, budget })?;
+                has_taken = true;
+            }
+        }
+        let (ViewState { fold: Fold::Query { query, .. }, table, .. }, true) =
+            (&mut all[index], has_taken)
+        else {
+            return Ok(None);
+        };
+        query.finish(&mut QueryOutput { table, dictionary, budget })?;
+        Ok(Some(query.bytes(table)))
     }
 }
 

@@ -94,6 +94,7 @@ impl Engine {
             }
         };
         self.log.check()?;
+        self.views.check(number)?;
         let has_earlier = written.len() > latest;
         if has_earlier {
             written.pop_front();

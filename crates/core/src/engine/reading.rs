@@ -263,6 +263,7 @@ impl Subscriptions {
         let followed =
             self.all.get_mut(&number).ok_or(ReadError::UnknownSubscription { number })?;
         if let Some((view, _)) = followed.at {
+            views.check(view)?;
             return Ok((view, followed));
         }
         let view = views.number(&followed.read.view)?;
@@ -280,8 +281,10 @@ impl Subscriptions {
     pub(super) fn follow(&mut self, views: &mut Views) {
         let mark = views.dictionary.mark();
         for followed in self.each() {
-            if let Some((view, _)) = followed.at {
-                followed.follow(&views.all[view].table, &mut views.dictionary);
+            match followed.at {
+                Some((view, _)) if views.all[view].failure.is_some() => followed.forget(),
+                Some((view, _)) => followed.follow(&views.all[view].table, &mut views.dictionary),
+                None => {}
             }
         }
         views.dictionary.forget_since(mark);
@@ -308,13 +311,15 @@ impl Subscriptions {
 }
 
 impl Views {
+    /// Returns the index of a view that can be read.
     pub(super) fn number(&self, name: &str) -> Result<usize, ReadError> {
-        self.index(name).ok_or_else(|| {
+        let view = self.index(name).ok_or_else(|| {
             let known = self.all.iter().filter(|view| view.outer_view.is_none());
             let known: Vec<&str> = known.map(|view| view.name.as_str()).collect();
             let known = if known.is_empty() { "none".to_string() } else { known.join(", ") };
             ReadError::UnknownView { name: name.to_string(), known }
-        })
+        })?;
+        self.check(view).map(|()| view)
     }
 
     /// Compiles a query of a subscription. Its constants stay in the dictionary.

@@ -3,10 +3,10 @@
 use alloc::vec::Vec;
 
 use super::{ViewState, Views};
-use crate::Position;
 use crate::log::Log;
 use crate::projection::BatchEvent;
 use crate::table::{CellChange, Clock, Moment, Recorder, Retention, Table};
+use crate::{Position, Timestamp};
 
 /// The views that remove old rows, and the clock that they go by.
 #[derive(Debug, Clone, Default)]
@@ -15,18 +15,31 @@ pub(super) struct Retaining {
     clock: Clock,
     /// The position before the first event of the log, and the clock there.
     base: Moment,
+    /// The shortest time for which a view retains rows, in microseconds.
+    shortest: Option<i64>,
+    /// The events that moved the clock by more than that, each with the clock before.
+    leaps: Vec<(Moment, Clock)>,
 }
+
+/// The number of latest leaps among which one that is too far ahead is looked for.
+const LEAPS: usize = 16;
+
+/// A year in microseconds. A leap of that length is told even if no event contradicts it.
+const YEAR: i64 = 365 * 86_400_000_000;
 
 impl Retaining {
     pub(super) fn of(all: &[ViewState]) -> Self {
         let lets_go = |(_, view): &(usize, &ViewState)| view.table.retention.is_some();
         let views = all.iter().enumerate().filter(lets_go).map(|(index, _)| index).collect();
-        Self { views, ..Self::default() }
+        let shortest =
+            all.iter().filter_map(|view| view.table.retention.as_ref()?.limits().0).min();
+        Self { views, shortest, ..Self::default() }
     }
 
     /// Takes over the clock of other views.
-    pub(super) const fn go_on(&mut self, others: &Self) {
+    pub(super) fn go_on(&mut self, others: &Self) {
         (self.clock, self.base) = (others.clock, others.base);
+        self.leaps.clone_from(&others.leaps);
     }
 
     pub(super) const fn clock(&self) -> Clock {
@@ -49,9 +62,33 @@ impl Retaining {
     pub(super) fn pass(&mut self, events: &[BatchEvent]) {
         if self.is_active() {
             for event in events {
+                let before = self.clock;
                 self.clock.tick(event.time);
+                if self.shortest.is_some_and(|time| self.clock.micros() - before.micros() > time) {
+                    self.leaps
+                        .push((Moment { position: event.position, clock: self.clock }, before));
+                }
             }
         }
+    }
+
+    /// Returns an event that is dated so far ahead of the others that it removed all rows of a view
+    /// which retains them for `micros`. A pause in the log does that too, so the event counts only
+    /// if most later ones are dated well before it, or if it leapt a year and time has not gone on.
+    pub(super) fn far_ahead(&self, micros: i64, log: &Log) -> Option<(Position, Timestamp)> {
+        let is_far = |(Moment { position, clock }, before): &&(Moment, Clock)| {
+            let (time, leap) = (clock.micros(), clock.micros() - before.micros());
+            let is_contradicted = || {
+                let at = log.at_time(Timestamp::from_micros(time - micros));
+                let after = log.head().get() - position.get();
+                at.is_some_and(|at| at.left_out > 0 && 2 * at.left_out >= after)
+            };
+            let is_latest = *before != Clock::default() && self.clock.micros() - time <= micros;
+            leap > micros && (leap > YEAR && is_latest || is_contradicted())
+        };
+        let latest = &self.leaps[self.leaps.len().saturating_sub(LEAPS)..];
+        let (Moment { position, clock }, _) = latest.iter().find(is_far)?;
+        Some((*position, Timestamp::from_micros(clock.micros())))
     }
 }
 
@@ -80,7 +117,8 @@ impl Views {
         for view in &mut self.all {
             view.table.truncate(last);
         }
-        let Retaining { views, clock, base } = &mut self.retaining;
+        let Retaining { views, clock, base, leaps, .. } = &mut self.retaining;
+        leaps.truncate(leaps.partition_point(|(leap, _)| leap.position <= last));
         if views.is_empty() {
             return;
         }

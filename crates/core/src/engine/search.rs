@@ -10,9 +10,8 @@ use alloc::vec::Vec;
 
 use super::{Engine, Program, Timeline, Views};
 use crate::cell::{Cell, Dictionary};
-use crate::cold::ColdError;
 use crate::reading::Compiled;
-use crate::table::Slot;
+use crate::table::ChangedRow;
 use crate::{
     Clause, DefineError, Definitions, Position, Read, ReadError, TableDefinition, Value,
     ViewDefinition,
@@ -20,9 +19,6 @@ use crate::{
 
 /// The number of events that [`Engine::next_event`] looks at together.
 const WINDOW: u64 = 4_096;
-
-/// A changed row: its slot, and its cells before and after.
-type Changed<'a> = (Slot, Option<&'a [Cell]>, Option<&'a [Cell]>);
 
 impl Engine {
     /// Returns the first position on the way from `from` to `to`, both included, at which a row of
@@ -79,7 +75,7 @@ impl Engine {
     ) -> Result<Option<Position>, ReadError> {
         let number = self.views.number(view)?;
         let mut holds = self.holding(number, condition)?;
-        Ok(self.walk(number, (from, to), |views, is_first| holds.look(views, is_first))?)
+        self.walk(number, (from, to), |views, is_first| holds.look(views, is_first))
     }
 
     /// Returns the events after `after` and up to `to` with which a condition begins to hold:
@@ -192,7 +188,7 @@ impl Engine {
         }
         let found = self.walk(number, (from, to), |views, is_first| {
             let (table, dictionary) = (&views.all[number].table, &views.dictionary);
-            let is_row = |(slot, ..): Changed<'_>| match key {
+            let is_row = |(slot, ..): ChangedRow<'_>| match key {
                 None => true,
                 Some(key) => table.find_values(key, dictionary) == Some(slot),
             };
@@ -275,7 +271,7 @@ impl Engine {
         view: usize,
         (from, to): (Position, Position),
         mut is_found: impl FnMut(&mut Views, bool) -> bool,
-    ) -> Result<Option<Position>, ColdError> {
+    ) -> Result<Option<Position>, ReadError> {
         let (from, to) = (self.within_log(from), self.within_log(to));
         self.fold_up_to(from.max(to));
         let found = self.excursion(view, |excursion| {
@@ -292,6 +288,7 @@ impl Engine {
             }
         });
         self.log.check()?;
+        self.views.check(view)?;
         Ok(found)
     }
 }

@@ -9,6 +9,7 @@
 //! events. All numbers are little endian. [`packed`] describes the frame around the content.
 
 pub(super) mod blob;
+mod outdated;
 pub(super) mod packed;
 mod receipts;
 
@@ -24,6 +25,7 @@ use crate::table::{Clock, Moment, Retention, Slot};
 use crate::version::unread;
 use crate::{DefineError, Definitions, Digest, Epoch, Limits, Position, ProjectError};
 use blob::{Blob, Writer};
+use outdated::RULES;
 use packed::Flaw;
 
 /// The first bytes of every snapshot.
@@ -135,7 +137,7 @@ impl Engine {
     /// decided. It can be restored with the same definitions. The playhead stays where it is.
     ///
     /// The result is empty, and thus no snapshot, if spilled data cannot be read back
-    /// ([`Engine::failure`]).
+    /// ([`Engine::failure`]), or if a table view has failed ([`View::failure`](super::View::failure)).
     pub fn snapshot(&mut self) -> Vec<u8> {
         let events = self.log.store_kept();
         self.snapshot_with(&events)
@@ -154,7 +156,8 @@ impl Engine {
         self.seek(self.head());
         let blob = self.write_snapshot(events);
         self.seek(playhead);
-        if self.failure().is_some() {
+        let lacks_rows = |view: &ViewState| view.failure.is_some() && !view.is_derived();
+        if self.failure().is_some() || self.views.all.iter().any(lacks_rows) {
             return Vec::new();
         }
         blob
@@ -169,7 +172,8 @@ impl Engine {
             out.text(stream);
             out.number(version);
         });
-        out.list(self.log.sequences(), |out, (source, sequence)| {
+        let rules = (!self.views.all.iter().any(|view| view.is_outdated)).then_some(RULES);
+        out.list(rules.into_iter().chain(self.log.sequences()), |out, (source, sequence)| {
             out.text(source);
             out.option(sequence);
         });
@@ -344,6 +348,7 @@ impl Engine {
             program: self.program.clone(),
             ..Self::new(self.limits)
         };
+        engine.views.budget.chosen = self.views.budget.chosen;
         engine.views.compile(&engine.definitions, &engine.program)?;
         Ok(engine)
     }
@@ -366,7 +371,10 @@ impl Engine {
         if events != Some(head.get()) || head.get() > LAST {
             return Err(blob.damaged("streams with more or fewer events than the log"));
         }
-        let sequences = blob.list(|blob| Ok((blob.text()?.to_string(), blob.option()?)))?;
+        let mut sequences = blob.list(|blob| Ok((blob.text()?.to_string(), blob.option()?)))?;
+        let is_current =
+            sequences.first().is_some_and(|(name, number)| (&**name, *number) == RULES);
+        sequences.drain(..usize::from(is_current));
         let mut seen = Seen::new(self.limits.duplicate_window);
         blob.list(|blob| {
             let key = EventKey::of(u128::from_le_bytes(blob.array()?));
@@ -377,21 +385,26 @@ impl Engine {
         engine.timeline = Timeline::new(head);
         engine.views.retaining.restore(head, Clock::from_micros(blob.signed()?));
         let restored = blob.list(|blob| engine.restore_view(blob))?;
-        if version >= 3 {
-            engine.restore_commands(&mut blob)?;
-        }
+        let events = if version >= 3 { engine.restore_commands(&mut blob)? } else { &[] };
         blob.end()?;
         engine.check_restored(&restored)?;
+        engine.views.budget.events = head.get();
         engine.views.settle();
         let found = engine.digest();
-        if found != digest {
+        // The digest includes derived views, which earlier rules or another budget may have changed.
+        let may_differ =
+            |view: &ViewState| view.failure.is_some() || !is_current && view.is_derived();
+        if found != digest && !engine.views.all.iter().any(may_differ) {
             return Err(RestoreError::Digest { expected: digest, found });
         }
-        Ok(engine)
+        if is_current { Ok(engine) } else { engine.corrected(events) }
     }
 
-    /// Reads the receipts and the events from which commands are decided.
-    fn restore_commands(&mut self, blob: &mut Blob<'_, RestoreError>) -> Result<(), RestoreError> {
+    /// Reads the receipts and the events from which commands are decided. Returns the events.
+    fn restore_commands<'a>(
+        &mut self,
+        blob: &mut Blob<'a, RestoreError>,
+    ) -> Result<&'a [u8], RestoreError> {
         for receipt in blob.list(receipts::read)? {
             self.log.keep_receipt(receipt);
         }
@@ -400,7 +413,7 @@ impl Engine {
             let taken = self.log.set_earlier(events, self.limits.input_bytes);
             taken.map_err(|_| blob.damaged("events that do not lead to the views"))?;
         }
-        Ok(())
+        Ok(events)
     }
 
     /// Returns an error if a view is missing in the snapshot.

@@ -197,7 +197,7 @@ impl Engine {
 }
 
 /// Returns the expressions of a clause, each with its place in the clause.
-fn expressions(clause: &Clause) -> impl Iterator<Item = (String, &str)> {
+pub(super) fn expressions(clause: &Clause) -> impl Iterator<Item = (String, &str)> {
     let pairs =
         [("set", &clause.set), ("add", &clause.add), ("max", &clause.max), ("min", &clause.min)];
     let assigned = pairs.into_iter().flat_map(|(verb, pairs)| {

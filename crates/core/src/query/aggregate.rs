@@ -214,6 +214,17 @@ impl Aggregates {
         self.held.clone_from(kept);
     }
 
+    /// Returns the memory of the state of all groups, roughly, in bytes.
+    pub(super) fn bytes(&self) -> usize {
+        let AggregateState { sums, bags, sets } = &self.held;
+        let bags = bags.iter().map(|bag| 2 * bag.len() * size_of::<CountedValue>());
+        let sets = sets.iter().map(|set| set.times.memory() + set.sums.wholes.memory());
+        let numbers = self.counted.iter().map(|counted| counted.numbers.allocation_size());
+        sums.wholes.memory()
+            + sums.fractions.memory()
+            + bags.chain(sets).chain(numbers).sum::<usize>()
+    }
+
     /// Returns the arguments of all aggregates, which are expressions over a row.
     pub(super) fn arguments(&mut self) -> impl Iterator<Item = &mut Expr<Operand>> {
         let summed = self.summed.iter_mut().map(|(expr, _)| expr);

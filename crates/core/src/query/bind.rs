@@ -94,7 +94,8 @@ pub(crate) fn bind(
     }
     number(&mut branches, dictionary);
     let result = ResultRows::new(columns.len(), width, qualify, [order, skipped], overs);
-    Ok((Query { branches, inputs, result, errors: Rc::default(), is_new: true }, columns))
+    let errors = Rc::default();
+    Ok((Query { branches, inputs, result, errors, is_new: true, computed: 0, work: 0 }, columns))
 }
 
 /// Sets what distinguishes the branches of a UNION ALL: the prefixes of their keys and the numbers

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 
 use super::stream::StreamChange;
-use super::{Branch, Operand, Query, QueryContext, ResultPlan, RowScope};
+use super::{BATCH, Branch, Operand, Query, QueryContext, ResultPlan, RowScope};
 use crate::cell::{Cell, Dictionary};
 use crate::order;
 use crate::sql::Expr;
@@ -53,21 +53,9 @@ impl Query {
         let inputs: Vec<usize> = self.inputs.iter().enumerate().filter_map(of_branch).collect();
         let tables: Vec<&Table> = inputs.iter().map(|input| sources[*input]).collect();
         let errors = Rc::make_mut(&mut self.errors);
-        let mut context = QueryContext { table, dictionary, errors };
+        let mut context = QueryContext { table, dictionary, errors, work: 0 };
         let branch = &mut self.branches[number];
-        let (mut parts, is_upwards) = branch.parts(key, column, &tables, &mut context);
-        let rest = parts.len().saturating_sub(most);
-        let dictionary = &*context.dictionary;
-        let by_place = |a: &RowAmount, b: &RowAmount| {
-            let by_amount = dictionary.compare(b.amount, a.amount);
-            let by_amount = if is_upwards { by_amount.reverse() } else { by_amount };
-            by_amount.then_with(|| compare_keys(&a.key, &b.key, dictionary))
-        };
-        if rest > 0 && most > 0 {
-            parts.select_nth_unstable_by(most - 1, by_place);
-        }
-        parts.truncate(most);
-        order::sort(&mut parts, by_place);
+        let (parts, rest) = branch.parts((key, column), &tables, most, &mut context);
         let read = branch.columns_read(column, &tables);
         let origin = |RowAmount { key, amount }| {
             let mut at = 0;
@@ -91,43 +79,60 @@ fn compare_keys(a: &[Cell], b: &[Cell], dictionary: &Dictionary) -> Ordering {
 }
 
 impl Branch {
-    /// Returns the joined rows from which a cell was computed. The flag is true if the smallest
-    /// contribution comes first.
+    /// Returns the first `most` joined rows from which a cell was computed, and the number of the
+    /// others.
     fn parts(
         &mut self,
-        key: &[Cell],
-        column: Option<usize>,
+        (key, column): (&[Cell], Option<usize>),
         tables: &[&Table],
+        most: usize,
         context: &mut QueryContext<'_>,
-    ) -> (Vec<RowAmount>, bool) {
+    ) -> (Vec<RowAmount>, usize) {
         let ResultPlan::Group(group) = &mut self.plan else {
             let width: usize = tables.iter().map(|table| table.key_width()).sum();
             // The key does not include the rows joined for subqueries.
             let key = key[self.prefix.len()..].iter().take(width).copied().collect();
-            return (Vec::from([RowAmount { key, amount: Cell::NULL }]), false);
+            let only = (most > 0).then_some(RowAmount { key, amount: Cell::NULL });
+            return (only.into_iter().collect(), usize::from(most == 0));
         };
         let exprs = &self.items.exprs;
         let measure = column.and_then(|column| group.measure_of(&exprs[column]));
-        let mut parts = Vec::new();
+        let is_upwards = measure.is_some_and(|measure| group.aggregates.is_least(measure));
+        let by_place = |a: &RowAmount, b: &RowAmount, dictionary: &Dictionary| {
+            let by_amount = dictionary.compare(b.amount, a.amount);
+            let by_amount = if is_upwards { by_amount.reverse() } else { by_amount };
+            by_amount.then_with(|| compare_keys(&a.key, &b.key, dictionary))
+        };
+        let keep_first = |parts: &mut Vec<RowAmount>, dictionary: &Dictionary| {
+            if parts.len() > most {
+                parts.select_nth_unstable_by(most, |a, b| by_place(a, b, dictionary));
+                parts.truncate(most);
+            }
+        };
+        let (mut parts, mut count) = (Vec::new(), 0_usize);
         let mut see = |change: StreamChange<'_>, dictionary: &mut Dictionary| {
             let Some(row) = change.after else { return };
             let mut scope = RowScope { row, dictionary };
             if let Ok(Some(amount)) = group.gives(key, measure, &mut scope) {
                 parts.push(RowAmount { key: change.key.to_vec(), amount });
+                count = count.saturating_add(1);
+            }
+            // A join may have more pairs than there is memory for.
+            if parts.len() > most.saturating_mul(2).saturating_add(BATCH) {
+                keep_first(&mut parts, dictionary);
             }
         };
         if let Some(join) = self.joins.last_mut() {
-            let mut stream = join.stream();
-            join.all(&mut stream, context);
-            stream.iter().for_each(|change| see(change, context.dictionary));
+            join.all(&mut see, context);
         } else {
             let table = tables[0];
             for (slot, before, after) in table.rows() {
                 see(StreamChange { slot, key: table.key(slot), before, after }, context.dictionary);
             }
         }
-        let is_upwards = measure.is_some_and(|measure| group.aggregates.is_least(measure));
-        (parts, is_upwards)
+        keep_first(&mut parts, context.dictionary);
+        order::sort(&mut parts, |a, b| by_place(a, b, context.dictionary));
+        (parts, count.saturating_sub(most))
     }
 
     /// Returns, for each source, the columns from which a column of the result is computed.

@@ -3,8 +3,9 @@
 mod pairing;
 mod side;
 
-use super::QueryContext;
-use super::stream::Stream;
+use super::stream::{Stream, StreamChange};
+use super::{BATCH, QueryContext};
+use crate::cell::Dictionary;
 use crate::pages::Pages;
 use crate::table::Slot;
 pub(super) use pairing::JoinParts;
@@ -20,6 +21,8 @@ pub(super) struct Join {
     pairing: Pairing,
     /// For a left join, the number of partners of each left row.
     partners: Option<Pages<u32>>,
+    /// The number of pairs with equal join values, whatever the rest of the condition says.
+    pub(super) pairs: u64,
 }
 
 /// The state of a join that depends on the rows of its sides.
@@ -28,6 +31,7 @@ pub(super) struct JoinState {
     left: SideState,
     right: SideState,
     partners: Option<Pages<u32>>,
+    pairs: u64,
 }
 
 impl JoinState {
@@ -48,18 +52,25 @@ impl Join {
             right,
             pairing: Pairing::new(parts.residual, parts.is_last, parts.stage),
             partners: parts.is_left.then(|| Pages::new(1)),
+            pairs: 0,
         }
     }
 
     pub(super) fn checkpoint(&self) -> JoinState {
         let (left, right) = (self.left.checkpoint(), self.right.checkpoint());
-        JoinState { left, right, partners: self.partners.clone() }
+        JoinState { left, right, partners: self.partners.clone(), pairs: self.pairs }
     }
 
     pub(super) fn restore(&mut self, kept: &JoinState) {
         self.left.restore(&kept.left);
         self.right.restore(&kept.right);
         self.partners.clone_from(&kept.partners);
+        self.pairs = kept.pairs;
+    }
+
+    /// Returns the memory of both sides and of the numbers of pairs, roughly, in bytes.
+    pub(super) fn bytes(&self) -> usize {
+        self.left.bytes() + self.right.bytes() + self.pairing.bytes()
     }
 
     /// Increases the numbers of the stages under which errors are noted.
@@ -73,15 +84,21 @@ impl Join {
         Stream::new(left.key_width + right.key_width, left.width + right.width)
     }
 
-    /// Takes in changes of the left side, and adds the changes of pairs to `out`.
+    /// Takes in changes of the left side from the index `next` on, and adds the changes of pairs to
+    /// `out`. It stops once a batch of pairs is compared, so that `out` stays small.
     pub(super) fn change_left(
         &mut self,
-        changes: &Stream,
+        (changes, next): (&Stream, &mut usize),
         out: &mut Stream,
         context: &mut QueryContext<'_>,
     ) {
-        let Self { left, right, pairing, partners } = self;
-        for change in changes.iter() {
+        let Self { left, right, pairing, partners, pairs } = self;
+        let end = context.work + BATCH as u64;
+        for change in changes.iter_from(*next) {
+            if end <= context.work {
+                break;
+            }
+            *next += 1;
             left.arrive(change, pairing.stage, context);
             let alone = Half { after: None, ..left.standing(change.slot, change.key) };
             let had = partners
@@ -94,6 +111,7 @@ impl Join {
             let mut count = 0;
             for (half, equal) in left.halves(change).into_iter().flatten() {
                 for partner in right.partners(equal) {
+                    *pairs = pairs.wrapping_add_signed(half.growth());
                     let verdicts = pairing.judge(half, partner, context);
                     pairing.tell(half, partner, verdicts, out);
                     count += u32::from(verdicts.1.counts());
@@ -114,9 +132,14 @@ impl Join {
         }
     }
 
-    /// Adds all pairs to `out`, and the left rows without a partner, as new.
-    pub(super) fn all(&mut self, out: &mut Stream, context: &mut QueryContext<'_>) {
-        let Self { left, right, pairing, partners } = self;
+    /// Calls `see` with each pair, and with each left row without a partner, as new.
+    pub(super) fn all(
+        &mut self,
+        see: &mut dyn FnMut(StreamChange<'_>, &mut Dictionary),
+        context: &mut QueryContext<'_>,
+    ) {
+        let out = &mut self.stream();
+        let Self { left, right, pairing, partners, .. } = self;
         for (half, equal) in left.all() {
             let new = Half { before: None, ..half };
             let mut count = 0;
@@ -128,21 +151,29 @@ impl Join {
             if count == 0 && partners.is_some() {
                 pairing.tell_alone(new, right, out);
             }
+            out.iter_from(0).for_each(|change| see(change, context.dictionary));
+            out.clear();
         }
     }
 
-    /// Takes in changes of the right side, and adds the changes of pairs to `out`.
+    /// Takes in changes of the right side, like [`Join::change_left`].
     pub(super) fn change_right(
         &mut self,
-        changes: &Stream,
+        (changes, next): (&Stream, &mut usize),
         out: &mut Stream,
         context: &mut QueryContext<'_>,
     ) {
-        let Self { left, right, pairing, partners } = self;
-        for change in changes.iter() {
+        let Self { left, right, pairing, partners, pairs } = self;
+        let end = context.work + BATCH as u64;
+        for change in changes.iter_from(*next) {
+            if end <= context.work {
+                break;
+            }
+            *next += 1;
             right.arrive(change, pairing.stage + 1, context);
             for (half, equal) in right.halves(change).into_iter().flatten() {
                 for partner in left.partners(equal) {
+                    *pairs = pairs.wrapping_add_signed(half.growth());
                     let verdicts = pairing.judge(partner, half, context);
                     let (was, is) = (verdicts.0.counts(), verdicts.1.counts());
                     let mut count =

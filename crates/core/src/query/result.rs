@@ -113,6 +113,14 @@ impl ResultRows {
         Self { columns, rows, qualify, order, skipped, overs, key }
     }
 
+    /// Returns the memory that a row takes here beside its table, roughly, in bytes.
+    pub(super) fn row_bytes(&self) -> usize {
+        let is_kept = self.order.is_some()
+            || self.overs.is_some()
+            || self.qualify.iter().any(Option::is_some);
+        if is_kept { self.rows.row_bytes() + 32 } else { 0 }
+    }
+
     pub(super) fn ordered(&self) -> Option<impl Iterator<Item = Slot>> {
         let skipped = self.skipped.as_ref().map_or(0, |skipped| skipped.shown().count());
         self.order.as_ref().map(|order| order.shown().skip(skipped))

@@ -74,8 +74,10 @@ impl Stream {
         self.key_width + 2 * self.width
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = StreamChange<'_>> {
-        self.slots.iter().zip(&self.sides).enumerate().map(|(index, (slot, sides))| {
+    /// Returns the changes from an index on.
+    pub(super) fn iter_from(&self, first: usize) -> impl Iterator<Item = StreamChange<'_>> {
+        let changes = self.slots[first..].iter().zip(&self.sides[first..]);
+        (first..).zip(changes).map(|(index, (slot, sides))| {
             let cells = &self.cells[index * self.stride()..][..self.stride()];
             let (key, rows) = cells.split_at(self.key_width);
             let (before, after) = rows.split_at(self.width);

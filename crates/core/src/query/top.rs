@@ -35,6 +35,10 @@ impl ResultCells {
         Self { cells: Pages::new(width + 1) }
     }
 
+    pub(super) const fn row_bytes(&self) -> usize {
+        self.cells.width() * size_of::<Cell>()
+    }
+
     #[inline]
     pub(super) fn get(&self, slot: Slot) -> Option<&[Cell]> {
         let (is_there, row) = self.cells.get(slot as usize)?.split_first()?;

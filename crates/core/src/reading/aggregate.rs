@@ -56,8 +56,9 @@ pub(crate) fn aggregate(
     rows.settle(dictionary);
     let mut result = Table::new(columns, 0);
     query.begin(&mut result, dictionary);
-    query.take(0, &rows, &mut result, dictionary);
-    query.finish(&mut result, dictionary);
+    let output = &mut query::QueryOutput { table: &mut result, dictionary, budget: u64::MAX };
+    // Without a join, it takes no more than the rows do.
+    let _ = query.take(0, &rows, output).and_then(|()| query.finish(output));
     result.settle(dictionary);
     let row = result.find(&[]).and_then(|slot| result.row(slot));
     let mut errors = query.errors().map(|(key, error)| (key.clone(), error.clone()));

@@ -92,6 +92,11 @@ impl Index {
         self.made.is_some()
     }
 
+    /// Drops the entries. The index is built again when it is read.
+    pub(crate) fn forget(&mut self) {
+        self.made = None;
+    }
+
     /// Applies the changes that the table's last settling found.
     pub(crate) fn follow(&mut self, table: &Table, dictionary: &Dictionary) {
         let Some(mut made) = self.made.take_if(|_| table.has_changes()) else { return };

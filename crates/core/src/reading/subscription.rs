@@ -78,6 +78,11 @@ impl Subscription {
         }
     }
 
+    /// Forgets the rows of a view that has failed. Once it is defined again, all rows are new.
+    pub(crate) fn forget(&mut self) {
+        (self.at, self.known) = (None, KnownRows::Rows(BTreeMap::new(), Freshness::Stale));
+    }
+
     /// Keeps the rows that the subscriber knows while its view is replaced.
     pub(crate) fn detach(&mut self, table: &Table, dictionary: &mut Dictionary) {
         if let (Some((_, compiled)), KnownRows::Since(since)) = (&self.at, &mut self.known) {

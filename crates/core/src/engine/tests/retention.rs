@@ -8,7 +8,8 @@ use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use crate::{
-    Definitions, Engine, Epoch, Limits, NewEvent, Position, Retain, Timestamp, ViewDefinition,
+    Concern, Definitions, Engine, Epoch, Limits, NewEvent, Position, Retain, Timestamp,
+    ViewDefinition,
 };
 
 fn seen(retain: Retain) -> Definitions {
@@ -116,4 +117,34 @@ fn a_snapshot_of_a_view_that_retains_otherwise_is_refused() {
         Engine::restore(&blob, &seen(other), Limits::default()).unwrap_err().to_string(),
         "view `seen`: its rows are retained otherwise than in the snapshot"
     );
+}
+
+#[test]
+fn an_event_that_is_dated_far_ahead_is_named_and_a_pause_is_not() {
+    const DAY: i64 = 86_400;
+    let retain = Retain { time: Some(Duration::from_hours(24)), rows: None };
+    let seen = |days: &[i64]| {
+        let events: Vec<_> =
+            days.iter().map(|day| ("Seen", "a", Some((20_000 + day) * DAY))).collect();
+        engine(retain, &events)
+    };
+    let named = |engine: &Engine| match &engine.warnings().first()?.concern {
+        Concern::FarAhead { position, id, .. } => Some(format!("{position} {}", id.as_ref()?)),
+        other => panic!("{other:?}"),
+    };
+
+    for (days, expected) in [
+        (&[0, 0, 9_000][..], Some("#3 3")),
+        (&[0, 9_000, 0, 9_001, 1, 1], Some("#2 2")),
+        (&[0, 30, 0], Some("#2 2")),
+        (&[9_000, 0, 1], Some("#1 1")),
+        (&[0, 30, 60, 90], None),
+        (&[0, 400, 401, 402], None),
+        (&[0, 1, -9_000, 2], None),
+    ] {
+        assert_eq!(named(&seen(days)).as_deref(), expected, "{days:?}");
+    }
+    let mut engine = seen(&[0, 0, 9_000]);
+    engine.rewind(Position::new(2));
+    assert_eq!(named(&engine), None);
 }

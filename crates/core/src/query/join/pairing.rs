@@ -45,6 +45,13 @@ pub(super) struct Half<'a> {
     pub(super) after: Option<&'a [Cell]>,
 }
 
+impl Half<'_> {
+    /// Returns 1 if the row comes, -1 if it goes, and 0 if it stays.
+    pub(super) fn growth(self) -> i64 {
+        i64::from(self.after.is_some()) - i64::from(self.before.is_some())
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Verdict {
     NoPair,
@@ -66,6 +73,10 @@ impl Pairing {
         Self { residual, numbers, stage, row: Vec::new() }
     }
 
+    pub(super) fn bytes(&self) -> usize {
+        self.numbers.as_ref().map_or(0, HashMap::allocation_size)
+    }
+
     /// Returns whether two rows were a pair, and whether they are one now.
     pub(super) fn judge(
         &mut self,
@@ -73,6 +84,7 @@ impl Pairing {
         right: Half<'_>,
         context: &mut QueryContext<'_>,
     ) -> (Verdict, Verdict) {
+        context.work += 1;
         let was = self.holds(left.before, right.before, context);
         let is = self.holds(left.after, right.after, context);
         if self.residual.is_some() {

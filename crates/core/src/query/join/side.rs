@@ -100,6 +100,12 @@ impl Side {
         self.state.clone_from(kept);
     }
 
+    pub(super) fn bytes(&self) -> usize {
+        let SideState { cells, links, firsts } = &self.state;
+        let values = self.common.capacity() * size_of::<Cell>() + self.numbers.allocation_size();
+        cells.memory() + links.memory() + firsts.memory() + values
+    }
+
     fn link_of(&self, slot: Slot) -> Link {
         self.state.links.get(slot as usize).map_or_else(Link::default, |link| link[0])
     }

@@ -1,0 +1,54 @@
+//! The budget of a view: how much it may take before it fails.
+
+/// The budget of a view in bytes, unless the log is long or
+/// [`Engine::set_view_budget`](crate::Engine::set_view_budget) sets another: 1 GiB.
+pub const VIEW_BUDGET: u64 = 1 << 30;
+
+/// The bytes for each event that a view may take in a long log. A module of WebAssembly has no room
+/// for that.
+const EVENT_BYTES: u64 = if usize::BITS < 64 { 0 } else { 256 };
+
+/// The reason why a view has failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum OverBudget {
+    /// Its rows, or the texts that it computed, take too much memory.
+    #[error("it needs more memory than its budget of {} MiB", .bytes >> 20)]
+    Memory {
+        /// The budget.
+        bytes: u64,
+    },
+    /// One of its joins compares too many pairs of rows.
+    #[error(
+        "a join has more than its budget of {pairs} pairs of rows; join by an equality that fewer rows share"
+    )]
+    Pairs {
+        /// The most pairs.
+        pairs: u64,
+    },
+    /// All views together take too much memory, and this one takes the most.
+    #[error("it is the largest of views that together need more than their budget of {} MiB", .bytes >> 20)]
+    Together {
+        /// The budget of all views.
+        bytes: u64,
+    },
+    /// A view that it reads has failed.
+    #[error("a view that it reads has outgrown its budget")]
+    Source,
+}
+
+/// What the budget of a view depends on.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct ViewBudget {
+    /// The bytes that a program has set.
+    pub(crate) chosen: Option<u64>,
+    /// The number of events in the log.
+    pub(crate) events: u64,
+}
+
+impl ViewBudget {
+    /// Returns the most bytes of one view. It is also the most pairs of one join.
+    pub(crate) fn bytes(self) -> u64 {
+        self.chosen.unwrap_or_else(|| VIEW_BUDGET.max(self.events.saturating_mul(EVENT_BYTES)))
+    }
+}

@@ -1,0 +1,151 @@
+//! Finds columns whose texts a view treats as if they were numbers.
+//!
+//! Two texts are compared as texts, because `1.10` may be a version as well as an amount. So the
+//! definition is searched for comparisons, and the first rows show whether that matters.
+
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use super::Concern;
+use crate::engine::{Engine, Fold, ViewState};
+use crate::sql::{Aggregation, Expr, Function, Leaf, PathStep, parse_select};
+use crate::value::{amount_of, number_of};
+use crate::{Value, ViewDefinition};
+
+/// The number of rows that are looked at.
+const SAMPLE: usize = 1_000;
+
+/// What a view does with a column.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ColumnUse {
+    /// Its values are ordered among other texts.
+    Sorted,
+    /// It keeps the largest or smallest value of events, of which the others are gone.
+    Extreme,
+    EqualToNumber,
+    OrderedWithNumber,
+}
+
+impl Engine {
+    /// Returns a concern for each such column of a view.
+    pub(super) fn text_numbers(&self, view: &ViewState) -> Vec<Concern> {
+        let uses = match self.definitions.view(&view.name) {
+            Some(ViewDefinition::Query(sql)) => uses_in_select(sql),
+            Some(ViewDefinition::Table(table)) => {
+                let columns =
+                    table.on.iter().flat_map(|(_, clause)| clause.max.iter().chain(&clause.min));
+                columns.map(|(column, _)| (column.clone(), ColumnUse::Extreme)).collect()
+            }
+            None => Vec::new(),
+        };
+        let mut concerns = Vec::new();
+        for (column, usage) in uses {
+            let concern = self
+                .read_by(view)
+                .find_map(|source| concern(&column, usage, &self.sample(source, &column)?));
+            concerns.extend(concern.filter(|concern| !concerns.contains(concern)));
+        }
+        concerns
+    }
+
+    /// Returns the sources of a view and of its nested SELECTs, and then the view itself.
+    fn read_by<'a>(&'a self, view: &'a ViewState) -> impl Iterator<Item = &'a ViewState> {
+        let own = self.views.all.iter().filter(|part| part.definition() == view.name);
+        let sources = own.flat_map(|part| match &part.fold {
+            Fold::Query { sources, .. } => sources.as_slice(),
+            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => &[],
+        });
+        sources.map(|source| &self.views.all[*source]).chain([view])
+    }
+
+    /// Returns the texts in the first rows of a column, if the view has that column.
+    fn sample(&self, view: &ViewState, column: &str) -> Option<Vec<String>> {
+        let column =
+            view.table.columns.iter().position(|name| name.eq_ignore_ascii_case(column))?;
+        let cells = view.table.rows().take(SAMPLE).filter_map(|(.., row)| Some(row?[column]));
+        let texts = cells.filter(|cell| cell.text_code().is_some());
+        Some(texts.map(|cell| self.views.dictionary.value(cell).to_string()).collect())
+    }
+}
+
+fn concern(column: &str, usage: ColumnUse, texts: &[String]) -> Option<Concern> {
+    let is_amount = |text: &&String| amount_of(text).is_some();
+    let example = match usage {
+        ColumnUse::Sorted | ColumnUse::Extreme if !texts.iter().all(|text| is_amount(&text)) => {
+            None
+        }
+        ColumnUse::Sorted => {
+            let differs = |(a, b): &(&String, &String)| a.cmp(b) != amount_of(a).cmp(&amount_of(b));
+            texts.iter().zip(texts.iter().skip(1)).find(differs).map(|(text, _)| text)
+        }
+        ColumnUse::Extreme => texts.first(),
+        ColumnUse::EqualToNumber => {
+            texts.iter().filter(is_amount).find(|text| number_of(text).is_none())
+        }
+        ColumnUse::OrderedWithNumber => texts.iter().find(|text| !is_amount(text)),
+    };
+    let (column, example) = (column.to_string(), example?.chars().take(60).collect());
+    Some(if usage == ColumnUse::OrderedWithNumber {
+        Concern::TextBesideNumber { column, example }
+    } else {
+        Concern::NumberAsText { column, example }
+    })
+}
+
+fn uses_in_select(sql: &str) -> Vec<(String, ColumnUse)> {
+    let mut uses = Vec::new();
+    let mut note = |expr: &Expr<Leaf>, usage| {
+        if let Expr::Leaf(Leaf::Name(name)) = expr
+            && let Some(PathStep::Field(column)) = name.steps.last()
+        {
+            uses.push((column.clone(), usage));
+        }
+    };
+    for inner in parse_select(sql).unwrap_or_default() {
+        for term in &inner.statement.order {
+            note(&term.expr, ColumnUse::Sorted);
+        }
+        for select in &inner.statement.selects {
+            let qualified = select.qualify.iter().flat_map(|qualify| &qualify.order);
+            for term in select.overs.iter().flat_map(|over| &over.order).chain(qualified) {
+                note(&term.expr, ColumnUse::Sorted);
+            }
+            for expr in select.exprs() {
+                expr.for_each_node(&mut |part| uses_in(part, &mut note));
+            }
+        }
+    }
+    uses
+}
+
+/// Calls `note` with the operands that a node compares.
+fn uses_in(expr: &Expr<Leaf>, note: &mut dyn FnMut(&Expr<Leaf>, ColumnUse)) {
+    let is_number =
+        |expr: &Expr<Leaf>| matches!(expr, Expr::Literal(Value::Int(_) | Value::Decimal(_)));
+    match expr {
+        Expr::Leaf(Leaf::Aggregate(Aggregation::Min | Aggregation::Max, Some(argument), _)) => {
+            note(argument, ColumnUse::Sorted);
+        }
+        Expr::Call(Function::Least | Function::Greatest, arguments)
+            if !arguments.iter().any(is_number) =>
+        {
+            for argument in arguments {
+                note(argument, ColumnUse::Sorted);
+            }
+        }
+        Expr::In(first, rest) if rest.iter().any(is_number) => {
+            note(first, ColumnUse::EqualToNumber);
+        }
+        Expr::Binary(operator, a, b) if operator.comparison().is_some() => {
+            for (operand, other) in [(a, b), (b, a)] {
+                match (operator.is_ordering(), is_number(other)) {
+                    (true, true) => note(operand, ColumnUse::OrderedWithNumber),
+                    (true, false) => note(operand, ColumnUse::Sorted),
+                    (false, true) => note(operand, ColumnUse::EqualToNumber),
+                    (false, false) => {}
+                }
+            }
+        }
+        _ => {}
+    }
+}
