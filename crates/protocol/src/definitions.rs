@@ -23,7 +23,7 @@ use alloc::string::String;
 use everview_core::Definitions;
 
 mod shape;
-mod span;
+pub mod span;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tree;

@@ -1,6 +1,7 @@
 //! The subcommands of `everview` and their exit codes.
 
 mod backup;
+mod budget;
 mod capsule;
 mod erase;
 mod input;

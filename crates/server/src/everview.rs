@@ -10,7 +10,9 @@ use std::sync::Arc;
 
 use everview_core::command::{AnyDecider, Context, Decision, Envelope, Outcome};
 use everview_core::typed::{NamedRow, handler};
-use everview_core::{BatchProjector, Definitions, Engine, NewEvent, Position, Read};
+use everview_core::{
+    AtTime, BatchProjector, Definitions, Engine, NewEvent, Position, Read, Timestamp,
+};
 use serde::de::DeserializeOwned;
 
 use crate::log::{EventLog, MemoryLog};
@@ -79,6 +81,7 @@ impl Everview {
             keys: None,
             is_audited: false,
             region: None,
+            max_ahead: None,
         };
         Ok(Self::start(folder, NodeLog::Own(log), setup)?)
     }
@@ -99,17 +102,15 @@ impl Everview {
     ///
     /// # Errors
     ///
-    /// When the definitions are invalid, or cannot be stored beside the log.
+    /// When the definitions are invalid, a view outgrows its budget, or they cannot be stored beside
+    /// the log.
     pub fn define_toml(&mut self, text: &str) -> Result<()> {
         if wait(self.node().definitions()) == text {
             return Ok(());
         }
-        wait(self.node().define(text.into(), None))?;
-        self.ask(|engine| {
-            while engine.building().is_some() {
-                engine.build(1 << 16);
-            }
-        })
+        wait(self.node().begin_define(text))?;
+        wait(self.node().finish_define(text.into(), None))?;
+        self.unless_failed(())
     }
 
     /// Adds a view that is written in Rust, such as a [`Projection`](everview_core::typed::Projection).
@@ -169,6 +170,7 @@ impl Everview {
     pub fn append(&self, events: impl IntoIterator<Item = NewEvent>) -> Result<Vec<Position>> {
         let events = events.into_iter().map(|event| as_line(&event));
         let append = Append { events: events.collect::<Result<_, _>>()?, expected: None };
+        self.node().check_times(&append.events)?;
         Ok(wait(self.node().writer.append(append))?.positions)
     }
 
@@ -202,6 +204,19 @@ impl Everview {
     /// all events.
     pub const fn seek(&mut self, position: Position) {
         self.playhead = Some(position);
+    }
+
+    /// Shows the views as they were at a time, without any event from after it. Returns their
+    /// position, and the number of earlier events that they lack because these came late.
+    ///
+    /// # Errors
+    ///
+    /// When the views cannot follow the log.
+    pub fn seek_time(&mut self, time: Timestamp) -> Result<AtTime> {
+        let at = self.ask(move |engine| engine.log().at_time(time))?;
+        let at = at.ok_or_else(|| Error::Views(format!("the events up to {time} are not kept")))?;
+        self.seek(at.position);
+        Ok(at)
     }
 
     /// Shows the latest rows again.

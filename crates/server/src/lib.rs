@@ -27,6 +27,7 @@ mod writer;
 pub use access::AccessError;
 pub use cluster::{Mode, SharedLog};
 pub use everview::{Error, Everview, NamedView, Result};
+pub use node::TimeAhead;
 pub use region::Region;
 pub use server::{Running, ServeError, Server};
 pub use tls::CertificateError;

@@ -11,6 +11,10 @@ use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::{Registry, Unit};
 
 use crate::node::Node;
+use crate::views::ViewsState;
+
+/// How long the metrics wait for views that are busy.
+const VIEWS_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The metrics that are updated when something happens. Others are read for each request.
 #[derive(Debug, Clone)]
@@ -68,11 +72,10 @@ impl Metrics {
 
 /// Returns all metrics in the `OpenMetrics` format.
 pub(crate) async fn text(node: &Arc<Node>) -> String {
-    let latest = node.views.run_on_latest(|engine| {
-        let quarantined = |view: everview_core::View<'_>| engine.quarantined(view.name()) as u64;
-        (engine.position().get(), engine.views().map(quarantined).sum::<u64>())
-    });
-    let (position, quarantined) = latest.await.unwrap_or_default();
+    // The state includes all answered writes once the views get to this, unless they are busy.
+    let _ = tokio::time::timeout(VIEWS_TIMEOUT, node.views.run_on_latest(|_| ())).await;
+    let ViewsState { position, quarantined, failed, .. } = node.views.state();
+    let position = position.get();
     let head = node.feed.head().get();
     let Metrics { commits, events, retries, left_out, followers, shared_rates } =
         node.metrics.clone();
@@ -106,6 +109,7 @@ pub(crate) async fn text(node: &Arc<Node>) -> String {
             node.exchange_problem.borrow().is_some().into(),
         ),
         ("quarantined_events", "Events in quarantine", quarantined),
+        ("failed_views", "Views that have outgrown their budget", failed),
         ("ready", "1 if the log accepts events and the views are current", is_ready),
     ] {
         let gauge = Gauge::<u64, AtomicU64>::default();

@@ -1,5 +1,6 @@
 //! A running node: connects the log, the writer, the views and the followers.
 
+mod ahead;
 mod audit;
 mod definitions;
 mod membership;
@@ -8,6 +9,7 @@ mod readers;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
 use bytes::Bytes;
 use everview_cluster::{Lineage, Role};
@@ -22,6 +24,7 @@ use crate::metrics::Metrics;
 use crate::server::{NodeSetup, ServeError};
 use crate::views::{SnapshotFile, Views, ViewsState};
 use crate::writer::{LogChange, NodeLog, WriteError, Writer};
+pub use ahead::TimeAhead;
 pub(crate) use audit::{Action, Audit, RefusedRequest};
 pub(crate) use definitions::{CHOSEN, DefinitionsText, ReplaceError};
 pub(crate) use readers::Readers;
@@ -42,6 +45,8 @@ pub(crate) struct Node {
     pub(crate) views: Views,
     pub(crate) readers: Readers,
     pub(crate) metrics: Metrics,
+    /// How far after the node's clock an event may be dated, if that is limited.
+    max_ahead: Option<Duration>,
     /// The folder for definitions and snapshots, if they are stored.
     folder: Option<PathBuf>,
     /// The keys of an encrypted log.
@@ -85,8 +90,15 @@ impl Node {
         let (history, head) = (log.history().clone(), log.head());
         let feed = Arc::new(Feed::new(history.clone(), head));
         let readers = Readers::new([log.reader()?, log.reader()?]);
-        let NodeSetup { register_commands, make_engine, definitions, keys, is_audited, region } =
-            setup;
+        let NodeSetup {
+            register_commands,
+            make_engine,
+            definitions,
+            keys,
+            is_audited,
+            region,
+            max_ahead,
+        } = setup;
         // A late event of another region may belong before the snapshot.
         let file = folder.as_ref().filter(|_| region.is_none()).map(|folder| folder.join(VIEWS));
         let kept = SnapshotFile::new(file, history, head).with_keys(keys.clone());
@@ -123,6 +135,7 @@ impl Node {
             views,
             readers,
             metrics,
+            max_ahead,
             folder,
             keys,
             definitions: definitions.into(),

@@ -8,6 +8,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use everview_core::command::CommandBus;
 use everview_core::{DefineError, Definitions, Engine, Limits};
@@ -39,6 +40,7 @@ pub(crate) struct NodeSetup {
     pub(crate) keys: Option<Arc<LogKeys>>,
     pub(crate) is_audited: bool,
     pub(crate) region: Option<u8>,
+    pub(crate) max_ahead: Option<Duration>,
 }
 
 /// Why a node did not start.
@@ -132,6 +134,8 @@ pub struct Server {
     register_views: Box<dyn FnOnce(&mut Engine) + Send>,
     allowed: Allowed,
     example: Option<f64>,
+    view_budget: Option<u64>,
+    max_ahead: Option<Duration>,
     certificate: Option<[PathBuf; 2]>,
     client_certificates: Option<PathBuf>,
     access: Option<PathBuf>,
@@ -164,6 +168,8 @@ impl Server {
             register_views: Box::new(|_| {}),
             allowed: Allowed::default(),
             example: None,
+            view_budget: None,
+            max_ahead: None,
             certificate: None,
             client_certificates: None,
             access: None,
@@ -263,6 +269,19 @@ impl Server {
         self
     }
 
+    /// Sets the bytes that one view may take, as [`Engine::set_view_budget`] does.
+    pub const fn view_budget(mut self, bytes: u64) -> Self {
+        self.view_budget = Some(bytes);
+        self
+    }
+
+    /// Refuses events that are dated more than this after the clock of the node. One such event
+    /// would remove all rows of views that retain them for a time.
+    pub const fn max_ahead(mut self, ahead: Duration) -> Self {
+        self.max_ahead = Some(ahead);
+        self
+    }
+
     /// Registers deciders. `register` runs on the thread that decides commands.
     pub fn commands(mut self, register: impl FnOnce(&mut CommandBus) + Send + 'static) -> Self {
         self.register_commands = Box::new(register);
@@ -280,7 +299,14 @@ impl Server {
     /// # Errors
     ///
     /// When the log, the definitions or the address cannot be used.
-    pub fn start(self) -> Result<Running, ServeError> {
+    pub fn start(mut self) -> Result<Running, ServeError> {
+        if let Some(bytes) = self.view_budget {
+            let register = self.register_views;
+            self.register_views = Box::new(move |engine| {
+                engine.set_view_budget(bytes);
+                register(engine);
+            });
+        }
         let entrance = self.entrance()?;
         let keys = self.log_keys.map(|file| open_keys(&file, &self.folder)).transpose()?;
         let mut first = self.first_definitions;
@@ -315,6 +341,7 @@ impl Server {
             is_audited: entrance.access.is_some() || keys.is_some(),
             keys,
             region: self.region.as_ref().map(|region| region.number),
+            max_ahead: self.max_ahead,
         };
         let own = self.certificate.as_ref().map(|files| &files[..]);
         let exchange = self.region.map(|region| Exchange::new(region, own)).transpose()?;

@@ -5,6 +5,8 @@
 
 mod folding;
 mod log_engine;
+mod notices;
+mod point;
 mod snapshot;
 
 use std::sync::{Arc, mpsc};
@@ -20,6 +22,8 @@ use crate::log::{LogError, LogReader};
 use crate::server::ServeError;
 use folding::Folding;
 pub(crate) use log_engine::LogEngine;
+pub(crate) use notices::notices;
+pub(crate) use point::{NotInLog, PointInTime};
 pub(crate) use snapshot::SnapshotFile;
 
 /// How long the start of a node waits for its views, so that the first requests find them.
@@ -53,6 +57,10 @@ pub(crate) struct ViewsState {
     pub(crate) is_current: bool,
     /// The progress of new definitions. The old views answer until the new ones are complete.
     pub(crate) building: Option<Progress>,
+    /// The number of events that views have refused.
+    pub(crate) quarantined: u64,
+    /// The number of views that have outgrown their budget.
+    pub(crate) failed: u64,
     /// Why the views cannot go on, if so.
     pub(crate) failure: Option<String>,
 }

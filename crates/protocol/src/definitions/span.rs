@@ -9,7 +9,11 @@ const UNITS: [(&str, u64); 5] =
     [("week", 604_800), ("day", 86_400), ("hour", 3_600), ("minute", 60), ("second", 1)];
 
 /// Reads a whole number and a unit.
-pub(super) fn parse(text: &str) -> Result<Duration, String> {
+///
+/// # Errors
+///
+/// Returns a message with the expected form.
+pub fn parse(text: &str) -> Result<Duration, String> {
     let wrong = || format!("expected a span such as `30 days` or `12 hours`, found `{text}`");
     let (number, unit) = text.trim().split_once(' ').ok_or_else(wrong)?;
     let unit = unit.trim();

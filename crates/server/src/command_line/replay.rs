@@ -13,6 +13,7 @@ use everview_core::{
 };
 use everview_protocol::definitions::{self, DefinitionsError};
 
+use super::budget::BudgetOption;
 use super::input::{self, Input, InputError};
 use super::mapping::{self, FieldAssignment, MappingNeeded};
 use super::output::{self, Listing};
@@ -20,7 +21,7 @@ use super::report::Report;
 use super::selection::Selection;
 use crate::log::SqliteLog;
 use crate::node::CHOSEN;
-use crate::views::LogEngine;
+use crate::views::{LogEngine, NotInLog, PointInTime};
 
 const MAP_HELP: &str = "\
 For files that are not CloudEvents: the field of a record that is the event's id, source, type, \
@@ -39,7 +40,7 @@ const SAMPLE_BYTES: u64 = 1 << 20;
   1  a file could not be read, or the output not written
   2  the arguments are invalid for this input
   3  the definitions are wrong
-  4  some records were refused or quarantined; the views of the others were written")]
+  4  some records were refused or quarantined, or a view outgrew its budget; the rest was written")]
 pub(crate) struct ReplayOptions {
     #[command(flatten)]
     sources: Sources,
@@ -48,9 +49,9 @@ pub(crate) struct ReplayOptions {
     #[arg(long = "view", value_name = "NAME")]
     names: Vec<String>,
 
-    /// Write the views as they were after the event at this position
+    /// Write the views as they were after the event at this position, or at this time
     #[arg(long, value_name = "POSITION")]
-    at: Option<u64>,
+    at: Option<PointInTime>,
 
     /// The format of the output
     #[arg(long, value_enum, default_value = "json")]
@@ -87,6 +88,9 @@ pub(crate) struct Sources {
     #[arg(long, value_name = "BYTES", default_value_t = Limits::default().record_bytes)]
     max_record: usize,
 
+    #[command(flatten)]
+    budget: BudgetOption,
+
     /// Report only problems, without progress and totals
     #[arg(long, short)]
     quiet: bool,
@@ -97,7 +101,7 @@ pub(crate) struct Sources {
 pub(crate) enum ReplayOutcome {
     /// The views contain every record.
     Clean,
-    /// Some records were refused, or some events quarantined.
+    /// Some records were refused, some events quarantined, or a view has failed.
     SomeRefused,
 }
 
@@ -130,8 +134,8 @@ pub(crate) enum ReplayError {
     SeveralViews { what: &'static str, found: usize },
     #[error("the query: {0}")]
     Query(#[from] QueryError),
-    #[error("expected a position up to {head}, found {found}")]
-    Position { head: Position, found: Position },
+    #[error(transparent)]
+    Position(#[from] NotInLog),
     #[error("{file}: {error}")]
     Definitions { file: String, error: DefinitionsError },
     #[error("{file}: {error}")]
@@ -155,7 +159,7 @@ impl ReplayError {
             | Self::UnknownView { .. }
             | Self::SeveralViews { .. }
             | Self::Query(_)
-            | Self::Position { .. } => 2,
+            | Self::Position(_) => 2,
             Self::Definitions { .. } | Self::Define { .. } => 3,
         }
     }
@@ -173,20 +177,25 @@ impl ReplayOptions {
 /// Replays the files and writes the views to standard output.
 pub(crate) fn run(options: &ReplayOptions) -> Result<ReplayOutcome, ReplayError> {
     let (_, definitions) = options.sources.definitions()?;
-    let names = chosen_views(options, &definitions)?;
+    let mut names = chosen_views(options, &definitions)?;
     // Checkpoints pay only for several seeks.
     let limits = Limits { checkpoint_events: u32::MAX, ..Limits::default() };
     let (mut engine, mut report) =
         options.sources.replay(&definitions, limits, options.at.is_some())?;
     if let Some(at) = options.at {
-        let (head, found) = (engine.head(), Position::new(at));
-        if found > head {
-            return Err(ReplayError::Position { head, found });
+        let (position, at_time) = at.find(engine.log())?;
+        engine.seek(position);
+        if let Some(at) = at_time.filter(|at| at.left_out > 0) {
+            report.print(&format!("{at}: --by-time sorts the events"));
         }
-        engine.seek(found);
     }
     let finding = report.finish(&engine);
-    write_views(options, &mut engine, &names)?;
+    // A view that has failed was reported, and must not look like one without rows.
+    let chosen = names.len();
+    names.retain(|name| engine.view(name).is_some_and(|view| view.failure().is_none()));
+    if chosen == 0 || !names.is_empty() {
+        write_views(options, &mut engine, &names)?;
+    }
     // The process ends, and freeing millions of rows would only take time.
     std::mem::forget(engine);
     Ok(finding)
@@ -224,6 +233,9 @@ impl Sources {
         goes_back: bool,
     ) -> Result<(Engine, Report), ReplayError> {
         let mut engine = Engine::new(Limits { record_bytes: self.max_record, ..limits });
+        if let Some(bytes) = self.budget.bytes() {
+            engine.set_view_budget(bytes);
+        }
         let mut report = Report::new(self.quiet);
         // Definitions may use attributes that only some events have. Then they wait for the events.
         let is_early = match engine.clone().define(definitions) {

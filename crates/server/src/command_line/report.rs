@@ -1,6 +1,6 @@
 //! Reports on standard error what a replay refused, and how many events it read.
 
-use everview_core::{Engine, RefuseReason, Value};
+use everview_core::{Concern, Engine, OverBudget, RefuseReason, Value};
 
 use super::eprint_line;
 use super::output::printable;
@@ -70,6 +70,15 @@ impl Report {
         for unmatched in engine.unmatched().iter().take(MAX_LISTED) {
             self.print(&unmatched.to_string());
         }
+        for warning in engine.warnings() {
+            let is_budget =
+                matches!(warning.concern, Concern::Failed(reason) if reason != OverBudget::Source);
+            self.print(&format!(
+                "{warning}{}",
+                if is_budget { ": --view-budget allows more" } else { "" }
+            ));
+        }
+        let failed = engine.views().filter(|view| view.failure().is_some()).count() as u64;
         let left_out: Vec<String> = engine.views().flat_map(left_out_rows).collect();
         for line in left_out.iter().take(MAX_LISTED) {
             self.print(line);
@@ -82,6 +91,7 @@ impl Report {
             (intake.refused, "record refused", "records refused"),
             (quarantined, "event quarantined", "events quarantined"),
             (left_out.len() as u64, "row left out", "rows left out"),
+            (failed, "view failed", "views failed"),
         ];
         let mut summary = vec![self.progress.described(intake.accepted, "events")];
         for (count, one, several) in counts.into_iter().filter(|(count, _, _)| *count > 0) {
@@ -90,11 +100,13 @@ impl Report {
         if !self.is_quiet || summary.len() > 1 {
             self.print(&summary.join(", "));
         }
-        let is_clean = intake.refused == 0 && quarantined == 0 && left_out.is_empty();
+        let is_clean =
+            intake.refused == 0 && quarantined == 0 && left_out.is_empty() && failed == 0;
         if is_clean { ReplayOutcome::Clean } else { ReplayOutcome::SomeRefused }
     }
 
-    fn print(&mut self, line: &str) {
+    /// Prints a line in place of the progress.
+    pub(crate) fn print(&mut self, line: &str) {
         self.progress.clear();
         eprint_line(&printable(line));
     }

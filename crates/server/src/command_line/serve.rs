@@ -2,10 +2,13 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use everview_core::command::CommandBus;
 use everview_core::orders::{self, Orders};
+use everview_protocol::definitions::span;
 
+use super::budget::BudgetOption;
 use super::eprint_line;
 use crate::cluster::SharedLog;
 use crate::region::Region;
@@ -26,6 +29,13 @@ pub(crate) struct ServeOptions {
     /// The definitions of the views, TOML or JSON; they replace the last ones if the file has changed
     #[arg(long, value_name = "DEFS")]
     views: Option<PathBuf>,
+
+    #[command(flatten)]
+    budget: BudgetOption,
+
+    /// Refuse events that are dated more than this after the node's clock, such as "1 hour"
+    #[arg(long, value_name = "SPAN", value_parser = span::parse)]
+    max_ahead: Option<Duration>,
 
     /// Fill the log with orders of a made-up shop, at this many commands a second
     #[arg(long, value_name = "RATE", num_args = 0..=1, default_missing_value = "5", value_parser = rate)]
@@ -78,6 +88,8 @@ pub(crate) fn run(options: ServeOptions) -> Result<(), ServeError> {
     if let Some(views) = options.views {
         server = server.definitions(views);
     }
+    server = options.budget.bytes().into_iter().fold(server, Server::view_budget);
+    server = options.max_ahead.into_iter().fold(server, Server::max_ahead);
     server = options.origins.into_iter().fold(server, Server::allow_origin);
     server = options.hosts.into_iter().fold(server, Server::allow_host);
     let mut scheme = "http";

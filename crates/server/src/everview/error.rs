@@ -9,7 +9,7 @@ use everview_core::{
 };
 use everview_protocol::definitions::DefinitionsError;
 
-use crate::node::ReplaceError;
+use crate::node::{ReplaceError, TimeAhead};
 use crate::server::ServeError;
 use crate::views::Stopped;
 use crate::writer::WriteError;
@@ -49,6 +49,9 @@ pub enum Error {
     /// An event is invalid.
     #[error(transparent)]
     Event(#[from] RefuseReason),
+    /// An event is dated too far ahead.
+    #[error(transparent)]
+    Ahead(#[from] TimeAhead),
     /// A definitions file cannot be parsed.
     #[error(transparent)]
     Definitions(#[from] DefinitionsError),

@@ -1,7 +1,7 @@
 //! A view of an [`Everview`], whose rows are read by name and type.
 
 use everview_core::typed::{IntoKey, NamedRow};
-use everview_core::{Engine, Read, Value, Why};
+use everview_core::{Engine, Read, ReadError, Value, Why};
 use serde::de::DeserializeOwned;
 
 use super::{Error, Everview, Result};
@@ -33,7 +33,7 @@ impl NamedView {
     /// When the views cannot follow the log.
     pub fn find(&self, key: impl IntoKey) -> Result<Option<NamedRow>> {
         let (name, key) = (self.name.clone(), key.into_key());
-        self.everview.read(move |engine| row(engine, &name, &key))
+        self.everview.read(move |engine| row(engine, &name, &key))?
     }
 
     /// Returns the row with a key.
@@ -44,7 +44,7 @@ impl NamedView {
     pub fn get(&self, key: impl IntoKey) -> Result<NamedRow> {
         let (view, key) = (self.name.clone(), key.into_key());
         self.everview.read(move |engine| {
-            row(engine, &view, &key).ok_or_else(|| {
+            row(engine, &view, &key)?.ok_or_else(|| {
                 let refused = engine.quarantine().find(|refused| *refused.view == *view);
                 let hint = refused.map(|refused| {
                     format!(". It refused event {}: {}", refused.position, refused.error)
@@ -75,7 +75,10 @@ impl NamedView {
     }
 }
 
-fn row(engine: &Engine, name: &str, key: &[Value]) -> Option<NamedRow> {
-    let view = engine.view(name)?;
-    Some(NamedRow::new(view.columns().into(), view.get(key)?))
+fn row(engine: &Engine, name: &str, key: &[Value]) -> Result<Option<NamedRow>> {
+    let Some(view) = engine.view(name) else { return Ok(None) };
+    if let Some(reason) = view.failure() {
+        return Err(ReadError::Failed { view: name.into(), reason }.into());
+    }
+    Ok(view.get(key).map(|row| NamedRow::new(view.columns().into(), row)))
 }

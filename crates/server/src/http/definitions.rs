@@ -1,16 +1,22 @@
 //! The address of the definitions.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use everview_core::Progress;
 use serde_json::{Value, json};
 
 use super::guard::Caller;
 use super::views::progress;
 use super::{Problem, to_its_end};
+use crate::command_line::eprint_line;
 use crate::node::{Node, ReplaceError};
+
+/// How long a request waits for its views, so that it can tell whether they could be built.
+const BUILD_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Returns the text of the definitions as it was sent, or as the node proposed it.
 #[utoipa::path(
@@ -35,9 +41,9 @@ pub(super) async fn definitions(State(node): State<Arc<Node>>) -> Response {
         example = "[views.orders]\nkey = \"subject\"\n[views.orders.on.OrderPlaced]\nset = { region = \"data.region\" }\n",
     ),
     responses(
-        (status = 202, description = "The new views are being built. `/views` has their progress", body = Value),
+        (status = 202, description = "The new views are built, or being built. `/views` has their progress", body = Value),
         (status = 413, description = "The body is too large"),
-        (status = 422, description = "The definitions are invalid: `detail` says where and why"),
+        (status = 422, description = "The definitions are invalid, or a view outgrows its budget: `detail` says where and why"),
     )
 )]
 pub(super) async fn define(
@@ -45,8 +51,40 @@ pub(super) async fn define(
     Caller(by): Caller,
     text: String,
 ) -> Result<(StatusCode, axum::Json<Value>), Problem> {
-    let building = to_its_end(async move { node.define(text, by).await }).await??;
+    let building = to_its_end(replace(node, text, by)).await??;
     Ok((StatusCode::ACCEPTED, axum::Json(json!({ "building": building.map(progress) }))))
+}
+
+/// Replaces the definitions. Returns the progress if the views are not built soon; the build goes on
+/// then.
+async fn replace(
+    node: Arc<Node>,
+    text: String,
+    by: Option<String>,
+) -> Result<Option<Progress>, ReplaceError> {
+    let begun = node.begin_define(&text).await?;
+    let views = node.views.clone();
+    let mut finishing = Box::pin(async move { node.finish_define(text, by).await });
+    let finished = match tokio::time::timeout(BUILD_TIMEOUT, &mut finishing).await {
+        Ok(finished) => finished,
+        Err(_) => match views.state().building {
+            // Only storing is left, and the client must learn if that fails.
+            None => finishing.await,
+            Some(Progress { done, total }) => {
+                tokio::spawn(finish_later(finishing));
+                return Ok(Some(Progress { done: done.min(total.saturating_sub(1)), total }));
+            }
+        },
+    };
+    finished.map(|()| begun.map(|Progress { total, .. }| Progress { done: total, total }))
+}
+
+/// Finishes a replacement whose request is answered.
+async fn finish_later(finishing: impl Future<Output = Result<(), ReplaceError>>) {
+    // A view that cannot be built is among the notices.
+    if let Err(error @ (ReplaceError::Store(_) | ReplaceError::Share(_))) = finishing.await {
+        eprint_line(&format!("everview: the new definitions are not kept: {error}"));
+    }
 }
 
 impl From<ReplaceError> for Problem {

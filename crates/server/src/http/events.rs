@@ -263,6 +263,7 @@ pub(super) async fn append(
         // There is no stream whose version could be told.
         return Ok(axum::Json(json!({ "positions": [] })).into_response());
     }
+    node.check_times(&events)?;
     Ok(done(&node.writer.append(Append { events, expected: None }).await?))
 }
 
@@ -309,6 +310,7 @@ pub(super) async fn append_to(
     if is_limited {
         check_ids(&node, &events).await?;
     }
+    node.check_times(&events)?;
     let expected = Some((stream, precondition));
     Ok(done(&node.writer.append(Append { events, expected }).await?))
 }

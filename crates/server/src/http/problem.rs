@@ -11,6 +11,7 @@ use everview_core::{ReadError, RefuseReason};
 use serde_json::{Map, Value, json};
 
 use crate::log::LogError;
+use crate::node::TimeAhead;
 use crate::views::Stopped;
 use crate::writer::WriteError;
 
@@ -230,11 +231,21 @@ impl Problem {
     }
 }
 
+impl From<TimeAhead> for Problem {
+    fn from(error: TimeAhead) -> Self {
+        Self::new(StatusCode::UNPROCESSABLE_ENTITY, "time-ahead", error.to_string())
+            .with("event", error.number)
+    }
+}
+
 impl From<ReadError> for Problem {
     fn from(error: ReadError) -> Self {
         match error {
             ReadError::UnknownView { .. } => Self::not_found(error.to_string())
                 .for_limited(Some("there is no view of this name")),
+            ReadError::Failed { .. } => {
+                Self::new(StatusCode::INTERNAL_SERVER_ERROR, "view-failed", error.to_string())
+            }
             _ => Self::bad_request("query-invalid", error.to_string()),
         }
     }

@@ -107,6 +107,10 @@ pub(super) async fn snapshot(State(node): State<Arc<Node>>) -> Result<Response, 
     let taken =
         node.views.run(|engine| (engine.head(), engine.digest(), engine.snapshot_of_views()));
     let (position, digest, bytes) = taken.await?;
+    if bytes.is_empty() {
+        let detail = "there is no snapshot while a table view has failed: see /views";
+        return Err(Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "view-failed", detail));
+    }
     let cursor = cursor_at(&history, position);
     let headers = [
         (header::CONTENT_TYPE, "application/octet-stream".to_owned()),

@@ -1,6 +1,7 @@
 //! The addresses for views: their rows and changes.
 
 use std::convert::Infallible;
+use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use axum::body::{Body, Bytes};
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use everview_core::{Answer, Engine, Position, Progress, Read, ReadError, Timestamp};
+use everview_core::{Answer, AtTime, Position, Progress, Read, ReadError};
 use everview_protocol::FORMULA_SIGNS;
 use futures_util::stream;
 use http_body_util::StreamBody;
@@ -20,6 +21,7 @@ use utoipa::IntoParams;
 use super::Problem;
 use crate::command_line::output::{self, Listing, json as rows};
 use crate::node::Node;
+use crate::views::{NotInLog, PointInTime, notices};
 
 /// The number of rows that are returned without `limit`.
 const DEFAULT_ROWS: usize = 1_000;
@@ -95,7 +97,8 @@ impl RowFormat {
     }
 }
 
-/// Returns the names, columns and sizes of all views, and the progress of new definitions.
+/// Returns the names, columns and sizes of all views, the progress of new definitions, and notices
+/// about what may be wrong.
 #[utoipa::path(get, path = "/views", responses((status = 200, description = "All views", body = Value)))]
 pub(super) async fn list(State(node): State<Arc<Node>>) -> Result<axum::Json<Value>, Problem> {
     let views = node.views.run_on_latest(|engine| {
@@ -105,6 +108,7 @@ pub(super) async fn list(State(node): State<Arc<Node>>) -> Result<axum::Json<Val
                 "columns": view.columns(),
                 "rows": view.len(),
                 "digest": view.digest().to_string(),
+                "failure": view.failure().map(|reason| reason.to_string()),
             })
         };
         let views: Vec<Value> = engine.views().map(describe).collect();
@@ -113,6 +117,7 @@ pub(super) async fn list(State(node): State<Arc<Node>>) -> Result<axum::Json<Val
             "digest": engine.digest().to_string(),
             "views": views,
             "building": engine.building().map(progress),
+            "notices": notices(engine),
         })
     });
     Ok(axum::Json(views.await?))
@@ -131,6 +136,7 @@ pub(super) fn progress(Progress { done, total }: Progress) -> Value {
         (status = 200, description = "The rows, in JSON, NDJSON or CSV", body = Value,
             example = json!({ "position": 1, "digest": "…", "rows": [{ "subject": "order-1", "region": "north" }] })),
         (status = 404, description = "There is no such view"),
+        (status = 500, description = "The view has outgrown its budget"),
         (status = 504, description = "The views did not reach the position within 10 s"),
     )
 )]
@@ -151,49 +157,29 @@ pub(super) async fn read(
         limit: Some(query.limit.unwrap_or(DEFAULT_ROWS)),
         after: query.cursor,
     };
-    let answer = if let Some(at) = query.at {
-        let at = PointInTime::read(&at)?;
+    let (answer, at_time) = if let Some(at) = query.at {
+        let at: PointInTime =
+            at.parse().map_err(|detail| Problem::bad_request("moment-invalid", detail))?;
         let past = node.views.run(move |engine| {
-            let position = at.position(engine)?;
-            engine.query_at(position, &read, None).map_err(Problem::from)
+            let (position, at_time) = at.find(engine.log())?;
+            Ok::<_, Problem>((engine.query_at(position, &read, None)?, at_time))
         });
         past.await??
     } else {
-        node.views.run_on_latest(move |engine| engine.query(&read, None)).await??
+        (node.views.run_on_latest(move |engine| engine.query(&read, None)).await??, None)
     };
-    write(&view, answer, form)
+    write(&view, answer, at_time.filter(|at| at.left_out > 0), form)
 }
 
-/// A position or a time.
-enum PointInTime {
-    Position(Position),
-    Time(Timestamp),
-}
-
-impl PointInTime {
-    fn read(text: &str) -> Result<Self, Problem> {
-        if let Ok(position) = text.parse() {
-            return Ok(Self::Position(Position::new(position)));
-        }
-        text.parse().map(Self::Time).map_err(|_| {
-            let detail = format!(
-                "expected a position such as 120 or a time such as 2026-01-31T12:00:00Z, found `{text}`"
-            );
-            Problem::bad_request("moment-invalid", detail)
-        })
-    }
-
-    fn position(&self, engine: &Engine) -> Result<Position, Problem> {
-        let head = engine.head();
-        match *self {
-            Self::Position(position) if head < position => {
-                let detail = format!("expected a position up to {head}, found {position}");
-                Err(Problem::bad_request("position-ahead", detail).with("head", head.get()))
+impl From<NotInLog> for Problem {
+    fn from(error: NotInLog) -> Self {
+        match error {
+            NotInLog::Ahead { head, .. } => {
+                Self::bad_request("position-ahead", error.to_string()).with("head", head.get())
             }
-            Self::Position(position) => Ok(position),
-            Self::Time(time) => Ok(engine
-                .log()
-                .partition_point(|event| event.time.is_none_or(|happened| happened <= time))),
+            NotInLog::Before(_) => {
+                Self::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", error.to_string())
+            }
         }
     }
 }
@@ -216,7 +202,13 @@ async fn reach(node: &Node, position: Position) -> Result<(), Problem> {
     }
 }
 
-fn write(view: &str, answer: Answer, form: RowFormat) -> Result<Response, Problem> {
+/// Returns the response with the rows. `lacking` tells of events that the views at a time leave out.
+fn write(
+    view: &str,
+    answer: Answer,
+    lacking: Option<AtTime>,
+    form: RowFormat,
+) -> Result<Response, Problem> {
     let (position, digest) = (answer.as_of.position, answer.as_of.digest);
     let names: Vec<String> = answer.columns.iter().map(|name| rows::quoted(name)).collect();
     let mut out = String::new();
@@ -231,6 +223,10 @@ fn write(view: &str, answer: Answer, form: RowFormat) -> Result<Response, Proble
             if let Some(next) = &answer.next {
                 out.push_str(",\"next\":");
                 out.push_str(&rows::quoted(next));
+            }
+            if let Some(at) = lacking {
+                let notice = rows::quoted(&at.to_string());
+                let _ = write!(out, ",\"left_out\":{},\"notice\":{notice}", at.left_out);
             }
             out.push_str("}\n");
             "application/json"
@@ -266,10 +262,8 @@ fn write(view: &str, answer: Answer, form: RowFormat) -> Result<Response, Proble
         (header::HeaderName::from_static("everview-digest"), digest.to_string()),
     ];
     let next = answer.next.map(|next| [("everview-next", next)]);
-    Ok(match next {
-        Some(next) => (headers, next, out).into_response(),
-        None => (headers, out).into_response(),
-    })
+    let left_out = lacking.map(|at| [("everview-left-out", at.left_out.to_string())]);
+    Ok((headers, next, left_out, out).into_response())
 }
 
 /// Returns a cell that a spreadsheet does not run: anybody's events may be in a download.

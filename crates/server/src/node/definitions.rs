@@ -5,6 +5,7 @@
 use std::fs;
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
 
 use everview_core::{DefineError, Definitions, Position, Progress, text_of};
 use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError};
@@ -98,15 +99,41 @@ impl Node {
         self.definitions.lock().await.text.clone()
     }
 
-    /// Replaces the definitions, and stores them for the next start. The old views answer until the
-    /// new ones are complete.
-    pub(crate) async fn define(
+    /// Begins to build the views of other definitions, while the old views answer.
+    /// [`Node::finish_define`] must follow.
+    pub(crate) async fn begin_define(&self, text: &str) -> Result<Option<Progress>, ReplaceError> {
+        let mut current = self.definitions.lock().await;
+        let building = self.build(text).await?;
+        // A proposal would take the place of this build.
+        current.are_proposed = false;
+        Ok(building)
+    }
+
+    /// Waits until the views are built, and only then shares their definitions and stores them for
+    /// the next start. Nothing is stored if other definitions took their place meanwhile.
+    pub(crate) async fn finish_define(
         &self,
         text: String,
         by: Option<String>,
-    ) -> Result<Option<Progress>, ReplaceError> {
-        let mut current = self.definitions.lock().await;
-        let building = self.build(&text).await?;
+    ) -> Result<(), ReplaceError> {
+        let parsed = Arc::new(definitions::parse(&text)?);
+        let mut states = self.views.states();
+        let mut current = loop {
+            let (current, parsed) = (self.definitions.lock().await, Arc::clone(&parsed));
+            let outcome = self.views.run(move |engine| match engine.build_error() {
+                _ if *engine.definitions() == *parsed && engine.building().is_none() => {
+                    Some(Ok(true))
+                }
+                Some(error) => Some(Err(ReplaceError::Define(Box::new(error.clone())))),
+                None => engine.building().is_none().then_some(Ok(false)),
+            });
+            match outcome.await?.transpose()? {
+                Some(true) => break current,
+                Some(false) => return Ok(()),
+                None => drop(current),
+            }
+            states.wait_for(|state| state.building.is_none()).await.map_err(|_| Stopped)?;
+        };
         if let Err(error) = self.writer.in_cluster(ClusterJob::Define(text.clone())).await {
             self.build(&current.text).await?;
             return Err(error.into());
@@ -115,7 +142,7 @@ impl Node {
         self.audit.record(&Action::DefinitionsReplaced { by, definitions }).await;
         self.store(CHOSEN, &text)?;
         *current = DefinitionsText { text, are_proposed: false };
-        Ok(building)
+        Ok(())
     }
 
     async fn build(&self, text: &str) -> Result<Option<Progress>, ReplaceError> {

@@ -63,6 +63,8 @@ impl Entrance {
                 tokio::time::sleep(Duration::from_millis(500)).await;
             }
         });
+        let views = node.views.clone();
+        runtime.spawn(async move { views.print_notices().await });
         let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
         runtime.spawn(read_again(access, tls.clone(), Arc::clone(node)));
         let routes = http::routes(Arc::clone(node), allowed, guard);

@@ -17,10 +17,10 @@ use super::{Message, SnapshotFile, Task, ViewsState};
 use crate::command_line::eprint_line;
 use crate::log::LogReader;
 
-/// How many events are read from the log at a time, without tasks in between.
+/// The most events that are read from the log at a time.
 const PAGE_EVENTS: usize = 16_384;
 
-/// How many events are folded in a step between tasks.
+/// The most events that are folded in a step between tasks.
 const STEP_EVENTS: usize = 4_096;
 
 /// After running tasks for this long, the next step is folded even if more tasks are waiting.
@@ -58,9 +58,14 @@ impl Folding {
         folding
     }
 
-    /// Folds the log to its end, unless the views have failed.
+    /// Returns false if the views have failed or the node has stopped. They stay at their position.
+    fn goes_on(&self) -> bool {
+        self.state.borrow().failure.is_none() && !self.state.is_closed()
+    }
+
+    /// Folds the log to its end, as long as the views go on.
     fn read_log(&mut self) {
-        while self.state.borrow().failure.is_none() {
+        while self.goes_on() {
             self.publish_state();
             match self.current.read(&mut *self.log, PAGE_EVENTS) {
                 Ok(true) => {}
@@ -90,10 +95,9 @@ impl Folding {
                     task(&mut self.current.engine);
                 }
                 Ok(Message::Commit(commit)) => {
-                    // After a failure the views stay at their position.
-                    if self.state.borrow().failure.is_none() {
+                    if self.goes_on() {
                         let spans = commit.spans.begin_below("fold");
-                        let taken = self.current.take(&commit);
+                        let taken = self.current.take(&commit, &|| !self.state.is_closed());
                         spans.end();
                         taken.unwrap_or_else(|problem| self.fail(problem));
                         self.kept.write_if_due(&mut self.current.engine);
@@ -130,7 +134,7 @@ impl Folding {
     /// Folds the next step of the log, or of new definitions.
     fn work(&mut self) {
         let Some(whole) = &mut self.whole else {
-            self.current.engine.build(STEP_EVENTS);
+            self.current.engine.build_step(STEP_EVENTS);
             return;
         };
         // The log may have events whose commits are still queued. The second engine must not get
@@ -165,6 +169,8 @@ impl Folding {
             eprint_line("everview: the stored views did not match the log and were rebuilt");
         }
         self.current.engine.go_on_as(whole.engine);
+        // There may be new notices now.
+        self.state.send_modify(|_| {});
     }
 
     fn fail(&mut self, problem: String) {
@@ -172,10 +178,13 @@ impl Folding {
     }
 
     fn publish_state(&self) {
-        let now = (self.current.engine.position(), self.current.engine.building());
+        let engine = &self.current.engine;
+        let quarantined = engine.views().map(|view| engine.quarantined(view.name()) as u64).sum();
+        let failed = engine.views().filter(|view| view.failure().is_some()).count() as u64;
+        let now = (engine.position(), engine.building(), quarantined, failed);
         self.state.send_if_modified(|state| {
-            let before = (state.position, state.building);
-            (state.position, state.building) = now;
+            let before = (state.position, state.building, state.quarantined, state.failed);
+            (state.position, state.building, state.quarantined, state.failed) = now;
             before != now
         });
     }

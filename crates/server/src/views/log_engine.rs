@@ -1,56 +1,82 @@
 //! An engine that folds the events of a log.
 
+use std::time::{Duration, Instant};
+
 use everview_core::{Engine, Position};
 use everview_protocol::wire::Merger;
 
 use crate::feed::{Commit, uniform};
 use crate::log::LogReader;
 
+/// How long one step should take, so that requests and a stop need not wait for slow views.
+const STEP_TIME: Duration = Duration::from_millis(100);
+
+/// The most events of the first step, when the speed of the views is not known yet.
+const FIRST_STEP: usize = 256;
+
+/// The fewest events of a step. Some views take as long for one event as for many.
+const MIN_STEP: usize = 64;
+
 /// An engine, and the merger that reads events into it.
 pub(crate) struct LogEngine {
     pub(crate) engine: Engine,
     merger: Merger,
+    /// The most events of the next step.
+    pace: usize,
 }
 
 impl LogEngine {
     /// Creates a wrapper around an engine.
     pub(crate) fn new(engine: Engine) -> Self {
-        Self { merger: Merger::new(engine.limits()), engine }
+        Self { merger: Merger::new(engine.limits()), engine, pace: FIRST_STEP }
     }
 
-    /// Folds up to `most` of the next events in the log. Returns false if there were none.
+    /// Folds up to `most` of the next events in the log, and fewer if the views are slow. Returns
+    /// false if there were none.
     ///
     /// # Errors
     ///
     /// Why the views cannot go on.
     pub(crate) fn read(&mut self, log: &mut dyn LogReader, most: usize) -> Result<bool, String> {
         let records = log
-            .read(self.engine.head(), most)
+            .read(self.engine.head(), most.min(self.pace))
             .map_err(|error| format!("the views cannot read the log: {error}"))?;
         let Some(last) = records.last().map(|record| record.position) else { return Ok(false) };
         for stretch in records.chunk_by(|a, b| a.epoch == b.epoch) {
             let lines = stretch.iter().flat_map(|record| [uniform(&record.json), "\n".into()]);
             self.merger.receive(&mut self.engine, stretch[0].epoch, &lines.collect::<String>());
         }
-        self.arrive(last).map(|()| true)
+        self.arrive(last, &|| true).map(|()| true)
     }
 
-    /// Folds the events of a commit that the engine lacks.
+    /// Folds the events of a commit that the engine lacks, as long as `goes_on` returns true.
     ///
     /// # Errors
     ///
     /// As those of [`LogEngine::read`].
-    pub(super) fn take(&mut self, commit: &Commit) -> Result<(), String> {
+    pub(super) fn take(
+        &mut self,
+        commit: &Commit,
+        goes_on: &dyn Fn() -> bool,
+    ) -> Result<(), String> {
         let lines = commit.lines_after(self.engine.head());
         self.merger.receive(&mut self.engine, commit.epoch(), &String::from_utf8_lossy(&lines));
-        self.arrive(commit.last().max(self.engine.head()))
+        self.arrive(commit.last().max(self.engine.head()), goes_on)
     }
 
     /// Moves the playhead to the last event. It must be at `last`, since the engine may not refuse
     /// an event that the log accepted.
-    fn arrive(&mut self, last: Position) -> Result<(), String> {
+    fn arrive(&mut self, last: Position, goes_on: &dyn Fn() -> bool) -> Result<(), String> {
         let head = self.engine.head();
-        self.engine.seek(head);
+        while self.engine.position() < head && self.engine.failure().is_none() && goes_on() {
+            let (start, from) = (Instant::now(), self.engine.position().get());
+            let count =
+                usize::try_from(head.get() - from).map_or(self.pace, |left| left.min(self.pace));
+            self.engine.seek(Position::new(from + count as u64));
+            let is_quick = start.elapsed() < STEP_TIME;
+            self.pace =
+                if is_quick { self.pace.max(2 * count) } else { count.div_ceil(2).max(MIN_STEP) };
+        }
         if head == last {
             return Ok(());
         }

@@ -107,7 +107,12 @@ impl SnapshotFile {
 
     fn write_after(&mut self, engine: &mut Engine, fewest: u64) {
         let head = engine.head();
-        if head.get() - self.last.get().min(head.get()) < fewest {
+        // Slow views are behind after a stop, and one that has failed would outgrow its budget twice
+        // at the next start.
+        if head.get() - self.last.get().min(head.get()) < fewest
+            || engine.position() < head
+            || engine.views().any(|view| view.failure().is_some())
+        {
             return;
         }
         self.last = head;

@@ -59,6 +59,7 @@ async fn views_are_restored_from_a_file_and_get_their_past_from_the_log() {
     let mut log = open(folder.path());
     append(&mut log, EVENTS);
     let (views, thread) = start(folder.path(), &log);
+    views.run(|_| ()).await.unwrap();
     drop(views);
     thread.join().unwrap();
     append(&mut log, 10);

@@ -5,6 +5,7 @@ mod input;
 mod opening;
 mod output;
 mod query;
+mod told;
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};

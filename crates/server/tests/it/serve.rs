@@ -2,6 +2,7 @@
 
 mod bad_input;
 mod binding;
+mod budget;
 mod commands;
 mod conditions;
 mod erasure;
@@ -12,6 +13,7 @@ mod interface;
 mod limited;
 mod odd_events;
 mod slow;
+mod times;
 mod views;
 mod views_file;
 
@@ -58,6 +60,13 @@ impl Node {
     fn restart(&mut self) {
         self.running.take().unwrap().stop();
         self.running = Some(serve(self.folder.path()));
+    }
+
+    /// Stops the node and starts another one with the same log and these settings.
+    fn restart_with(&mut self, settings: impl FnOnce(Server) -> Server) {
+        self.running.take().unwrap().stop();
+        let server = Server::new(self.folder.path()).listen(([127, 0, 0, 1], 0).into());
+        self.running = Some(settings(server).start().unwrap());
     }
 
     fn address(&self, path: &str) -> String {

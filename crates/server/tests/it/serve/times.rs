@@ -1,0 +1,69 @@
+//! Views at a time, and events whose times are odd.
+
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::{Node, event};
+
+const SEEN: &str = r#"
+[views.seen]
+key = "id"
+retain = { time = "30 days" }
+on.Seen.set = { at = "time", region = "data.regon" }
+"#;
+
+fn post(node: &Node, times: &[&str]) -> (u16, serde_json::Value) {
+    let dated = |time: &&str| {
+        let event = event(&format!("at {time}"), "Seen", r#"{"region":"north"}"#);
+        event.replacen('{', &format!(r#"{{"time":"{time}T08:00:00Z","#), 1)
+    };
+    node.post("/events", &format!("[{}]", times.iter().map(dated).collect::<Vec<_>>().join(",")))
+}
+
+fn started() -> Node {
+    let node = Node::without_definitions();
+    assert_eq!(node.put("/definitions", SEEN).0, 202);
+    node
+}
+
+#[test]
+fn a_view_at_a_time_has_no_later_event_and_tells_of_earlier_ones_that_it_lacks() {
+    let node = started();
+    post(&node, &["2026-03-01", "2026-03-02", "2026-03-04", "2020-01-01", "2026-03-05"]);
+
+    let early = node.get("/views/seen?at=2026-03-02T12:00:00Z").1;
+    assert_eq!((&early["position"], &early["left_out"]), (&json!(2), &json!(1)));
+    assert!(early["notice"].as_str().unwrap().contains("#3"), "{early}");
+    let csv = node.agent.get(node.address("/views/seen?at=2026-03-03&format=csv")).call().unwrap();
+    assert_eq!(csv.headers()["everview-left-out"], "1");
+    let late = node.get("/views/seen?at=2026-03-04T12:00:00Z").1;
+    assert_eq!((&late["position"], late.get("left_out")), (&json!(4), None));
+
+    let mut everview = node.running.as_ref().unwrap().everview();
+    assert_eq!(everview.seek_time("2026-03-03".parse().unwrap()).unwrap().left_out, 1);
+    assert!(everview.view("seen").unwrap().find("at 2026-03-04").unwrap().is_none());
+}
+
+#[test]
+fn a_node_tells_of_an_event_far_ahead_and_of_fields_that_no_event_has() {
+    let node = started();
+    post(&node, &["2026-03-01", "2099-01-01"]);
+
+    let notices = node.get("/views").1["notices"].to_string();
+    assert!(notices.contains("the event at #2 (id `at 2099-01-01`) is dated 2099"), "{notices}");
+    assert!(notices.contains("no event has `data.regon`; there is `data.region`"), "{notices}");
+}
+
+#[test]
+fn a_node_can_refuse_times_that_are_far_ahead() {
+    let mut node = started();
+    node.restart_with(|server| server.max_ahead(Duration::from_hours(1)));
+
+    let (status, problem) = post(&node, &["2020-03-01", "9000-01-01"]);
+    assert_eq!(
+        (status, &problem["code"], &problem["event"]),
+        (422, &json!("time-ahead"), &json!(2))
+    );
+    assert_eq!(post(&node, &["2020-03-02"]).1["positions"], json!([1]));
+}
