@@ -21,7 +21,7 @@ pub use cell::Cell;
 pub use command::{Command, Outcome, Pending};
 pub use fork::{Edit, Inserted, NewEvent};
 pub use reading::{Answer, AsOf, Batch, Explain, Index, Query, RowError, Violation, moment};
-pub use timeline::{Cause, Contribution, Diff, RowHistory, SourceRow, Why, Written};
+pub use timeline::{AtTime, Cause, Contribution, Diff, RowHistory, SourceRow, Why, Written};
 
 /// The arrangement of the records in an input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, Tsify)]

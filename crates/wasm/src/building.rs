@@ -27,9 +27,22 @@ impl Engine {
     /// Folds this many more events, or all, into the views that are being built. Once none are
     /// left, the new views replace the old ones at the same playhead. The last call also computes
     /// new derived views.
+    ///
+    /// Throws `definitions-invalid` if a view outgrows its budget; the old views stay then.
     pub fn build(&mut self, events: Option<f64>) -> Result<Ts<Progress>, JsValue> {
         let events = events.map_or(usize::MAX, argument::count);
-        out(&Progress::from(self.ask(|engine| engine.build(events))?))
+        let built = self.ask(|engine| {
+            let (was_building, progress) = (engine.building().is_some(), engine.build(events));
+            engine.build_error().filter(|_| was_building).cloned().map_or(Ok(progress), Err)
+        })?;
+        out(&Progress::from(built.map_err(with_code(Code::DefinitionsInvalid))?))
+    }
+
+    /// Sets the bytes that one view may take, 1 GiB at first. A view that outgrows them fails, and
+    /// reading it throws `view-failed` until it is defined again.
+    #[wasm_bindgen(js_name = setViewBudget)]
+    pub fn set_view_budget(&mut self, bytes: f64) {
+        self.inner.set_view_budget(argument::count(bytes) as u64);
     }
 
     /// Returns the progress of the views that are being built, if any are.

@@ -17,6 +17,7 @@ use crate::error::{Code, message, with_code};
 use crate::memory::Budget;
 use crate::projector::{Definition, Projector};
 use crate::reader::Reader;
+use crate::reading::refused;
 use crate::values::out;
 
 /// The bytes of an input that are copied at once.
@@ -342,11 +343,13 @@ impl Engine {
 }
 
 fn named<'e>(engine: &'e core::Engine, name: &str) -> Result<core::View<'e>, JsValue> {
-    engine.view(name).ok_or_else(|| {
+    let view = engine.view(name).ok_or_else(|| {
         let known: Vec<_> = engine.views().map(core::View::name).collect();
         let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
         Code::ViewUnknown.error(format_args!("no view `{name}`; there are {known}"))
-    })
+    })?;
+    let failed = |reason| refused(core::ReadError::Failed { view: name.into(), reason });
+    view.failure().map_or(Ok(view), |reason| Err(failed(reason)))
 }
 
 fn summary(engine: &core::Engine, view: core::View<'_>) -> ViewSummary {

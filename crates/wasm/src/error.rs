@@ -36,6 +36,8 @@ pub(crate) enum Code {
     StoredRefused,
     /// There is no subscription with this number.
     SubscriptionUnknown,
+    /// The view has outgrown its budget.
+    ViewFailed,
     /// There is no view with this name.
     ViewUnknown,
 }
@@ -57,6 +59,7 @@ impl Code {
             Self::StorageFailed => "storage-failed",
             Self::StoredRefused => "stored-refused",
             Self::SubscriptionUnknown => "subscription-unknown",
+            Self::ViewFailed => "view-failed",
             Self::ViewUnknown => "view-unknown",
         }
     }

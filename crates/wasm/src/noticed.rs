@@ -9,14 +9,19 @@ use crate::error::{Code, with_code};
 #[wasm_bindgen]
 impl Engine {
     /// Returns notices about the inputs, a sentence each: what was dropped or guessed, events that
-    /// are not in the order of their times, and names in views that match no event. `intake` has
-    /// the refused records.
+    /// are not in the order of their times, names in views that match no event, and warnings about
+    /// views. `intake` has the refused records.
     pub fn notices(&mut self) -> Result<Vec<String>, JsValue> {
-        self.take(|engine| {
+        self.ask(|engine| {
             let noticed = engine.notices().iter().map(ToString::to_string);
             let order = engine.log().out_of_order().map(|found| found.to_string());
             let unmatched = engine.unmatched();
-            noticed.chain(order).chain(unmatched.iter().map(ToString::to_string)).collect()
+            let warnings = engine.warnings().into_iter().map(|warning| warning.to_string());
+            noticed
+                .chain(order)
+                .chain(unmatched.iter().map(ToString::to_string))
+                .chain(warnings)
+                .collect()
         })
     }
 

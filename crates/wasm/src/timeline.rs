@@ -1,7 +1,7 @@
 //! An engine's views at positions other than the playhead's.
 
-use everview_core::WhyError;
-use everview_protocol::javascript::{Cell, Diff, RowHistory, Why};
+use everview_core::{Timestamp, WhyError};
+use everview_protocol::javascript::{AtTime, Cell, Diff, RowHistory, Why};
 use tsify::Ts;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -20,6 +20,20 @@ const MOST: usize = 20;
 
 #[wasm_bindgen]
 impl Engine {
+    /// Returns the position at which the views hold no event from after a time, such as
+    /// `2026-01-31T12:00:00Z`, and how many earlier events they lack there because these came late.
+    /// `orderByTime` brings those in.
+    ///
+    /// Throws `argument-invalid`, also for a time before the snapshot that the engine went on from.
+    #[wasm_bindgen(js_name = atTime)]
+    pub fn at_time(&mut self, time: &str) -> Result<Ts<AtTime>, JsValue> {
+        let time: Timestamp = time.parse().map_err(with_code(Code::ArgumentInvalid))?;
+        let at = self.take(|engine| engine.log().at_time(time))?;
+        let missing =
+            || Code::ArgumentInvalid.error(format_args!("the events up to {time} are not kept"));
+        out(&AtTime::from(at.ok_or_else(missing)?))
+    }
+
     /// Returns what differs between a view at two positions. New rows have no `before`, and removed
     /// rows have no `after`. The playhead stays where it is. It takes time for the changes between
     /// the positions, not for the whole log.

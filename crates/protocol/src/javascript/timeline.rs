@@ -6,6 +6,22 @@ use tsify::Tsify;
 
 use super::{Cell, Delta};
 
+/// The position of the views at a time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, Tsify)]
+#[serde(rename_all = "camelCase")]
+pub struct AtTime {
+    /// The position before the first event that is dated after the time.
+    pub position: u64,
+    /// The number of events that are dated up to the time, but come after `position`.
+    pub left_out: u64,
+}
+
+impl From<core::AtTime> for AtTime {
+    fn from(at: core::AtTime) -> Self {
+        Self { position: at.position.get(), left_out: at.left_out }
+    }
+}
+
 /// The differences between a view at one position and at another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]

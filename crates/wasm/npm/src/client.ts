@@ -2,7 +2,7 @@ import type { Expected } from "./ahead.js";
 import { coded } from "./border.js";
 import { type Views, definitionsOf } from "./definitions.js";
 import { type EventInput, newId } from "./events.js";
-import type { Cell, Decider, Outcome, ReadOptions } from "./exports.js";
+import type { AtTime, Cell, Decider, Outcome, ReadOptions } from "./exports.js";
 import type { Added, News } from "./host.js";
 import { partsOf } from "./input.js";
 import { Listeners } from "./listeners.js";
@@ -173,6 +173,18 @@ export class Everview {
     this.#seeking ??= this.#seek().finally(() => (this.#seeking = this.#target = undefined));
     this.#listeners.call();
     return this.#seeking;
+  }
+
+  /**
+   * Shows all rows as they were at a time, without any event from after it. Resolves to their position, and to the
+   * number of earlier events that they lack because these came late. If no event is later, the rows are live.
+   *
+   * Throws `argument-invalid`.
+   */
+  async seekTime(time: Date | string): Promise<AtTime> {
+    const at = await this.#engine.call("atTime", time instanceof Date ? time.toJSON() : time);
+    await this.seek(at.position);
+    return at;
   }
 
   /**

@@ -5,7 +5,7 @@ import { coded } from "./border.js";
 import type { Definitions } from "./definitions.js";
 import { eventsOf, linesOf } from "./events.js";
 import { Engine, Reader, connect } from "./exports.js";
-import type { Answer, Command, Decider, Intake, Live, Outcome, Query, ReadOptions } from "./exports.js";
+import type { Answer, AtTime, Command, Decider, Intake, Live, Outcome, Query, ReadOptions } from "./exports.js";
 import { type Connection, type Message, Messages } from "./messages.js";
 import { type Watch, Watched } from "./watched.js";
 
@@ -73,6 +73,10 @@ export class Host {
 
   seek(position: number): void {
     this.#engine.seek(position);
+  }
+
+  atTime(time: string): AtTime {
+    return this.#engine.atTime(time);
   }
 
   /** Reads a part of an input. Returns the result for the input so far. */

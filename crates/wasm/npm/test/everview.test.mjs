@@ -294,3 +294,28 @@ test("a limited query that is polled says nothing if its answer is the same", as
   read("b", 1);
   assert.equal(engine.poll(subscription), undefined);
 });
+
+test("the rows at a time have no later event, and late ones are counted", async (context) => {
+  const shop = await opened(context);
+  await shop.add([1, 9, 2].map((day) => placed(`o-${day}`, day, { time: `2026-01-0${day}T08:00:00Z` })));
+  assert.deepEqual(await shop.seekTime(new Date("2026-01-05")), { position: 1, leftOut: 1 });
+  assert.deepEqual(cents({ rows: await shop.query({ view: "orders" }) }), { "o-1": 1 });
+  for (const time of ["soon", new Date(NaN)]) await assert.rejects(shop.seekTime(time), { code: "argument-invalid" });
+});
+
+test("a view that outgrows its budget fails alone, and cannot be defined", async () => {
+  await init();
+  const definitions = (sql) => JSON.stringify({ views: { ...views, pairs: { sql } } });
+  const engine = new Engine(definitions("SELECT a.subject FROM orders a, orders b"));
+  engine.setViewBudget(1 << 20);
+  const order = (_, id) => JSON.stringify({ specversion: "1.0", id: `${id}`, source: "/t", ...placed(`o-${id}`, id) });
+  engine.read(new TextEncoder().encode(Array.from({ length: 300 }, order).join("\n")));
+  assert.throws(() => engine.rows("pairs"), { code: "view-failed", message: /`pairs`.*1 MiB/ });
+  assert.throws(() => engine.query({ view: "pairs" }), { code: "view-failed" });
+  assert.match(engine.notices().join(), /`pairs` has failed/);
+  assert.equal(engine.rows("orders").total, 300);
+  engine.beginDefine(definitions("SELECT b.subject FROM orders a, orders b"));
+  assert.throws(() => engine.build(), { code: "definitions-invalid" });
+  engine.define(definitions("SELECT subject FROM orders"));
+  assert.equal(engine.rows("pairs").total, 300);
+});
