@@ -28,3 +28,6 @@ pub(crate) mod track;
 pub(crate) mod tree;
 pub(crate) mod window;
 pub(crate) mod word;
+
+/// The key of the missing row that stands for all rows of a view that has failed.
+pub(crate) const ALL_ROWS: &str = "\0";

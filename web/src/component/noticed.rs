@@ -56,7 +56,9 @@ pub(crate) fn NoticedButton() -> impl IntoView {
         noticed.with(|found| found.out_of_order.clone()).map(|order| {
             view! {
                 <p>{order}"."</p>
-                <button type="button" class="button" on:click=sort>"Sort by time"</button>
+                <When is_true=move || !store.is_server()>
+                    <button type="button" class="button" on:click=sort>"Sort by time"</button>
+                </When>
             }
         })
     };

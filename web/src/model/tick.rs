@@ -111,12 +111,11 @@ pub(crate) fn ticks(moments: &[Moment], line: &Line, ahead: impl Fn(i64) -> i64)
 fn in_order(moments: &[Moment], line: &Line) -> Vec<(u64, i64)> {
     let mut latest = i64::MIN;
     let shown = line.shown().rounded();
-    let shown = moments.iter().filter(|one| (shown.0..=shown.1).contains(&one.position));
-    let rising = shown.map(|moment| {
+    let rising = moments.iter().map(|moment| {
         latest = latest.max(moment.time_ms);
         (moment.position, latest)
     });
-    rising.collect()
+    rising.filter(|(position, _)| (shown.0..=shown.1).contains(position)).collect()
 }
 
 /// Returns the shortest step with which a line does not have too many ticks.

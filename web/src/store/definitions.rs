@@ -10,7 +10,7 @@ use super::Store;
 pub(crate) enum Applied {
     /// It is not known yet.
     Asked,
-    /// The text is valid. Its views are shown once they are built.
+    /// The text is valid, and its views are built.
     Valid,
     /// The user cancelled. The views are as they were.
     Cancelled,
@@ -36,7 +36,7 @@ impl Store {
     pub(crate) fn apply_definitions(self, applied: RwSignal<Option<Applied>>) {
         let Some(text) = self.definitions.get_untracked() else { return };
         applied.set(Some(Applied::Asked));
-        self.ask(Request::Define { text }, move |reply| applied.set(Some(outcome(reply))));
+        self.ask(Request::Define { text }, move |reply| conclude(applied, reply));
     }
 
     /// Cancels the views that are being built.
@@ -49,15 +49,19 @@ impl Store {
     pub(crate) fn undo_definitions(self, applied: RwSignal<Option<Applied>>) {
         applied.set(Some(Applied::Asked));
         self.ask(Request::UndoDefine, move |reply| {
-            applied.set(Some(outcome(reply)));
+            conclude(applied, reply);
             self.load_definitions();
         });
     }
 }
 
-fn outcome(reply: Reply) -> Applied {
-    match reply {
-        Reply::Invalid(problem) | Reply::Impossible(problem) => Applied::Invalid(problem),
-        _ => Applied::Valid,
-    }
+/// Shows the reply, which comes when the build is over. The page may be gone by then.
+fn conclude(applied: RwSignal<Option<Applied>>, reply: Reply) {
+    applied.try_update(|applied| match reply {
+        Reply::Invalid(problem) | Reply::Impossible(problem) => {
+            *applied = Some(Applied::Invalid(problem));
+        }
+        _ if *applied == Some(Applied::Cancelled) => {}
+        _ => *applied = Some(Applied::Valid),
+    });
 }

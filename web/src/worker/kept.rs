@@ -102,11 +102,15 @@ impl Parcel {
 ///
 /// # Errors
 ///
-/// Returns an error if a part is damaged, or if the views differ from those that were kept.
+/// Returns an error if a part is damaged, or if events are missing.
 pub(super) fn reopen(about: &[u8], events: &[u8]) -> Result<Opened, ReopenError> {
     let capsule = Capsule::from_bytes(about, ABOUT_BYTES)?;
     let mut engine = replay(&capsule, events)?;
-    capsule.check(&mut engine)?;
+    match capsule.check(&mut engine) {
+        // The views were just folded from the events. A release may have corrected their answers.
+        Ok(_) | Err(Divergence::Views { .. }) => {}
+        Err(error) => return Err(error.into()),
+    }
     Ok(opened(capsule, engine, true))
 }
 

@@ -16,12 +16,19 @@ const EVEN: u64 = 512;
 const MOST: usize = 2_000;
 
 /// Returns the times of some events of the log in order, and of more events in a stretch. Events
-/// without a time are left out.
+/// without a time are left out. With each comes the latest event up to it, so that the page knows the
+/// time of its position.
 pub(super) fn moments(log: &Log, closer: Option<(u64, u64)>) -> Vec<Moment> {
     let mut all = stretch(log, 1, u64::MAX);
     if let Some((from, to)) = closer {
         all.extend(stretch(log, from, to));
     }
+    let latest = |moment: &Moment| {
+        let (time, position) = log.latest_up_to(Position::new(moment.position))?;
+        Some(Moment { position: position.get(), time_ms: time.millis() })
+    };
+    let latest: Vec<Moment> = all.iter().filter_map(latest).collect();
+    all.extend(latest);
     all.sort_unstable();
     all.dedup();
     all

@@ -7,6 +7,7 @@ use everview_protocol::session::{
 
 use super::key::text_from_key;
 use super::list::contains;
+use crate::model::ALL_ROWS;
 
 /// The most errors of a view that are sent to the page.
 const TROUBLES: usize = 20;
@@ -105,7 +106,8 @@ pub(super) fn summaries(engine: &Engine) -> Vec<ViewSummary> {
         name: view.name().into(),
         rows: view.len() as u64,
         digest: view.digest().to_string(),
-        troubles: (engine.quarantined(view.name()) + view.errors().count()) as u64,
+        troubles: (engine.quarantined(view.name()) + view.errors().count()) as u64
+            + u64::from(view.failure().is_some()),
     };
     engine.views().map(summary).collect()
 }
@@ -139,7 +141,11 @@ fn quarantined(engine: &Engine, view: &str) -> Vec<QuarantinedEvent> {
         .collect()
 }
 
+/// Returns the rows that a view leaves out. If it has failed, that is one entry with [`ALL_ROWS`].
 fn missing(view: View<'_>) -> Vec<MissingRow> {
+    if let Some(reason) = view.failure() {
+        return vec![MissingRow { key: ALL_ROWS.into(), error: reason.to_string() }];
+    }
     let row = |(key, error): (&Key, &everview_core::EvaluateError)| MissingRow {
         key: key.iter().map(text).collect::<Vec<_>>().join(", "),
         error: error.to_string(),

@@ -52,6 +52,8 @@ pub(super) struct Session {
     definitions: String,
     /// The definitions of the views that are being built.
     building: Option<String>,
+    /// The request that is answered when they are built.
+    builder: Option<u32>,
     /// The previous definitions.
     previous: Option<String>,
     is_following: bool,
@@ -97,6 +99,7 @@ impl Session {
             futures: Futures::default(),
             definitions: String::new(),
             building: None,
+            builder: None,
             previous: None,
             is_following: true,
             is_arriving: false,
@@ -125,6 +128,7 @@ impl Session {
         self.futures.restore(opened.forks);
         self.definitions = opened.definitions;
         (self.building, self.previous) = (None, None);
+        self.end_build(Reply::Done);
         (self.cluster, self.server) = (None, None);
         (self.is_following, self.is_arriving) = (true, false);
         self.generation += 1;
@@ -368,6 +372,12 @@ impl Session {
         let engine = self.futures.engine();
         let log = engine.log();
         let at = log.get(engine.position());
+        // The views hold no event from after the time that is shown. Live, it is that of the news.
+        let time = if self.is_following && self.source.goes_on() {
+            at.as_ref().and_then(|event| event.time)
+        } else {
+            log.latest_up_to(engine.position()).map(|(time, _)| time)
+        };
         let intake = engine.intake();
         let mut types: Vec<TypeCount> =
             log.types().map(|(name, count)| TypeCount { name: name.into(), count }).collect();
@@ -383,7 +393,7 @@ impl Session {
                 None => self.is_following,
             },
             event_type: at.as_ref().map(|event| event.event_type.into()),
-            time_ms: at.as_ref().and_then(|event| event.time).map(everview_core::Timestamp::millis),
+            time_ms: time.map(everview_core::Timestamp::millis),
             gap_ms: gap(log, engine.position()),
             epoch: at.as_ref().map_or(0, |event| event.epoch.get()),
             digest: engine.digest().to_string(),

@@ -264,7 +264,7 @@ fn views_answer_until_others_are_built_and_can_be_had_back() {
 fn views_that_are_being_built_can_be_given_up() {
     let mut session = file(&orders(12_000));
     let before = page(&mut session, "orders", None, "");
-    reply(&mut session, Request::Define { text: COUNTS.into() });
+    session.answer(1, Request::Define { text: COUNTS.into() });
     assert_eq!(reply(&mut session, Request::CancelDefine), Reply::Done);
     assert!(!session.work(&mut || false));
     assert_eq!(page(&mut session, "orders", None, ""), before);

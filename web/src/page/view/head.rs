@@ -7,6 +7,7 @@ use leptos::html;
 use leptos::prelude::*;
 
 use crate::component::icon::Icon;
+use crate::component::noticed::NoticedButton;
 use crate::dom::{close_elsewhere, copy, save};
 use crate::model::address::{self, ViewForm};
 use crate::model::chart::sentence;
@@ -68,6 +69,7 @@ pub(super) fn ViewHead(
                 {upper(&name.get_value().replace('_', " "))}
             </h1>
             <div class="page-actions">
+                <NoticedButton />
                 <When is_true=has_chart>
                     <div class="tabs" role="group" aria-label="Show as">{ViewForm::ALL.map(tab).collect_view()}</div>
                 </When>

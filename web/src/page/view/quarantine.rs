@@ -4,6 +4,7 @@ use everview_protocol::session::{QuarantinedEvent, ViewPage as Page, ViewSummary
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
+use crate::model::ALL_ROWS;
 use crate::model::format::{grouped, position};
 use crate::reactive::{When, part};
 use crate::store::Store;
@@ -26,6 +27,12 @@ pub(super) fn Quarantine(
     let missing = Memo::new(move |_| {
         known.with(|page| page.as_ref().map_or_else(Vec::new, |page| page.missing.clone()))
     });
+    let failure = Memo::new(move |_| {
+        missing
+            .with(|rows| rows.iter().find(|row| row.key == ALL_ROWS).map(|row| row.error.clone()))
+    });
+    let has_failed = move || failure.with(Option::is_some);
+    let failed = move || failure.get().map(|reason| format!("This view has no rows: {reason}."));
     let events = move || {
         held.get()
             .into_iter()
@@ -50,7 +57,13 @@ pub(super) fn Quarantine(
             .collect_view()
     };
     view! {
-        <When is_true=move || held.with(|held| !held.is_empty()) || missing.with(|rows| !rows.is_empty())>
+        <When is_true=has_failed>
+            <section class="banner" aria-label="Failure" tabindex="0">
+                <Badge tone=Signal::stored(Tone::Crit) word=Signal::stored("failed".to_owned()) />
+                <span>{part(failed)}</span>
+            </section>
+        </When>
+        <When is_true=move || !has_failed() && (held.with(|held| !held.is_empty()) || missing.with(|rows| !rows.is_empty()))>
             <section class="banner" aria-label="Quarantine" tabindex="0">
                 <Badge tone=Signal::stored(Tone::Warn) word=Signal::derive(word) />
                 <span>"What could not be computed waits in quarantine. Everything else is correct."</span>

@@ -25,8 +25,8 @@ use crate::worker::shell::{
 pub(in crate::worker) type Job = Box<dyn FnOnce(&Rc<Shell>)>;
 
 impl Session {
-    /// Answers a request. Some replies follow later: those to a command, and those that need the
-    /// browser's files or the network.
+    /// Answers a request. Some replies follow later: those to a command or to definitions, and those
+    /// that need the browser's files or the network.
     pub(in crate::worker) fn answer(&mut self, id: u32, request: Request) {
         let log = self.futures.engine().log();
         let reply = match request {
@@ -90,9 +90,15 @@ impl Session {
             Request::LookAt { fork } => self.look_at(fork),
             Request::Discard { fork } => self.discard(fork),
             Request::Definitions => Reply::Definitions(self.definitions().to_owned()),
-            Request::Define { text } => self.define(text),
+            Request::Define { text } => {
+                let reply = self.define(text);
+                return self.reply_when_built(id, reply);
+            }
             Request::CancelDefine => self.cancel_define(),
-            Request::UndoDefine => self.undo_define(),
+            Request::UndoDefine => {
+                let reply = self.undo_define();
+                return self.reply_when_built(id, reply);
+            }
             Request::Refused => Reply::Refused(self.refused()),
             Request::Noticed => Reply::Noticed(noticed(self.futures.engine())),
             Request::Misspelt => Reply::Misspelt(misspelt(self.futures.engine())),

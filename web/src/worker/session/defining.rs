@@ -30,10 +30,37 @@ impl Session {
         if let Err(error) = self.futures.root_mut().begin_define(&parsed) {
             return Reply::Invalid(self.explained(&error));
         }
+        self.begin_build(text)
+    }
+
+    fn begin_build(&mut self, text: String) -> Reply {
+        self.end_build(Reply::Done);
         self.building = Some(text);
         // A short log is folded at once.
         self.build();
-        Reply::Done
+        self.outcome()
+    }
+
+    fn outcome(&self) -> Reply {
+        let error = self.futures.root().build_error();
+        error.map_or(Reply::Done, |error| Reply::Invalid(error.to_string()))
+    }
+
+    /// Replies to a request for other views, but not before it is known that they can be built.
+    pub(super) fn reply_when_built(&mut self, id: u32, reply: Reply) {
+        if reply == Reply::Done && self.building.is_some() {
+            self.builder = Some(id);
+            self.tell_news();
+        } else {
+            self.reply(id, reply);
+        }
+    }
+
+    /// Replies to the request that waits for a build, if one does.
+    pub(super) fn end_build(&mut self, reply: Reply) {
+        if let Some(id) = self.builder.take() {
+            self.reply(id, reply);
+        }
     }
 
     /// Returns the error in words, with the field of the events that the user may have meant.
@@ -54,6 +81,7 @@ impl Session {
     pub(super) fn cancel_define(&mut self) -> Reply {
         self.futures.root_mut().cancel_define();
         self.building = None;
+        self.end_build(Reply::Done);
         Reply::Done
     }
 
@@ -65,9 +93,7 @@ impl Session {
         let Some(text) = self.previous.clone().filter(|_| engine.undo_define()) else {
             return Reply::Impossible("the views were never defined otherwise".into());
         };
-        self.building = Some(text);
-        self.build();
-        Reply::Done
+        self.begin_build(text)
     }
 
     pub(super) fn is_building(&self) -> bool {
@@ -75,14 +101,21 @@ impl Session {
     }
 
     /// Folds events into the views that are being built. Once all are folded, these replace the
-    /// current views.
+    /// current views, unless one has outgrown its budget.
     pub(super) fn build(&mut self) {
         let engine = self.futures.root_mut();
-        engine.build(BUILT);
+        engine.build_step(BUILT);
         if engine.building().is_some() {
             return;
         }
         let Some(text) = self.building.take() else { return };
+        if self.futures.root().build_error().is_none() {
+            self.show_built(text);
+        }
+        self.end_build(self.outcome());
+    }
+
+    fn show_built(&mut self, text: String) {
         self.previous = Some(std::mem::replace(&mut self.definitions, text));
         self.keep_again();
         self.futures.make_again();

@@ -31,9 +31,12 @@ impl Session {
 /// Returns notices about the events. The refused records are listed separately.
 pub(super) fn noticed(engine: &Engine) -> Noticed {
     let notices = engine.notices().iter().map(ToString::to_string);
+    let warnings = engine.warnings().into_iter().map(|warning| warning.to_string());
+    let in_streams = engine.log().out_of_order().map(|found| found.to_string());
+    let in_log = engine.log().disorder().map(|found| found.to_string());
     Noticed {
-        notices: notices.chain(misspelt(engine)).take(REFUSED).collect(),
-        out_of_order: engine.log().out_of_order().map(|found| found.to_string()),
+        notices: warnings.chain(notices).chain(misspelt(engine)).take(REFUSED).collect(),
+        out_of_order: in_log.into_iter().chain(in_streams).reduce(|a, b| format!("{a}; {b}")),
     }
 }
 

@@ -1,8 +1,10 @@
 //! Definitions that are wrong.
 
-use everview_protocol::session::{Reply, Request};
+use everview_protocol::session::{Reply, Request, Told};
 
-use super::{file, orders, page, reply};
+use super::{file, opened, orders, page, reply};
+use crate::model::ALL_ROWS;
+use crate::worker::session::Session;
 
 #[test]
 fn definitions_that_are_wrong_leave_the_views_as_they_are() {
@@ -33,4 +35,32 @@ fn a_field_without_its_path_is_explained_and_a_misspelt_one_is_found() {
         names[0].ends_with("no event has `data.custmer`; there is `data.customer`"),
         "{names:?}"
     );
+}
+
+#[test]
+fn a_view_that_outgrows_its_budget_is_not_applied_or_says_that_it_failed() {
+    let table = "[views.t]\nkey = \"id\"\non.\"*\".set = { n = \"1\" }\n";
+    let text = format!("{table}[views.a]\nsql = \"SELECT a.id FROM t a, t b\"\n");
+    let limited = || {
+        let mut opened = opened("orders.ndjson", orders(6_000).as_bytes()).unwrap();
+        opened.engine.set_view_budget(4 << 20);
+        opened
+    };
+    let mut session = Session::new();
+    session.open(limited());
+    let before = reply(&mut session, Request::Definitions);
+
+    session.answer(1, Request::Define { text: text.clone() });
+    assert!(!session.work(&mut || false));
+    let reason = "view `a`, sql: it needs more memory than its budget of 4 MiB";
+    assert!(session.drain().contains(&Told::Reply { id: 1, reply: Reply::Invalid(reason.into()) }));
+    assert_eq!(reply(&mut session, Request::Definitions), before);
+
+    let mut grown = limited();
+    grown.engine.seek(everview_core::Position::new(1));
+    grown.engine.define(&everview_protocol::definitions::parse(&text).unwrap()).unwrap();
+    session.open(grown);
+    reply(&mut session, Request::Follow);
+    assert_eq!(page(&mut session, "a", None, "").missing[0].key, ALL_ROWS);
+    assert_eq!(page(&mut session, "t", None, "").total, 6_000);
 }

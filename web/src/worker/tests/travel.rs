@@ -205,3 +205,16 @@ fn a_difference_beyond_the_head_grows_with_it() {
     assert!(before.to < diff(&mut session, u64::MAX).to);
     assert_eq!(diff(&mut session, 50), fixed);
 }
+
+#[test]
+fn the_time_at_the_playhead_is_not_before_any_event_in_the_views() {
+    // Each order is in order, and the seconds begin anew after 60 events.
+    let mut session = file(&orders(70));
+    reply(&mut session, Request::Seek { position: 60 });
+    let latest = session.state().time_ms;
+    reply(&mut session, Request::Seek { position: 65 });
+    assert_eq!(session.state().time_ms, latest);
+
+    let Reply::Noticed(noticed) = reply(&mut session, Request::Noticed) else { panic!() };
+    assert!(noticed.out_of_order.unwrap().starts_with("10 events come after later ones"));
+}
