@@ -27,7 +27,7 @@ pub(crate) struct Allowed {
 const SENT: &str =
     "authorization, content-type, idempotency-key, if-match, if-none-match, last-event-id, accept";
 const READ: &str = "etag, everview-cursor, everview-digest, everview-next, everview-position, \
-                    everview-left-out, ratelimit, ratelimit-policy, retry-after";
+                    everview-errors, everview-left-out, ratelimit, ratelimit-policy, retry-after";
 
 impl Allowed {
     fn has_host(&self, host: &str) -> bool {

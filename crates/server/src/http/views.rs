@@ -224,6 +224,10 @@ fn write(
                 out.push_str(",\"next\":");
                 out.push_str(&rows::quoted(next));
             }
+            if let Some((_, error)) = answer.errors.first() {
+                let (count, error) = (answer.errors.len(), rows::quoted(&error.to_string()));
+                let _ = write!(out, ",\"errors\":{count},\"error\":{error}");
+            }
             if let Some(at) = lacking {
                 let notice = rows::quoted(&at.to_string());
                 let _ = write!(out, ",\"left_out\":{},\"notice\":{notice}", at.left_out);
@@ -263,7 +267,9 @@ fn write(
     ];
     let next = answer.next.map(|next| [("everview-next", next)]);
     let left_out = lacking.map(|at| [("everview-left-out", at.left_out.to_string())]);
-    Ok((headers, next, left_out, out).into_response())
+    let errors = answer.errors.len();
+    let errors = (errors > 0).then(|| [("everview-errors", errors.to_string())]);
+    Ok((headers, next, left_out, errors, out).into_response())
 }
 
 /// Returns a cell that a spreadsheet does not run: anybody's events may be in a download.

@@ -39,6 +39,14 @@ fn rows_are_filtered_and_written_in_other_formats() {
 }
 
 #[test]
+fn rows_for_which_the_condition_cannot_be_computed_are_counted() {
+    let answer = with_three_events().get("/views/orders?where=region*2%3E1").1;
+
+    assert_eq!((&answer["rows"], &answer["errors"]), (&json!([]), &json!(1)));
+    assert!(answer["error"].as_str().unwrap().contains("CAST"), "{answer}");
+}
+
+#[test]
 fn changes_are_sent_as_they_happen() {
     let node = with_three_events();
     let mut changes = node.follow("/views/orders/changes");
