@@ -5,6 +5,7 @@
 //! engine therefore folds the whole log in small steps, and replaces the first one when it has
 //! caught up.
 
+use std::cell::OnceCell;
 use std::sync::mpsc::{Receiver, RecvError, TryRecvError};
 use std::time::{Duration, Instant};
 
@@ -26,6 +27,9 @@ const STEP_EVENTS: usize = 4_096;
 /// After running tasks for this long, the next step is folded even if more tasks are waiting.
 const MAX_TASK_TIME: Duration = Duration::from_millis(20);
 
+/// How long views that were current go on after a stop, so that the snapshot has the last events.
+const STOP_TIME: Duration = Duration::from_secs(5);
+
 /// The state of the thread.
 pub(super) struct Folding {
     /// The engine that answers.
@@ -37,6 +41,14 @@ pub(super) struct Folding {
     log: Box<dyn LogReader>,
     kept: SnapshotFile,
     state: watch::Sender<ViewsState>,
+    /// The time at which the views noticed that the node has stopped.
+    stopped: OnceCell<Instant>,
+}
+
+/// Returns true if the node has stopped, and the views have had their time for the last events.
+fn must_stop(state: &watch::Sender<ViewsState>, stopped: &OnceCell<Instant>) -> bool {
+    state.is_closed()
+        && (!state.borrow().is_current || STOP_TIME < stopped.get_or_init(Instant::now).elapsed())
 }
 
 impl Folding {
@@ -52,15 +64,23 @@ impl Folding {
         if whole.is_none() {
             kept.remove();
         }
-        let mut folding = Self { current, whole, waiting: Vec::new(), log, kept, state };
+        let mut folding = Self {
+            current,
+            whole,
+            waiting: Vec::new(),
+            log,
+            kept,
+            state,
+            stopped: OnceCell::new(),
+        };
         folding.read_log();
         folding.state.send_modify(|state| state.is_current = state.failure.is_none());
         folding
     }
 
-    /// Returns false if the views have failed or the node has stopped. They stay at their position.
+    /// Returns false if the views have failed or must stop. They stay at their position.
     fn goes_on(&self) -> bool {
-        self.state.borrow().failure.is_none() && !self.state.is_closed()
+        self.state.borrow().failure.is_none() && !must_stop(&self.state, &self.stopped)
     }
 
     /// Folds the log to its end, as long as the views go on.
@@ -97,7 +117,8 @@ impl Folding {
                 Ok(Message::Commit(commit)) => {
                     if self.goes_on() {
                         let spans = commit.spans.begin_below("fold");
-                        let taken = self.current.take(&commit, &|| !self.state.is_closed());
+                        let taken =
+                            self.current.take(&commit, &|| !must_stop(&self.state, &self.stopped));
                         spans.end();
                         taken.unwrap_or_else(|problem| self.fail(problem));
                         self.kept.write_if_due(&mut self.current.engine);
