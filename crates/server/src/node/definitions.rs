@@ -179,15 +179,20 @@ impl Node {
         let mut shared = cluster.definitions.subscribe();
         shared.mark_changed();
         while shared.changed().await.is_ok() {
-            let mut current = self.definitions.lock().await;
-            let latest = shared.borrow_and_update().clone();
-            let Some(text) = latest.filter(|text| *text != current.text) else { continue };
-            match self.build(&text).await {
-                Ok(_) => *current = DefinitionsText { text, are_proposed: false },
-                Err(error) => eprint_line(&format!(
-                    "everview: this node keeps its views, since those of the cluster fail: {error}"
-                )),
-            }
+            self.take_over(|| shared.borrow_and_update().clone()).await;
+        }
+    }
+
+    /// Builds the views of definitions that are stored or shared already. `latest` returns them when
+    /// no other change is under way.
+    pub(crate) async fn take_over(&self, latest: impl FnOnce() -> Option<String>) {
+        let mut current = self.definitions.lock().await;
+        let Some(text) = latest().filter(|text| *text != current.text) else { return };
+        match self.build(&text).await {
+            Ok(_) => *current = DefinitionsText { text, are_proposed: false },
+            Err(error) => eprint_line(&format!(
+                "everview: this node keeps its views, since the stored or shared ones fail: {error}"
+            )),
         }
     }
 

@@ -5,11 +5,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use everview_core::{Concern, Warning};
 use tokio::runtime::Runtime;
 
 use super::ServeError;
 use crate::command_line::eprint_line;
-use crate::log::LogKeys;
+use crate::command_line::output::printable;
+use crate::log::{LogKeys, write_for_owner};
 use crate::node::{Action, CHOSEN, DefinitionsText, Node};
 use crate::writer::NodeLog;
 
@@ -19,8 +21,8 @@ const LAST_READ: &str = "views.read";
 /// A definitions file that the node's views are made from.
 pub(super) struct ViewsFile {
     pub(super) path: PathBuf,
-    /// True if the node had other definitions before.
-    replaces: bool,
+    /// The other definitions that the node had before, if any.
+    replaced: Option<String>,
     digest: String,
     last_read: PathBuf,
 }
@@ -40,12 +42,12 @@ impl ViewsFile {
         };
         let file = Self {
             path,
-            replaces: last.is_some_and(|last| last != text),
+            replaced: last.filter(|last| *last != text),
             digest: blake3::hash(text.as_bytes()).to_string(),
             last_read: folder.join(LAST_READ),
         };
         let is_outdated = match (fs::read_to_string(&file.last_read), log) {
-            _ if !file.replaces => false,
+            _ if file.replaced.is_none() => false,
             (Ok(digest), _) => digest == file.digest,
             // A new node often comes with the file that the cluster began with.
             (Err(_), NodeLog::Shared(replica)) => replica.has_had_definitions(&text)?,
@@ -63,10 +65,24 @@ impl ViewsFile {
         Ok(None)
     }
 
+    /// Waits for the views of a file that replaces other definitions. If one of them outgrows its
+    /// budget, the node goes back to the others, and this returns none.
+    async fn unless_failed(self, node: &Node) -> Option<Self> {
+        let Some(replaced) = self.replaced.clone() else { return Some(self) };
+        let has_failed = |warning: &Warning| matches!(warning.concern, Concern::Failed(_));
+        let failed =
+            node.views.run_on_latest(move |engine| engine.warnings().into_iter().find(has_failed));
+        let Some(warning) = failed.await.ok()? else { return Some(self) };
+        let (path, warning) = (self.path.display(), printable(&warning.to_string()));
+        eprint_line(&format!("everview: {path} does not replace the definitions, since {warning}"));
+        node.take_over(|| Some(replaced)).await;
+        None
+    }
+
     /// Records that the definitions of the file are stored.
     async fn record(self, node: &Node) {
         self.remember();
-        if self.replaces {
+        if self.replaced.is_some() {
             eprint_line(&format!("everview: {} has replaced the definitions", self.path.display()));
             let name = node.cluster.as_ref().map(|cluster| cluster.members().own.node.clone());
             let by = Some(name.map_or("--views".into(), |name| format!("--views of {name}")));
@@ -76,7 +92,7 @@ impl ViewsFile {
 
     fn remember(&self) {
         let new = self.last_read.with_added_extension("new");
-        let written = fs::write(&new, &self.digest)
+        let written = write_for_owner(&new, self.digest.as_bytes())
             .and_then(|()| fs::File::open(&new)?.sync_all())
             .and_then(|()| fs::rename(&new, &self.last_read));
         // A full disk must not keep the node from starting.
@@ -93,25 +109,36 @@ pub(super) fn keep_definitions(
     file: Option<ViewsFile>,
     are_proposed: bool,
 ) {
-    if let Some(cluster) = node.cluster.clone() {
-        runtime.spawn(async move {
-            let is_changed = file.as_ref().is_some_and(|file| file.replaces);
-            if node.share_definitions(&cluster, is_changed).await
+    let is_slow =
+        file.as_ref().is_some_and(|file| file.replaced.is_some()) && !node.views.state().is_current;
+    let can_wait = node.cluster.is_none() && file.is_some() && !is_slow;
+    let keeping = runtime.spawn(async move {
+        let file = match file {
+            Some(file) => file.unless_failed(&node).await,
+            None => None,
+        };
+        if let Some(cluster) = &node.cluster {
+            let is_changed = file.as_ref().is_some_and(|file| file.replaced.is_some());
+            if node.share_definitions(cluster, is_changed).await
                 && let Some(file) = file
             {
                 file.record(&node).await;
             }
-            node.follow_definitions(&cluster).await;
-        });
-    } else if let Some(file) = file {
-        match runtime.block_on(node.store_definitions()) {
-            Ok(()) => runtime.block_on(file.record(&node)),
-            // A full disk must not keep the node from starting.
-            Err(error) => eprint_line(&format!(
-                "everview: the definitions are not stored for the next start: {error}"
-            )),
+            node.follow_definitions(cluster).await;
+        } else if let Some(file) = file {
+            match node.store_definitions().await {
+                Ok(()) => file.record(&node).await,
+                // A full disk must not keep the node from starting.
+                Err(error) => eprint_line(&format!(
+                    "everview: the definitions are not stored for the next start: {error}"
+                )),
+            }
+        } else if are_proposed {
+            node.propose_views().await;
         }
-    } else if are_proposed {
-        runtime.spawn(async move { node.propose_views().await });
+    });
+    // So a node that is stopped at once has stored them.
+    if can_wait {
+        drop(runtime.block_on(keeping));
     }
 }

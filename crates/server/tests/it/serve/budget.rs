@@ -39,6 +39,26 @@ fn definitions_that_outgrow_the_budget_are_refused_and_not_stored() {
 }
 
 #[test]
+fn a_file_whose_view_outgrows_the_budget_at_a_start_replaces_nothing() {
+    let mut node = limited(TABLE);
+    post(&node, 0..300);
+    let file = node.folder.path().join("given.toml");
+    std::fs::write(&file, with_join("a.g = b.g")).unwrap();
+
+    node.restart_with(|server| server.view_budget(1 << 20).definitions(&file));
+    while node.get("/views/a").0 != 404 {
+        assert_ne!(node.get("/views/a").0, 200);
+    }
+    assert_eq!(node.text("/definitions"), TABLE);
+    node.restart();
+    assert_eq!(node.text("/definitions"), TABLE);
+
+    // With a larger budget, the same file is tried again.
+    node.restart_with(|server| server.definitions(&file));
+    assert_eq!(node.get("/views/a?limit=1").0, 200);
+}
+
+#[test]
 fn a_view_that_grows_too_large_later_fails_alone_also_after_a_start() {
     let mut node = limited(&with_join("a.g = b.g"));
     post(&node, 0..10);
