@@ -13,6 +13,8 @@ import { Postgres } from "./stores.mjs";
 
 const fixtures = join(import.meta.dirname, "../fixtures/released/34c20cb");
 const expected = JSON.parse(readFileSync(join(fixtures, "expected.json"), "utf8"));
+// A corrected answer: the release told a repeated event the present version of its stream, and not its own.
+for (const answers of Object.values(expected)) answers["an event again"][1].version = 2;
 
 const folder = mkdtempSync(join(tmpdir(), "everview-released-"));
 chmodSync(folder, 0o711);

@@ -34,7 +34,7 @@ struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Run a node: store events in a log, decide commands, and serve live views
-    Serve(serve::ServeOptions),
+    Serve(Box<serve::ServeOptions>),
     Key(access::NewKey),
     Certificate(tls::NewCertificate),
     LogKey(backup::NewLogKey),
@@ -61,7 +61,7 @@ pub fn main() -> ExitCode {
         let _ = rustix::thread::disable_transparent_huge_pages(true);
     }
     let result = match command {
-        Command::Serve(options) => serve::run(options).map_err(|error| (error.to_string(), 1)),
+        Command::Serve(options) => serve::run(*options).map_err(|error| (error.to_string(), 1)),
         Command::Key(options) => match options.run() {
             Ok(key) => {
                 println!("{key}");
