@@ -1,6 +1,6 @@
 import { defineConfig } from "@playwright/test";
 
-const address = "http://127.0.0.1:4790";
+const address = `http://127.0.0.1:${process.env.DASHBOARD_PORT ?? 4790}`;
 
 export default defineConfig({
   testDir: ".",

@@ -2,4 +2,4 @@
 
 import { dashboard, host } from "./host.mjs";
 
-host(dashboard).listen(4790, "127.0.0.1");
+host(dashboard).listen(Number(process.env.DASHBOARD_PORT ?? 4790), "127.0.0.1");

@@ -5,7 +5,7 @@ use anyhow::Result;
 use super::count::Runner;
 use super::gate::Gate;
 use super::rust;
-use crate::{chromium, cluster, node};
+use crate::{chromium, cluster, http, node};
 
 pub(super) const FOLDER: &str = "tests/e2e";
 
@@ -16,6 +16,7 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
         .args((!gate.is_full).then_some("--grep=@quick"))
         .env("CHROMIUM", chromium::require()?.browser)
         .env("NATS", cluster::nats()?)
+        .env("DASHBOARD_PORT", http::free_address()?.port().to_string())
         // Before the server, which contains it.
         .env("DASHBOARD", gate.dashboard()?)
         .env("EVERVIEW", rust::server()?);

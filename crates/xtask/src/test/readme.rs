@@ -5,7 +5,7 @@
 //! the dashboard answers. `cargo xtask test` and `lint` are left out, since they are running. Blocks
 //! with another name, such as `console`, are not run.
 
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::process::{Child, Command};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -15,7 +15,7 @@ use anyhow::{Result, bail, ensure};
 use super::gate::Gate;
 use super::packaged;
 use crate::tool::{self, Tool};
-use crate::{dashboard, project, shell};
+use crate::{dashboard, http, project, shell};
 
 /// The longest time to build the dashboard on a slow machine.
 const PATIENCE: Duration = Duration::from_mins(20);
@@ -68,17 +68,13 @@ fn serves(line: &str) -> bool {
 
 fn serve_until_it_answers(line: &str) -> Result<()> {
     let line = line.split(" #").next().unwrap_or(line).trim_end();
-    let address = free_address()?;
+    let address = http::free_address()?;
     println!("+ {line}");
     let script = format!("exec {line} --port {}", address.port());
     let mut child = in_own_group(shell::command("bash").args(["-c", &script])).spawn()?;
     let answer = wait_for_dashboard(&mut child, address);
     stop(&mut child)?;
     answer
-}
-
-fn free_address() -> Result<SocketAddr> {
-    Ok(TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?)
 }
 
 fn wait_for_dashboard(child: &mut Child, address: SocketAddr) -> Result<()> {
