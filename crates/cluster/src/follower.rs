@@ -10,6 +10,7 @@
 //! It opens no connection and reads no clock: [`Follower::step`] gets the time and a
 //! [`FollowerInput`], and adds [`FollowerOutput`]s for the caller to carry out.
 
+mod pace;
 mod start;
 
 use alloc::string::String;

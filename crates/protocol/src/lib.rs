@@ -1,11 +1,12 @@
 //! The data that Everview's parts exchange: definitions files, and messages to the dashboard's worker, to
 //! JavaScript and to the followers of a server. The crate also reads and proposes definitions, and
-//! drives a follower ([`wire::Link`]).
+//! decides what a client of a server does ([`client::Client`]).
 
 #![cfg_attr(not(any(test, feature = "javascript")), no_std)]
 
 extern crate alloc;
 
+pub mod client;
 pub mod definitions;
 #[cfg(feature = "javascript")]
 pub mod javascript;

@@ -317,6 +317,8 @@ pub enum Request {
     StudyWith(StudyQuery),
     /// Cancels the study. The results so far stay.
     CancelStudy,
+    /// Asks the server again at once, since the device is online or the page is visible again.
+    Wake,
 }
 
 /// The answer to one request.

@@ -21,6 +21,7 @@ use everview_core::{Digest, Epoch, Position};
 
 pub use cluster::{ClusterReport, IncidentReport, MemberReport, MemberRole, RegionReport};
 pub use decode::{Decoder, FrameError};
+pub(crate) use link::{LONE_SUSPICION_MS, SUSPICION_MS};
 pub use link::{Link, LinkInput, LinkOutput};
 pub use merge::{EventStamp, Merger};
 pub use mirror::{Mirror, MirrorError, Mirrored, Request, Wanted};
@@ -85,6 +86,39 @@ pub struct Pulse {
     pub digest: Digest,
 }
 
+/// What a heartbeat may say besides its [`Pulse`]. Nodes of the first release say none of it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PulseNotes {
+    /// The digest of the text of the node's definitions.
+    pub definitions: Option<Digest>,
+    /// The number of clients that follow the node.
+    pub followers: Option<u64>,
+    /// For a follower with a filter, the position up to which it was sent all that passes.
+    pub sent: Option<Position>,
+}
+
+impl PulseNotes {
+    /// Appends a heartbeat with these notes to `out` in the format of server-sent events.
+    pub fn write(&self, pulse: &Pulse, out: &mut String) {
+        out.push_str("event: heartbeat\ndata: ");
+        pulse.write(out);
+        // The notes are further members of the same object.
+        out.pop();
+        if let Some(definitions) = self.definitions {
+            // Writing to a String cannot fail, here and below.
+            let _ = write!(out, ",\"definitions\":\"{definitions}\"");
+        }
+        if let Some(followers) = self.followers {
+            let _ = write!(out, ",\"followers\":{followers}");
+        }
+        if let Some(sent) = self.sent {
+            let _ = write!(out, ",\"sent\":{}", sent.get());
+        }
+        out.push_str("}\n\n");
+    }
+}
+
 impl Frame {
     /// Appends the frame to `out` in the format of server-sent events.
     pub fn write(&self, out: &mut String) {
@@ -109,10 +143,7 @@ impl Frame {
                 write_event(*lineage, *position, json, out);
                 return;
             }
-            Self::Heartbeat(pulse) => {
-                out.push_str("event: heartbeat\ndata: ");
-                pulse.write(out);
-            }
+            Self::Heartbeat(pulse) => return PulseNotes::default().write(pulse, out),
         }
         out.push_str("\n\n");
     }

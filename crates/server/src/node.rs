@@ -14,7 +14,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use everview_cluster::{Lineage, Role};
 use everview_core::{Digest, Position};
-use everview_protocol::wire::{Frame, MemberRole, Pulse};
+use everview_protocol::wire::{MemberRole, Pulse, PulseNotes};
 use tokio::sync::watch;
 
 use crate::cluster::Cluster;
@@ -164,6 +164,15 @@ impl Node {
         }
     }
 
+    /// Returns what a heartbeat says besides the state.
+    pub(crate) fn pulse_notes(&self) -> PulseNotes {
+        let mut notes = PulseNotes::default();
+        // While they are replaced, a later heartbeat tells.
+        notes.definitions = self.definitions.try_lock().ok().map(|current| current.digest());
+        notes.followers = Some(self.metrics.followers.get().unsigned_abs());
+        notes
+    }
+
     /// Returns the latest heartbeat as server-sent event.
     pub(crate) fn heartbeat(&self) -> Bytes {
         let (_, lineage, text) =
@@ -172,7 +181,7 @@ impl Node {
         if lineage == self.feed.history().lineage() {
             text
         } else {
-            self.keep_heartbeat(self.pulse())
+            self.keep_heartbeat(&self.pulse())
         }
     }
 
@@ -183,13 +192,13 @@ impl Node {
         if let Ok((position, digest)) = latest {
             (pulse.position, pulse.digest) = (position, digest);
         }
-        self.keep_heartbeat(pulse);
+        self.keep_heartbeat(&pulse);
     }
 
-    fn keep_heartbeat(&self, pulse: Pulse) -> Bytes {
+    fn keep_heartbeat(&self, pulse: &Pulse) -> Bytes {
         let (views, lineage) = ((pulse.position, pulse.digest), pulse.lineage);
         let mut text = String::new();
-        Frame::Heartbeat(pulse).write(&mut text);
+        self.pulse_notes().write(pulse, &mut text);
         let mut heartbeat = self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner);
         *heartbeat = (views, lineage, text.into());
         heartbeat.2.clone()

@@ -3,7 +3,7 @@
 // usage: node build.mjs FOLDER ENTRY…
 
 import { execFileSync } from "node:child_process";
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 
 import { build } from "vite";
@@ -11,6 +11,10 @@ import { build } from "vite";
 const [place, ...entries] = process.argv.slice(2);
 const folder = resolve(place);
 const sources = join(import.meta.dirname, "src");
+const modules = join(import.meta.dirname, "node_modules");
+
+/** The reader of server-sent events. It is bundled, so the package depends on nothing. */
+const PARSER = "eventsource-parser";
 
 /** Printable ASCII without the characters that end or escape a string or a tag. */
 const letters = Array.from({ length: 95 }, (_, at) => String.fromCharCode(32 + at))
@@ -79,10 +83,14 @@ async function bundleHosts() {
   const bundle = async (file, format) => {
     const lib = { entry: join(folder, file), formats: [format], name: "everview" };
     const options = { lib, write: false, minify: true, target: "es2022" };
-    const [{ output }] = await build({ configFile: false, logLevel: "warn", build: options });
+    const alias = { [PARSER]: join(modules, PARSER, "dist/index.js") };
+    const [{ output }] = await build({ configFile: false, logLevel: "warn", resolve: { alias }, build: options });
     writeFileSync(lib.entry, output[0].code);
     return output[0].code;
   };
   writeFileSync(join(folder, "script.js"), `export const script = ${JSON.stringify(await bundle("worker.js", "iife"))};\n`);
   await bundle("beside.js", "es");
+  copyFileSync(join(modules, PARSER, "LICENSE"), join(folder, `LICENSE-${PARSER}`));
+  // Only the bundles can import the parser.
+  for (const file of ["host.js", "messages.js"]) rmSync(join(folder, file));
 }

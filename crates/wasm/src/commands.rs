@@ -6,6 +6,7 @@ use std::fmt::{self, Write as _};
 use everview_core::command::{AnyDecider, CommandBus, Decision, Draft, Outbox, Past};
 use everview_core::json::{Json, quote};
 use everview_core::{self as core, DispatchError, Event, command};
+use everview_protocol::client::{Ahead, Predictions};
 use everview_protocol::javascript::{self, Command, Outcome, Pending};
 use tsify::Ts;
 use wasm_bindgen::JsValue;
@@ -87,6 +88,7 @@ extern "C" {
 pub(crate) struct Commands {
     bus: CommandBus,
     outbox: Outbox,
+    predictions: Predictions,
     /// True if there is a decider.
     pub(crate) decides: bool,
     /// The confirmed commands that `drainConfirmed` has not returned yet.
@@ -98,6 +100,7 @@ impl Commands {
         Self {
             bus: CommandBus::new(),
             outbox: Outbox::new(engine),
+            predictions: Predictions::default(),
             decides: false,
             confirmed: Vec::new(),
         }
@@ -205,13 +208,24 @@ impl Engine {
 }
 
 impl Engine {
+    /// Changes what is predicted for commands that were sent.
+    pub(crate) fn predict<T>(
+        &mut self,
+        change: impl FnOnce(&mut Predictions, &mut Ahead<'_>) -> T,
+    ) -> T {
+        self.follow();
+        let (engine, Commands { bus, outbox, predictions, .. }) = self.parts();
+        change(predictions, &mut Ahead { engine, bus, outbox })
+    }
+
     /// Runs `take` without predicted events in the log, then decides pending commands again.
     pub(crate) fn take<T>(
         &mut self,
         take: impl FnOnce(&mut core::Engine) -> T,
     ) -> Result<T, JsValue> {
-        let (engine, Commands { bus, outbox, confirmed, .. }) = self.parts();
+        let (engine, Commands { bus, outbox, predictions, confirmed, .. }) = self.parts();
         let (taken, more) = outbox.confirmed(engine, bus, take);
+        predictions.settle(&mut Ahead { engine, bus, outbox });
         confirmed.extend(more);
         confirmed.drain(..confirmed.len().saturating_sub(MOST_CONFIRMED));
         self.check()?;

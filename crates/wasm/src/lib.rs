@@ -11,6 +11,7 @@ mod building;
 mod commands;
 mod engine;
 mod error;
+mod follower;
 mod fork;
 mod live;
 mod mapping;
@@ -24,7 +25,8 @@ mod values;
 
 pub use commands::DeciderDefinition;
 pub use engine::Engine;
-pub use live::{Follower, connect};
+pub use follower::Follower;
+pub use live::{connect, follow_with, note_posted, show_posted};
 pub use mapping::guess_mapping;
 pub use memory::FileDefinition;
 pub use projector::Definition;

@@ -1,15 +1,8 @@
-// Keeps the log of an engine equal to that of a server, over `fetch`.
-//
-// A `Follower` of the module decides what to request, and what happens to the answer.
+// Drives a client of the module over `fetch`. The client decides what is requested and when, and
+// what happens to the answer.
 
-/** The longest time until the state is checked again, in milliseconds. */
-const CHECK_MS = 500;
-
-/** The pause after a command was sent to every node in vain, in milliseconds. */
-const RETRY_MS = 250;
-
-/** The time after which a command is sent to the next node too, in milliseconds. Its key makes that harmless. */
-const ANSWER_MS = 1_000;
+/** The events after which the network may be back. */
+const WAKING = ["online", "visibilitychange"];
 
 /** Returns an error with a code, as all errors of this package have. */
 function coded(code, message, cause) {
@@ -21,140 +14,77 @@ function invalid(expected, name, found) {
   return coded("argument-invalid", `expected ${expected} for \`${name}\`, found ${String(found)}`);
 }
 
-/** Returns the address of a server, without a slash at its end. */
-function baseOf(url) {
+/** Returns an absolute address. */
+function addressOf(url) {
   const here = globalThis.location?.href;
   const address = typeof url === "string" && URL.canParse(url, here) && new URL(url, here);
   if (!/^https?:$/.test(address.protocol)) {
     throw invalid("the address of a server, such as http://localhost:4300,", "url", typeof url === "string" ? url : typeof url);
   }
-  return `${address.origin}${address.pathname}`.replace(/\/+$/, "");
+  return address.origin + address.pathname + address.search;
 }
 
-/** Checks the arguments of `connect`. Returns the addresses and the token, and the definitions. */
+/** Checks the arguments of `connect`, and returns them as the options of `follow`. */
 export function target(url, options) {
-  const nodes = (Array.isArray(url) && url.length > 0 ? url : [url]).map(baseOf);
+  const addresses = (Array.isArray(url) && url.length > 0 ? url : [url]).map(addressOf);
   if (options != null && (typeof options !== "object" || Array.isArray(options) || ArrayBuffer.isView(options))) {
     throw invalid("object", "options", typeof options);
   }
-  const { views, token, ...others } = options ?? {};
+  const { views, token, signal, watch, ...others } = options ?? {};
   const [unknown] = Object.keys(others);
-  if (unknown !== undefined) throw invalid("only `views` and `token`", "options", unknown);
+  if (unknown !== undefined) throw invalid("only `views`, `token`, `signal` and `watch`", "options", unknown);
   if (views !== undefined && typeof views !== "string") throw invalid("string", "views", typeof views);
   if (!["undefined", "string", "function"].includes(typeof token)) throw invalid("string or function", "token", typeof token);
-  return { server: { nodes, token }, views };
+  return { addresses, views, hasViews: views !== undefined, token, signal, watch };
 }
 
-/** Returns the JSON of an answer, or an empty object if it is not JSON. */
-function parsed(text) {
-  try {
-    return JSON.parse(text) ?? {};
-  } catch {
-    return {};
-  }
-}
-
-/** Returns an error for a refused request, with the server's own code if it has one. */
-function refusal(status, { code, detail }) {
-  return coded(code ?? "server-refused", detail ?? `the server answers ${status}`);
-}
-
-/** Returns an answer, or throws if the server refused the request. */
-async function accepted(answer) {
-  if (!answer.ok) throw refusal(answer.status, parsed(await answer.text()));
-  return answer;
-}
-
-/** Returns the engine with the members of `Live`, once it has every event of the server. */
-export async function follow(engine, follower, { server, views }) {
-  const connection = new Connection(engine, follower, server);
-  try {
-    const base = await discover(server);
-    const [text, state] = await Promise.all([views ?? read(server, `${base}/definitions`), read(server, `${base}/views`)]);
-    engine.define(text);
-    // An event that was confirmed before this call is in the server's views, so the engine waits
-    // for it.
-    const { position } = parsed(state);
-    await connection.begin(position ?? 0);
-  } catch (error) {
-    connection.close();
-    engine.free();
-    throw error;
-  }
-  const { free } = engine;
-  const end = () => {
-    connection.close();
-    free.call(engine);
-  };
-  return Object.defineProperties(engine, {
+/** Gives an engine the members of `Live`. Resolves to it once it has every event of the server. */
+export async function follow(engine, follower, options) {
+  const connection = new Connection(engine, follower, options);
+  const { free, notices } = engine;
+  const end = () => (connection.close(), free.call(engine));
+  Object.defineProperties(engine, {
     state: { get: () => connection.state },
     watch: { value: (listener) => connection.watch(listener) },
-    send: { value: (command) => connection.send(command) },
+    send: { value: (command, options) => connection.send(command, options) },
+    notices: { value: () => [...notices.call(engine), ...connection.notice()] },
     close: { value: () => connection.close() },
     free: { value: end },
+    __connection: { value: connection },
     ...(Symbol.dispose && { [Symbol.dispose]: { value: end } }),
   });
-}
-
-/** Adds the other nodes of the cluster to those of a server. Returns the one that answers first. */
-async function discover(server) {
-  const asked = new AbortController();
-  const report = async (base) => [base, parsed(await read(server, `${base}/cluster`, { signal: asked.signal }))];
-  const [base, { nodes = [] }] = await Promise.any(server.nodes.map(report)).catch(({ errors }) => Promise.reject(errors[0]));
-  asked.abort();
-  // Behind a balancer, the addresses of the nodes are not those that clients reach.
-  const others = nodes[0]?.address === base ? nodes.map(({ address }) => address) : [];
-  server.nodes = [...new Set([base, ...server.nodes, ...others])];
-  return base;
-}
-
-/** Returns the text at an address. */
-async function read(server, address, options) {
-  const answer = await accepted(await ask(server, address, options));
-  return answer.text();
-}
-
-/** Returns the server's answer, also if it is a refusal. */
-async function ask({ token }, address, options) {
-  const current = typeof token === "function" ? await token() : token;
-  const headers = { ...options?.headers, ...(current && { authorization: `Bearer ${current}` }) };
   try {
-    return await fetch(address, { cache: "no-store", ...options, headers });
-  } catch (cause) {
-    // In Node.js, only the cause has the reason.
-    const reason = cause?.cause?.message || cause?.message;
-    throw coded("server-unreachable", `${new URL(address).origin} does not answer: ${reason}`, cause);
+    if (options.views !== undefined) engine.define(options.views);
+    if (options.watch !== undefined) connection.watch(options.watch);
+    await connection.begin();
+  } catch (error) {
+    end();
+    throw error;
   }
+  return engine;
 }
 
 /** The connection between an engine and a server. */
 class Connection {
+  state;
   #engine;
   #follower;
-  #server;
-  /** Cancels the current request. */
-  #request = new AbortController();
-  /** Cancels everything. */
-  #end = new AbortController();
+  #options;
+  /** What aborts each request, by its number. */
+  #requests = new Map();
+  /** The functions that settle each wait, by its ticket. The wait for the first events has 0. */
+  #waits = new Map();
+  #tickets = 0;
   #timer;
   #listeners = new Set();
-  #state;
-  #problem;
-  /** The position that `begin` waits for, with the functions that settle its promise. */
-  #first;
-  /** True if the server has answered a request for events. */
-  #isAnswered = false;
-  /** The index of the node that decided the last command. */
-  #decider = 0;
+  /** The parts of the state, as the follower has last told them. */
+  #parts = [];
+  /** The last error of `fetch`. */
+  #cause;
+  wake = () => this.#step("wake");
 
-  constructor(engine, follower, server) {
-    this.#engine = engine;
-    this.#follower = follower;
-    this.#server = server;
-  }
-
-  get state() {
-    return this.#state;
+  constructor(engine, follower, options) {
+    [this.#engine, this.#follower, this.#options] = [engine, follower, options];
   }
 
   watch(listener) {
@@ -165,100 +95,142 @@ class Connection {
     return () => void this.#listeners.delete(own);
   }
 
-  /** Follows the server. Resolves when every event up to a position has arrived. */
-  begin(position) {
+  notice() {
+    return [this.#follower?.notice(this.#engine) ?? []].flat();
+  }
+
+  begin() {
+    const { addresses, hasViews, signal, messages } = this.#options;
+    this.#follower.begin(addresses, hasViews, messages !== undefined, performance.now());
+    for (const name of WAKING) globalThis.addEventListener?.(name, this.wake);
+    return this.#wait(0, signal, "tick");
+  }
+
+  /** Queues a command, and shows the `expected` events or those of its decider. */
+  async send(command, options, expected) {
+    if (!/^[!-~]+$/.test(command?.key)) throw invalid("letters, digits and signs of ASCII", "key", command?.key);
+    return this.#wait((this.#tickets += 1), options?.signal, "send", expected, command);
+  }
+
+  /** Waits for the events that the server has now, among which should be those of the command with this key. */
+  async sync(key, signal) {
+    return this.#wait((this.#tickets += 1), signal, "sync", key);
+  }
+
+  close(problem) {
+    this.#step("close", 0, problem);
+  }
+
+  /** Passes an input with a ticket to the follower, and waits for the output with that ticket. */
+  #wait(ticket, signal, kind, ...values) {
+    if (!this.#follower) throw coded("closed", "the connection is closed");
+    if (signal !== undefined && typeof signal?.aborted !== "boolean") throw invalid("AbortSignal", "signal", typeof signal);
+    let abort;
     return new Promise((resolve, reject) => {
-      this.#first = { position, resolve, reject };
-      this.#follower.begin(this.#server.nodes.join(" "));
-      this.#step("tick");
-    });
+      abort = () => {
+        const error = coded("aborted", `the wait was aborted${this.state?.problem ? `: ${this.state.problem}` : ""}`, signal.reason);
+        reject(Object.assign(error, { name: signal.reason?.name ?? "AbortError" }));
+        this.#step("cancel", ticket);
+      };
+      if (signal?.aborted) return abort();
+      signal?.addEventListener("abort", abort);
+      this.#waits.set(ticket, { resolve, reject });
+      this.#step(kind, ticket, ...values);
+    }).finally(() => (this.#waits.delete(ticket), signal?.removeEventListener("abort", abort)));
   }
 
-  close() {
-    if (this.#end.signal.aborted) return;
-    clearTimeout(this.#timer);
-    this.#end.abort();
-    this.#request.abort();
-    this.#update();
-    this.#follower.free();
-  }
-
-  /** Passes an input to the follower, and carries out its decision. */
-  #step(input, ...values) {
-    if (this.#end.signal.aborted) return;
-    const follower = this.#follower;
+  /** Passes an input to the follower, and carries out its decisions. */
+  #step(...input) {
+    const [engine, follower] = [this.#engine, this.#follower];
+    if (!follower) return;
     // Handlers of views cannot use the engine during this.
-    this.#engine.isWorking = true;
+    if (engine.isWorking) throw coded("object-in-use", "this Engine is in use already");
+    engine.isWorking = true;
+    let report;
     try {
-      follower[input](this.#engine, Date.now(), ...values);
-    } catch (error) {
-      this.#engine.isWorking = false;
-      return this.#fail(error);
+      report = follower.step(engine, performance.now(), input);
+    } finally {
+      engine.isWorking = false;
     }
-    this.#engine.isWorking = false;
-    const address = follower.takeAddress();
-    if (address !== undefined) this.#follow(address, follower.request);
+    const [[pause, ...parts], ...outputs] = report;
     clearTimeout(this.#timer);
-    const pause = Math.min(Math.max(follower.until - Date.now(), 0), CHECK_MS);
-    this.#timer = setTimeout(() => this.#step("tick"), pause);
-    this.#update();
-    // A listener may have closed the connection.
-    if (this.#end.signal.aborted || !this.#first || !follower.node) return;
-    if (this.#first.position <= follower.position) {
-      this.#first.resolve();
-      this.#first = undefined;
+    if (parts[0] === "closed") {
+      for (const name of WAKING) globalThis.removeEventListener?.(name, this.wake);
+      this.#follower = void follower.free();
+    } else {
+      this.#timer = setTimeout(() => this.#step("tick"), pause);
     }
+    let isFirst;
+    for (const [kind, number, one, other] of outputs) {
+      const wait = this.#waits.get(number);
+      if (kind === "fetch") void this.#fetch(number, one, ...other);
+      else if (kind === "abort") this.#requests.get(number)?.abort();
+      else if (kind === "failed") wait?.reject(coded(one, other, number ? undefined : this.#cause));
+      else if (kind === "thrown") wait?.reject(one);
+      else if (kind === "messages") isFirst = one;
+      else wait?.resolve(one);
+      if (kind === "done" && one === true && this.#follower) this.#options.found?.();
+    }
+    this.#update(parts);
+    if (!this.#follower) this.#waits.get(0)?.reject(coded("closed", "the server is not followed any more"));
+    else if (isFirst !== undefined) this.#pass(input[3], isFirst);
   }
 
-  /** Ends the connection, because the engine cannot have the same log as the server. */
-  #fail(error) {
-    this.#problem = error.message;
-    this.#first?.reject(error);
-    this.close();
-  }
-
-  /** Passes on the server's answer until it ends or another request replaces it. */
-  async #follow(address, number) {
-    this.#request.abort();
-    const request = new AbortController();
-    this.#request = request;
+  /** Passes on the bytes of another server's messages, and tells the follower how they say to resume. */
+  #pass(bytes, isFirst) {
     try {
-      const headers = { accept: "text/event-stream" };
-      const answer = await accepted(await ask(this.#server, address, { headers, signal: request.signal }));
-      const reader = answer.body.getReader();
-      this.#isAnswered = true;
-      for (let read = await reader.read(); !read.done; read = await reader.read()) {
-        this.#problem = undefined;
-        this.#step("hear", number, read.value);
-      }
+      this.#step("resume", 0, ...this.#options.messages(bytes, isFirst));
     } catch (error) {
-      if (request.signal.aborted) return;
-      this.#problem = error.message;
-      if (!this.#isAnswered && this.#server.nodes.length <= number) this.#first?.reject(error);
+      this.close(error.message);
     }
-    if (!request.signal.aborted) this.#step("lose", number);
   }
 
-  /** Updates the state, and calls the listeners if it has changed. */
-  #update() {
-    const follower = this.#follower;
-    const isClosed = this.#end.signal.aborted;
-    const since = follower.since(Date.now());
-    const open = since === undefined ? "live" : follower.node ? "stale" : "reconnecting";
-    const state = {
-      status: isClosed ? "closed" : open,
-      since,
-      position: follower.position,
-      rewinds: follower.rewinds,
-      node: follower.node ?? this.#state?.node ?? this.#server.nodes[0],
-      problem: follower.problem ?? this.#problem,
-    };
-    const before = this.#state;
-    if (before && Object.keys(state).every((name) => state[name] === before[name])) return;
-    this.#state = Object.freeze(state);
+  /** Makes a request, and passes on what becomes of it. */
+  async #fetch(number, address, sent, data) {
+    const request = new AbortController();
+    this.#requests.set(number, request);
+    let reason;
+    try {
+      const token = await this.#token();
+      if (token) sent.push(["authorization", `Bearer ${token}`]);
+      const options = { headers: Object.fromEntries(sent), ...(data !== undefined && { method: "POST", body: data, redirect: "manual" }) };
+      this.#step("sent", number);
+      const { status, headers, body } = await fetch(address, { ...options, cache: "no-store", signal: request.signal });
+      const seconds = (value) => (/^\d+$/.test(value) ? value : Math.ceil((Date.parse(value) - Date.now()) / 1000));
+      const lines = Array.from(headers, ([name, value]) => `${name}: ${name === "retry-after" ? seconds(value) : value}`);
+      this.#step("head", number, lines.join("\n"), status);
+      const reader = body?.getReader();
+      for (let read = await reader?.read(); read && !read.done; read = await reader.read()) this.#step("bytes", number, undefined, read.value);
+    } catch (error) {
+      // In Node.js, only the cause has the reason.
+      reason = String(error?.cause?.message || error?.cause?.code || error?.message || error);
+      if (!request.signal.aborted) this.#cause = error;
+    }
+    this.#requests.delete(number);
+    if (!request.signal.aborted) this.#step("end", number, reason);
+  }
+
+  async #token() {
+    const { token } = this.#options;
+    try {
+      // The request leaves after the step that asked for it.
+      return typeof (await token) === "function" ? await token() : token;
+    } catch (error) {
+      this.#waits.get(0)?.reject(error);
+      throw new Error(`the function for the token has failed: ${error?.message ?? error}`);
+    }
+  }
+
+  /** Updates the state, and calls the listeners if it or the rows have changed. */
+  #update(parts) {
+    const before = this.#parts;
+    if (parts.every((part, at) => part === before[at])) return;
+    const [status, heard, position, rewinds, node, problem] = (this.#parts = parts);
+    const since = heard === before[1] ? this.state?.since : Math.round(Date.now() - performance.now() + heard) || undefined;
+    const state = (this.state = Object.freeze({ status, since, position, rewinds, node, problem }));
     for (const listener of this.#listeners) {
       try {
-        listener(state);
+        if (state === this.state) listener(state);
       } catch (error) {
         // An error of a listener belongs to the program, and does not end the connection.
         queueMicrotask(() => {
@@ -266,63 +238,5 @@ class Connection {
         });
       }
     }
-  }
-
-  async send(command) {
-    const { type, stream, data, key, expectedVersion } = command;
-    if (!/^[!-~]+$/.test(key)) throw invalid("letters, digits and signs of ASCII", "key", key);
-    try {
-      this.#engine.dispatch(command, Date.now());
-    } catch (error) {
-      // Without a decider, the command shows only once the server has decided it.
-      if (error.code !== "dispatch-failed") throw error;
-    }
-    const path = `/commands/${encodeURIComponent(type)}?stream=${encodeURIComponent(stream)}`;
-    const headers = { "content-type": "application/json", "idempotency-key": key };
-    if (expectedVersion !== undefined) headers["if-match"] = `"${expectedVersion}"`;
-    // A redirect would lose the token, so a standby counts as a node that does not answer.
-    const { status, text } = await this.#post(path, { method: "POST", headers, body: data, redirect: "manual" });
-    return this.#settle(key, status, parsed(text));
-  }
-
-  /** Sends a request to one node after the other, until one decides it. A slow node may still be the first. */
-  async #post(path, request) {
-    const { nodes } = this.#server;
-    const [sending, open] = [new AbortController(), new Map()];
-    let decided;
-    const attempt = async (index) => {
-      const answer = await ask(this.#server, nodes[index] + path, { ...request, signal: sending.signal });
-      const [status, text] = [answer.status, await answer.text()];
-      if (answer.ok || (400 <= status && status < 500 && status !== 429)) [decided, this.#decider] = [{ status, text }, index];
-    };
-    const wait = async (ms) => {
-      let timer;
-      await Promise.race([...open.values(), new Promise((resolve) => (timer = setTimeout(resolve, ms)))]);
-      clearTimeout(timer);
-    };
-    for (let first = this.#decider, turn = 0; !decided && !this.#end.signal.aborted; turn += 1) {
-      const index = (first + turn) % nodes.length;
-      if (!open.has(index)) {
-        open.set(index, attempt(index).catch(() => undefined).then(() => open.delete(index)));
-        await wait(ANSWER_MS);
-      }
-      if (!decided && (turn + 1) % nodes.length === 0) await wait(RETRY_MS);
-    }
-    sending.abort();
-    if (decided) return decided;
-    throw coded("closed", "the connection was closed before the server had answered");
-  }
-
-  /** Settles a command with the server's decision, and returns the outcome. */
-  #settle(key, status, answer) {
-    const { outcome, positions, version, reason } = answer;
-    const isOpen = !this.#end.signal.aborted;
-    if (outcome === "accepted") {
-      if (isOpen) this.#engine.accepted(key, positions);
-      return { status: "accepted", positions, version };
-    }
-    if (isOpen) this.#engine.refused(key);
-    if (outcome === "rejected") return { status: "rejected", reason };
-    throw refusal(status, answer);
   }
 }

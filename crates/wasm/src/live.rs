@@ -3,27 +3,34 @@
 //! `live.js` has the network and the clock. A [`Follower`] decides what it requests, and what
 //! happens to the answer.
 
-use everview_cluster::Health;
-use everview_protocol::javascript::moment;
-use everview_protocol::wire::{LinkInput, Mirror};
-use js_sys::{Math, Promise};
+use everview_protocol::client::CommandStage;
+use everview_protocol::javascript::{Command, moment};
+use js_sys::{Date, Promise};
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use crate::engine::{Engine, exact, number, place};
-use crate::error::{Code, with_code};
+use crate::argument;
+use crate::engine::Engine;
+use crate::follower::Follower;
 
 #[wasm_bindgen(typescript_custom_section)]
 const TYPES: &str = r#"
+/** An `AbortSignal`. Projects without the types of browsers or Node.js do not know that name. */
+export type Signal = typeof globalThis extends { AbortSignal: { prototype: infer Instance } } ? Instance : never;
+
 /** The options of `connect`. */
 export interface ConnectOptions {
     /**
-     * The views as the text of a definitions file, TOML or JSON. By default, the server's present
-     * views.
+     * The views as the text of a definitions file, TOML or JSON. By default, the server's views,
+     * also when it gets new ones.
      */
     views?: string;
     /** An API key or a signed token. A function is called before each request, so it can renew one. */
     token?: string | (() => string | Promise<string>) | undefined;
+    /** Ends the wait for the first events. It does not end the connection afterwards. */
+    signal?: Signal | undefined;
+    /** A listener as for `watch`, which is called from the start, so it learns why `connect` waits. */
+    watch?: ((state: LiveState) => void) | undefined;
 }
 
 /** The state of a live engine. */
@@ -47,7 +54,7 @@ export interface LiveState {
     readonly rewinds: number;
     /** The address of the node that is followed, or was followed last. */
     readonly node: string;
-    /** The error, while there is one. */
+    /** The cause of a wait for events or for a command, or what else is wrong. */
     readonly problem: string | undefined;
 }
 
@@ -61,13 +68,16 @@ export interface Live extends Engine {
      */
     watch(listener: (state: LiveState) => void): () => void;
     /**
-     * Sends a command, and returns the server's decision. With a decider for it
-     * (`registerDecider`), the expected result shows at once. While the server does not answer, the
-     * command is sent again with the same key, so that it is done only once.
+     * Sends a command, after all earlier ones. Returns the server's decision once the views have
+     * its events. With a decider for it (`registerDecider`), the expected result shows at once.
+     * While the server does not answer, the command is sent again with the same key, so that it is
+     * done only once.
      *
      * Throws `closed`, or the code of the server's answer if there is no decision.
      */
     send(command: Command): Promise<Outcome>;
+    /** The same until `signal` makes it throw `aborted`. A command that was sent may still be done. */
+    send(command: Command, options: { signal?: Signal | undefined }): Promise<Outcome>;
     /**
      * Ends the connection. The engine stays usable until `free` is called, which also ends the
      * connection.
@@ -80,8 +90,8 @@ export interface Live extends Engine {
  * has every event. It reconnects by itself, and goes on from its last event. Of a cluster, name any
  * of the nodes: it finds the others, and moves on when one is lost.
  *
- * Throws `server-unreachable`, `definitions-invalid`, `follow-failed` and `argument-invalid`, or
- * the code of the server's answer if it refuses.
+ * Throws `server-unreachable`, `definitions-invalid`, `follow-failed`, `aborted` and
+ * `argument-invalid`, or the code of the server's answer if it refuses.
  */
 export function connect(url: string | readonly string[], options?: ConnectOptions): Promise<Live>;
 "#;
@@ -105,127 +115,32 @@ pub fn connect(url: &JsValue, options: JsValue) -> Result<Promise, JsValue> {
     follow(engine.into(), follower.into(), target)
 }
 
-/// Decides what a connection does. Programs have no access to it.
-#[wasm_bindgen(skip_typescript)]
-#[derive(Debug)]
-pub struct Follower {
-    mirror: Mirror,
-    /// The address of the next request.
-    address: Option<String>,
-    request: f64,
-    until: f64,
-    rewinds: u32,
+/// Lets an engine of `host.ts` follow whatever is at an address. Programs have no access to it.
+#[wasm_bindgen(js_name = followWith, skip_typescript)]
+pub fn follow_with(engine: JsValue, options: JsValue) -> Result<Promise, JsValue> {
+    follow(engine, Follower::new().into(), options)
 }
 
-#[wasm_bindgen]
-impl Follower {
-    /// Sets the addresses of the nodes, separated by spaces.
-    pub fn begin(&mut self, addresses: &str) {
-        self.mirror = mirror(addresses);
-    }
-
-    /// Handles the passing of time.
-    pub fn tick(&mut self, engine: &mut Engine, now: f64) -> Result<(), JsValue> {
-        self.step(engine, now, LinkInput::Tick)
-    }
-
-    /// Handles bytes of an answer.
-    pub fn hear(
-        &mut self,
-        engine: &mut Engine,
-        now: f64,
-        request: f64,
-        bytes: &[u8],
-    ) -> Result<(), JsValue> {
-        self.step(engine, now, LinkInput::Bytes { request: place(request).get(), bytes })
-    }
-
-    /// Handles the end of a request, which may have failed.
-    pub fn lose(&mut self, engine: &mut Engine, now: f64, request: f64) -> Result<(), JsValue> {
-        self.step(engine, now, LinkInput::Closed { request: place(request).get() })
-    }
-
-    /// Returns the address of the next request, if the current one is to be replaced.
-    #[wasm_bindgen(js_name = takeAddress)]
-    pub fn take_address(&mut self) -> Option<String> {
-        self.address.take()
-    }
-
-    /// The number of the latest request.
-    #[wasm_bindgen(getter)]
-    pub fn request(&self) -> f64 {
-        self.request
-    }
-
-    /// The time at which to call `tick`, unless another input comes before.
-    #[wasm_bindgen(getter)]
-    pub fn until(&self) -> f64 {
-        self.until
-    }
-
-    /// The number of times that events were removed.
-    #[wasm_bindgen(getter)]
-    pub fn rewinds(&self) -> u32 {
-        self.rewinds
-    }
-
-    /// The position of the server's last event that the engine has.
-    #[wasm_bindgen(getter)]
-    pub fn position(&self) -> f64 {
-        number(self.mirror.link().position())
-    }
-
-    /// Returns the time since which the server is silent, or undefined if it is not.
-    pub fn since(&self, now: f64) -> Option<f64> {
-        match self.mirror.link().health(moment(now)) {
-            Health::Live => None,
-            Health::Stale { since }
-            | Health::Reconnecting { since }
-            | Health::Restoring { since } => Some(millis(since)),
-        }
-    }
-
-    /// The address of the node that it follows.
-    #[wasm_bindgen(getter)]
-    pub fn node(&self) -> Option<String> {
-        self.mirror.link().address().map(str::to_owned)
-    }
-
-    /// The error in the latest connection, if it was closed because of its content.
-    #[wasm_bindgen(getter)]
-    pub fn problem(&self) -> Option<String> {
-        self.mirror.link().problem().map(str::to_owned)
-    }
+/// Shows a command that the program sends itself. Returns the reason if its decider rejects it.
+#[wasm_bindgen(js_name = showPosted, skip_typescript)]
+pub fn show_posted(
+    engine: &mut Engine,
+    command: &JsValue,
+    expected: Option<String>,
+) -> Result<Option<String>, JsValue> {
+    let (command, now) = (argument::read(command, Command::from_json)?, moment(Date::now()));
+    let reason = engine.predict(|predictions, ahead| {
+        predictions.show(ahead, (command, expected), CommandStage::Posted, now)
+    });
+    engine.check().map(|()| reason)
 }
 
-impl Follower {
-    fn new() -> Self {
-        Self { mirror: mirror(""), address: None, request: 0.0, until: 0.0, rewinds: 0 }
-    }
-
-    fn step(&mut self, engine: &mut Engine, now: f64, input: LinkInput<'_>) -> Result<(), JsValue> {
-        let read = if let LinkInput::Bytes { bytes, .. } = input { bytes.len() } else { 0 };
-        let wanted = self.mirror.step(moment(now), input);
-        self.until = millis(wanted.until);
-        if let Some(request) = wanted.open {
-            (self.address, self.request) = (Some(request.address), exact(request.number));
-        }
-        if self.mirror.has_news() {
-            let mirrored = engine.receive(read, |engine| self.mirror.apply(engine))?;
-            let mirrored = mirrored.map_err(with_code(Code::FollowFailed))?;
-            self.rewinds += u32::from(mirrored.rewound.is_some());
-        }
-        Ok(())
-    }
-}
-
-fn mirror(addresses: &str) -> Mirror {
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it fits")]
-    let seed = (Math::random() * 1e15) as u64;
-    Mirror::new(addresses.split(' ').map(String::from).collect(), seed, moment(js_sys::Date::now()))
-}
-
-#[expect(clippy::cast_precision_loss, reason = "times are far below 2^53")]
-fn millis(time: everview_core::Timestamp) -> f64 {
-    time.millis() as f64
+/// Notes how far such a command has come. Returns true if it is still shown.
+#[wasm_bindgen(js_name = notePosted, skip_typescript)]
+pub fn note_posted(engine: &mut Engine, key: &str, stage: usize) -> bool {
+    let stages = [CommandStage::Accepted, CommandStage::Answered, CommandStage::Overdue];
+    engine.predict(|predictions, ahead| {
+        predictions.note(ahead, key, stages.get(stage).copied().unwrap_or(CommandStage::Done));
+        predictions.is_shown(key)
+    })
 }

@@ -36,6 +36,9 @@ fn message(now: &ConnectionState, zone: Zone) -> Option<(Tone, &'static str, Str
     let server = host(&now.url);
     let problem = now.problem.as_ref().map(|problem| format!(" ({problem})")).unwrap_or_default();
     match (now.condition, now.caught_up) {
+        (Condition::Live, _) if now.problem.is_some() => {
+            Some((Tone::Warn, "connected", format!("This page follows {server}{problem}.")))
+        }
         (Condition::Live, None) => now.moved_from.as_ref().map(|node| {
             (
                 Tone::Ok,
@@ -52,7 +55,10 @@ fn message(now: &ConnectionState, zone: Zone) -> Option<(Tone, &'static str, Str
             Some((Tone::Crit, "stopped", words))
         }
         // Interruptions of less than a second are not shown.
-        _ if now.silent_s == 0 || !now.is_complete => None,
+        _ if now.silent_s == 0 => None,
+        _ if !now.is_complete => now.problem.as_ref().map(|_| {
+            (Tone::Warn, "waiting", format!("The events of {server} have not arrived{problem}."))
+        }),
         (Condition::Silent | Condition::Reconnecting, _) => {
             let since = zone.moment(now.heard_ms);
             let words = format!(

@@ -268,8 +268,9 @@ impl Session {
 
     /// Sends a command to the server or to the simulated cluster, which replies once it is decided.
     fn dispatch(&mut self, id: u32, command: Command) {
-        if self.server.is_some() {
-            return self.leave(move |shell| shell::dispatch(shell, id, command));
+        if let Some(server) = &mut self.server {
+            server.note_command(id);
+            return self.leave(move |shell| shell::dispatch(shell, id, &command));
         }
         let sent = match &mut self.cluster {
             None => Err("events from a file take no commands"),
@@ -335,11 +336,6 @@ impl Session {
             self.diff.clear();
         }
         Ok(())
-    }
-
-    /// Returns the last position of the log itself.
-    pub(super) fn head(&self) -> u64 {
-        self.futures.root().head().get()
     }
 
     /// Returns true if a log is open.

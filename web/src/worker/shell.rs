@@ -15,7 +15,6 @@ use everview_core::{Capsule, CapsuleError};
 use everview_protocol::session::{
     Asked, Keeping, MappingQuestion, OpeningState, Reply, Told, Update,
 };
-use everview_protocol::wire::LinkInput;
 use gloo::timers::callback::Interval;
 use gloo::timers::future::TimeoutFuture;
 use wasm_bindgen_futures::spawn_local;
@@ -26,10 +25,10 @@ use super::kept::{self, ReopenError};
 use super::opening::{Opened, Opening, Step};
 use super::session::Session;
 use port::Port;
-use server::AbortOnDrop;
+use server::Connection;
 use stream::{ByteStream, StreamError};
 
-pub(super) use server::{connect, dispatch};
+pub(super) use server::{connect, dispatch, wake};
 
 /// The time after which longer work is interrupted for messages, in milliseconds.
 const SLICE: f64 = 20.0;
@@ -53,8 +52,8 @@ pub(super) struct Shell {
     arriving: RefCell<Option<Task>>,
     /// The file that waits for its mapping.
     waiting: RefCell<Option<Task>>,
-    /// The request for events of the server that is followed.
-    feed: RefCell<Option<AbortOnDrop>>,
+    /// The connections to the server that is followed, and to one that is being opened.
+    connections: RefCell<Vec<Rc<Connection>>>,
     is_working: RefCell<bool>,
     is_keeping: RefCell<bool>,
     last_tick: RefCell<f64>,
@@ -79,7 +78,7 @@ pub(crate) fn start() {
         opening: RefCell::new(0),
         arriving: RefCell::new(None),
         waiting: RefCell::new(None),
-        feed: RefCell::new(None),
+        connections: RefCell::default(),
         is_working: RefCell::new(false),
         is_keeping: RefCell::new(false),
         last_tick: RefCell::new(js_sys::Date::now()),
@@ -124,7 +123,7 @@ fn tick(shell: &Rc<Shell>) {
     let elapsed = now - shell.last_tick.replace(now);
     #[expect(clippy::cast_possible_truncation, reason = "the time between two ticks fits")]
     with(shell, |session| session.advance(elapsed as i64));
-    server::step(shell, LinkInput::Tick);
+    server::tick(shell);
     tell_progress(shell);
     flush(shell);
     work(shell);

@@ -7,7 +7,7 @@ use everview_cluster::{History, Lineage, Role, Term};
 use everview_core::json::Json;
 use everview_core::{Digest, Epoch, Position};
 
-use super::{Frame, Pulse};
+use super::{Frame, Pulse, PulseNotes};
 
 /// The longest line that is accepted. A record of a log has at most 16 MiB.
 const LONGEST_LINE: usize = 17 << 20;
@@ -54,6 +54,12 @@ pub struct Decoder {
     event: String,
     id: String,
     data: String,
+    /// The notes of the latest heartbeat.
+    pub(crate) notes: PulseNotes,
+    /// The reason that the node gave for ending the connection.
+    pub(crate) problem: Option<String>,
+    /// True once a message was ignored that no node sends.
+    pub(crate) has_ignored: bool,
 }
 
 impl Decoder {
@@ -106,6 +112,9 @@ impl Decoder {
                 if !self.data.is_empty() {
                     self.data.push('\n');
                 }
+                if self.data.len() + value.len() > LONGEST_LINE {
+                    return Err(FrameError::LongLine);
+                }
                 self.data.push_str(value);
             }
             _ => {}
@@ -124,9 +133,20 @@ impl Decoder {
             return Ok(Some(Frame::Event { lineage, position, json }));
         }
         if !["continue", "rewind", "heartbeat"].contains(&self.event.as_str()) {
+            let data = Json::parse(&self.data).ok().filter(|_| self.event == "problem");
+            self.problem = data.and_then(|data| data.get("detail")?.as_str()).map(Into::into);
+            self.has_ignored |= self.problem.is_none();
             return Ok(None);
         }
         let data = Json::parse(&self.data).map_err(|_| self.wrong("JSON"))?;
+        if self.event == "heartbeat" {
+            let definitions = data.get("definitions").and_then(|text| bits(&text.as_str()?));
+            self.notes = PulseNotes {
+                definitions: definitions.map(Digest::from_u128),
+                followers: number(data, "followers"),
+                sent: number(data, "sent").map(Position::new),
+            };
+        }
         let needed = |found: Option<u64>, expected| found.ok_or_else(|| self.wrong(expected));
         let epoch = || needed(number(data, "epoch"), "an epoch").map(Epoch::new);
         let history = || history(data).ok_or_else(|| self.wrong("a history"));

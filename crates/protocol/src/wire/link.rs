@@ -20,6 +20,12 @@ use super::{Decoder, Frame, Pulse, Resume};
 /// The longest pause before a server that is down is asked again, in milliseconds.
 const LONGEST_PAUSE_MS: u64 = 1_000;
 
+/// The time for which a node may be silent before another one is asked, in milliseconds.
+pub(crate) const SUSPICION_MS: i64 = 1_200;
+
+/// The same if there is no other node.
+pub(crate) const LONE_SUSPICION_MS: i64 = 3_000;
+
 /// An input of a link.
 #[derive(Debug, Clone, Copy)]
 pub enum LinkInput<'a> {
@@ -81,10 +87,10 @@ pub enum LinkOutput {
 /// ```
 #[derive(Debug)]
 pub struct Link {
-    follower: Follower,
+    pub(crate) follower: Follower,
     /// The address of each node, by the number of the node.
     addresses: Vec<String>,
-    decoder: Decoder,
+    pub(crate) decoder: Decoder,
     request: u64,
     /// The history of the followed log.
     history: History,
@@ -93,6 +99,23 @@ pub struct Link {
     until: Timestamp,
     /// The error in the latest connection, if it was closed because of its content.
     problem: Option<String>,
+    /// The index of the node that was asked last.
+    pub(crate) asked: usize,
+    /// None if the whole log is followed.
+    part: Option<Part>,
+}
+
+/// The events that pass a filter. Their positions in the engine have no gaps.
+#[derive(Debug, Default)]
+struct Part {
+    /// The address of the events below that of a node, up to the cursor.
+    path: String,
+    /// The position of each event in the node's log.
+    positions: Vec<Position>,
+    /// The head of the last heartbeat, if no event came after it.
+    quiet: Option<Position>,
+    /// The position up to which a node that does not say so has presumably sent all.
+    presumed: Position,
 }
 
 impl Link {
@@ -108,7 +131,7 @@ impl Link {
         let timing = Timing {
             heartbeat_ms: 1_000,
             // Leaving a node after two missed heartbeats helps only if there is another one.
-            suspicion_ms: if addresses.len() == 1 { 3_000 } else { 1_200 },
+            suspicion_ms: if addresses.len() == 1 { LONE_SUSPICION_MS } else { SUSPICION_MS },
             detection: Detection::Phi(Phi::usual(1_000)),
             ..Timing::default()
         };
@@ -125,7 +148,22 @@ impl Link {
             pulse: None,
             until: now,
             problem: None,
+            asked: 0,
+            part: None,
         }
+    }
+
+    /// Follows only the events at a path that ends in `?` or `&`, such as `/events?type=Paid&`.
+    pub(crate) fn narrow(&mut self, path: String) {
+        self.part = Some(Part { path, ..Part::default() });
+    }
+
+    /// Returns the position in the node's log up to which all wanted events have arrived.
+    pub(crate) fn reached(&self) -> Position {
+        self.part
+            .as_ref()
+            .map_or(Position::START, |part| part.presumed)
+            .max(self.follower.position())
     }
 
     /// Returns how current the events are.
@@ -135,7 +173,13 @@ impl Link {
 
     /// Returns the position of the last event.
     pub const fn position(&self) -> Position {
-        self.follower.position()
+        match &self.part {
+            None => self.follower.position(),
+            Some(part) => match part.positions.as_slice().last() {
+                Some(last) => *last,
+                None => Position::START,
+            },
+        }
     }
 
     /// Returns the latest known epoch.
@@ -182,6 +226,8 @@ impl Link {
     }
 
     fn read(&mut self, now: Timestamp, request: u64, bytes: &[u8], out: &mut Vec<LinkOutput>) {
+        // A large event may take long, but its bytes show that the node is alive.
+        self.follower.keep_until(now.plus_millis(SUSPICION_MS));
         let mut frames = Vec::new();
         let mut decoder = core::mem::take(&mut self.decoder);
         let fed = decoder.feed(bytes, &mut |frame| frames.push(frame));
@@ -205,6 +251,12 @@ impl Link {
             self.problem = problem;
             self.step_follower(now, FollowerInput::Closed { session }, out);
         } else {
+            let is_current = self.pulse().is_some_and(|it| it.lineage == self.history.lineage());
+            if let Some(sent) =
+                self.decoder.notes.sent.filter(|_| is_current && self.part.is_some())
+            {
+                self.follower.pass_over(sent);
+            }
             self.step_follower(now, FollowerInput::Tick, out);
         }
     }
@@ -230,17 +282,26 @@ impl Link {
                 let event = event_from(json).ok_or_else(|| {
                     format!("expected a CloudEvent as event {position}, found no JSON with an id")
                 })?;
+                if let Some(part) = &mut self.part {
+                    part.quiet = None;
+                    self.follower.pass_over(position.previous());
+                }
                 let entry = Entry { position, epoch, event: Arc::new(event) };
                 FollowerInput::Event { session, epoch: self.history.epoch(), entry }
             }
             Frame::Heartbeat(pulse) => {
+                if let Some(part) = self.part.as_mut().filter(|_| self.decoder.notes.sent.is_none())
+                {
+                    part.presumed = part.quiet.replace(pulse.head).unwrap_or(part.presumed);
+                }
                 let heartbeat = Heartbeat {
                     node: self.follower.node().unwrap_or_default(),
                     // A standby has the same log as its leader, so it can be followed too.
                     role: Role::Leader,
                     epoch: pulse.epoch,
                     lineage: pulse.lineage,
-                    head: pulse.head,
+                    // With a filter, the events up to the head need not come.
+                    head: if self.part.is_some() { Position::START } else { pulse.head },
                 };
                 (self.pulse, self.problem) = (Some(pulse), None);
                 FollowerInput::Heartbeat { session, heartbeat }
@@ -256,15 +317,34 @@ impl Link {
                 FollowerOutput::Connect { node, session, after, .. } => {
                     self.request = session.0;
                     self.decoder = Decoder::default();
-                    let address = &self.addresses[usize::from(node.get())];
+                    self.asked = usize::from(node.get());
+                    let address = self.addresses[self.asked].trim_end_matches('/');
+                    let path = self.part.as_mut().map_or("/events?", |part| {
+                        (part.quiet, part.presumed) = (None, Position::START);
+                        &part.path
+                    });
                     let after = Resume::from(&after);
-                    let address = format!("{}/events?after={after}", address.trim_end_matches('/'));
+                    let address = format!("{address}{path}after={after}");
                     LinkOutput::Open { request: self.request, address }
                 }
-                FollowerOutput::Apply(Entry { position, epoch, event }) => {
+                FollowerOutput::Apply(Entry { mut position, epoch, event }) => {
+                    if let Some(Part { positions, .. }) = &mut self.part {
+                        positions.push(position);
+                        position = Position::new(positions.len() as u64);
+                    }
                     LinkOutput::Apply { epoch, position, json: Arc::unwrap_or_clone(event).data }
                 }
-                FollowerOutput::Rewind(position) => LinkOutput::Rewind(position),
+                FollowerOutput::Rewind(mut position) => {
+                    if let Some(Part { positions, .. }) = &mut self.part {
+                        let kept = positions.partition_point(|one| *one <= position);
+                        if kept == positions.len() {
+                            continue;
+                        }
+                        positions.truncate(kept);
+                        position = Position::new(kept as u64);
+                    }
+                    LinkOutput::Rewind(position)
+                }
                 FollowerOutput::Forget => LinkOutput::Forget,
                 FollowerOutput::WaitUntil(time) => {
                     self.until = time;

@@ -83,12 +83,25 @@ impl Mirror {
     ///
     /// Panics if there are no addresses.
     pub fn new(addresses: Vec<String>, seed: u64, now: Timestamp) -> Self {
-        Self { link: Link::new(addresses, seed, now), changes: Vec::new(), merger: None }
+        Self::over(Link::new(addresses, seed, now))
+    }
+
+    pub(crate) const fn over(link: Link) -> Self {
+        Self { link, changes: Vec::new(), merger: None }
     }
 
     /// Returns the connection, which knows how current the log is.
     pub const fn link(&self) -> &Link {
         &self.link
+    }
+
+    pub(crate) const fn link_mut(&mut self) -> &mut Link {
+        &mut self.link
+    }
+
+    /// Removes all events, and goes on with a link that has none.
+    pub(crate) fn start_over(&mut self, link: Link) {
+        (self.link, self.changes) = (link, alloc::vec![LinkOutput::Forget]);
     }
 
     /// Handles an input at the time `now`.

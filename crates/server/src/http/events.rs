@@ -151,6 +151,8 @@ async fn answer(
         return Ok((tag, listing(node, &history, (shared, head), wanted)).into_response());
     }
     let epoch = history.epoch();
+    // By this header, clients know a node before its first message.
+    let cursor = [("everview-cursor", cursor_at(&history, shared))];
     let answer = if shared < resume.position() {
         Frame::Rewind { epoch, history: history.clone(), position: shared }
     } else {
@@ -165,7 +167,7 @@ async fn answer(
         // Otherwise proxies may hold back events until they have more to send.
         (header::HeaderName::from_static("x-accel-buffering"), "no"),
     ];
-    Ok((kind, body).into_response())
+    Ok((kind, cursor, body).into_response())
 }
 
 /// Returns the id of the event at a position, if the filter lets it through. The reader may have no

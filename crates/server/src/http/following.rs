@@ -10,7 +10,7 @@ use axum::body::Body;
 use bytes::Bytes;
 use everview_cluster::History;
 use everview_core::{Digest, Position};
-use everview_protocol::wire::{Frame, Pulse};
+use everview_protocol::wire::{Frame, PulseNotes};
 use futures_util::{StreamExt as _, stream};
 use http_body_util::StreamBody;
 use hyper::body::Frame as Piece;
@@ -91,7 +91,7 @@ impl FollowerStream {
         let limited = self.limited;
         let last = move || {
             (node.feed.history().lineage() != lineage)
-                .then(|| Ok(Piece::data(heartbeat(&node, limited))))
+                .then(|| Ok(Piece::data(heartbeat(&node, limited, None))))
         };
         let pieces = stream::unfold(self, |mut following| async {
             let bytes = following.next().await?;
@@ -116,7 +116,8 @@ impl FollowerStream {
                     return None;
                 }
                 self.heartbeat = Instant::now() + spread(self.pause);
-                return Some(heartbeat(&self.node, self.limited));
+                let sent = (!self.wanted.is_all()).then_some(self.position);
+                return Some(heartbeat(&self.node, self.limited, sent));
             }
             let stream = Arc::clone(&self.stream);
             let mut news = pin!(stream.notified());
@@ -168,12 +169,18 @@ impl FollowerStream {
 
 /// Returns the next heartbeat. That of a limited follower has no digest of the views, against which
 /// it could try guesses about the data of others.
-fn heartbeat(node: &Node, Limited(is_limited): Limited) -> Bytes {
-    if !is_limited {
+/// `sent` tells a follower with a filter how far it has got.
+fn heartbeat(node: &Node, Limited(is_limited): Limited, sent: Option<Position>) -> Bytes {
+    if !is_limited && sent.is_none() {
         return node.heartbeat();
     }
-    let (position, digest, mut text) = (Position::START, Digest::default(), String::new());
-    Frame::Heartbeat(Pulse { position, digest, ..node.pulse() }).write(&mut text);
+    let (mut pulse, mut text) = (node.pulse(), String::new());
+    let mut notes = if is_limited { PulseNotes::default() } else { node.pulse_notes() };
+    if is_limited {
+        (pulse.position, pulse.digest) = (Position::START, Digest::default());
+    }
+    notes.sent = sent;
+    notes.write(&pulse, &mut text);
     text.into()
 }
 

@@ -7,7 +7,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use everview_core::{DefineError, Definitions, Position, Progress, text_of};
+use everview_core::{DefineError, Definitions, Digest, Position, Progress, text_of};
 use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError};
 use everview_protocol::proposal::propose;
 
@@ -74,6 +74,11 @@ impl DefinitionsText {
     /// Returns the text of a definitions file.
     pub(crate) fn of_file(path: &Path, keys: Option<&LogKeys>) -> Result<String, ServeError> {
         read(path, keys)
+    }
+
+    /// Returns the digest of the text, by which followers notice other definitions.
+    pub(crate) fn digest(&self) -> Digest {
+        Digest::of(self.text.as_bytes())
     }
 
     /// Returns true if nobody chose them.

@@ -1,13 +1,11 @@
-import type { Expected } from "./ahead.js";
 import { coded } from "./border.js";
 import { type Views, definitionsOf } from "./definitions.js";
 import { type EventInput, newId } from "./events.js";
-import type { AtTime, Cell, Decider, Outcome, ReadOptions } from "./exports.js";
-import type { Added, News } from "./host.js";
+import type { AtTime, Cell, Decider, Outcome, ReadOptions, Signal } from "./exports.js";
+import type { Added, Connection, Expected, News } from "./host.js";
 import { partsOf } from "./input.js";
 import { Listeners } from "./listeners.js";
 import { type LiveQuery, LiveRows } from "./live.js";
-import type { Connection } from "./messages.js";
 import type { PageWorker } from "./platform.js";
 import { applied } from "./rows.js";
 import { type Running, start } from "./start.js";
@@ -54,7 +52,12 @@ export interface SendOptions {
   /** The events that the command will presumably cause. They show until those of the server arrive. */
   expect?: Expected | readonly Expected[] | undefined;
   key?: string | undefined;
+  /** Ends the wait and takes back what is shown. A command that was sent may still be done. */
+  signal?: Signal | undefined;
 }
+
+/** The events of a page after which the network may be back. A worker does not get them. */
+const WAKING = ["online", "visibilitychange"];
 
 /** Live tables over events, at any position of them. */
 export class Everview {
@@ -62,7 +65,7 @@ export class Everview {
   #state: Omit<News, "queries"> = { position: 0, head: 0, connection: undefined };
   #listeners = new Listeners();
   #queries = new Map<number, LiveRows<any>>();
-  /** The last number of a query or an input. */
+  /** The last number of a query, an input or a wait. */
   #last = 0;
   /** Settles when an input that is read in parts is complete. */
   #reading: Promise<unknown> | undefined;
@@ -70,6 +73,7 @@ export class Everview {
   #target: number | undefined;
   #seeking: Promise<void> | undefined;
   #warnings = new Warnings(() => this.ignored());
+  #wake = () => void this.#engine.call("wake").catch(() => undefined);
 
   private constructor() {}
 
@@ -190,22 +194,28 @@ export class Everview {
   /**
    * Adds the events of a server as they happen, and reconnects by itself: the address of server-sent events, or of
    * an Everview server. The log of an Everview server replaces events that were added before. `token` is an API key
-   * or a signed token. A list names nodes of a cluster.
+   * or a signed token. A list names nodes of a cluster. `signal` ends the wait for the first events, and
+   * `connection` has its cause.
    *
-   * Throws `server-unreachable` and `server-refused`.
+   * Throws `server-unreachable`, `server-refused`, `argument-invalid` and `aborted`.
    */
-  follow(url: string | URL | readonly (string | URL)[], { token }: { token?: string | undefined } = {}): Promise<void> {
+  follow(url: string | URL | readonly (string | URL)[], options?: { token?: string | undefined }): Promise<void>;
+  follow(url: string | URL | readonly (string | URL)[], options: { token?: string | undefined; signal?: Signal | undefined }): Promise<void>;
+  follow(url: string | URL | readonly (string | URL)[], { token, signal }: { token?: string | undefined; signal?: Signal | undefined } = {}): Promise<void> {
     const whole = (one: string | URL) => new URL(one, globalThis.location?.href).href;
-    return this.#engine.call("follow", Array.isArray(url) ? url.map(whole) : whole(url as string | URL), token);
+    const address = Array.isArray(url) ? url.map(whole) : whole(url as string | URL);
+    for (const name of WAKING) globalThis.addEventListener?.(name, this.#wake);
+    return this.#during(signal, (wait) => this.#engine.call("follow", wait, address, token));
   }
 
   /**
    * Sends a command, and shows its expected result at once: that of `expect`, or of the deciders. If `post` throws,
    * or returns an HTTP answer that is an error, the result is taken back. Returns what `post` returns.
    *
-   * Without `post`, the followed Everview server decides.
+   * Without `post`, the followed Everview server decides it after all earlier ones, and this resolves when the views
+   * have its events.
    *
-   * Throws `command-rejected`, `server-refused`, `not-following`, and what `post` throws.
+   * Throws `command-rejected`, `aborted`, `server-refused`, `not-following`, and what `post` throws.
    */
   async send<Answer>(
     type: string,
@@ -218,25 +228,25 @@ export class Everview {
     type: string,
     stream: string,
     data: unknown = {},
-    { expect, key = newId(), post }: SendOptions & { post?: (command: SentCommand) => Promise<unknown> } = {},
+    { expect, key = newId(), post, signal }: SendOptions & { post?: (command: SentCommand) => Promise<unknown> } = {},
   ): Promise<unknown> {
     const { call } = this.#engine;
-    const expected = expect && ([expect].flat() as Expected[]);
+    const expected = expect && JSON.stringify([expect].flat());
     const command = { type, stream, data: JSON.stringify(data), key };
     const rejected = (reason: string) => coded("command-rejected", reason);
     if (!post) {
-      const outcome = await call("send", command, expected);
+      const outcome = await this.#during(signal, (wait) => call("send", wait, command, expected));
       if (outcome.status === "rejected") throw rejected(outcome.reason);
       return outcome;
     }
     const reason = await call("show", command, expected);
     if (reason !== undefined) throw rejected(reason);
     try {
-      const answer = await post({ type, stream, data, key });
+      const answer = await this.#during(signal, () => post({ type, stream, data, key }));
       if (answer instanceof Response && !answer.ok) {
         throw coded("server-refused", `the server answers ${answer.status}`, answer);
       }
-      await call("accept", key);
+      await this.#during(signal, (wait) => call("accept", wait, key));
       return answer;
     } catch (error) {
       await call("refuse", key).catch(() => undefined);
@@ -255,11 +265,30 @@ export class Everview {
   /** Ends the engine and its connection. Rows stay as they are. */
   close(): void {
     this.#warnings.end();
+    for (const name of WAKING) globalThis.removeEventListener?.(name, this.#wake);
     this.#engine.end(coded("closed", "this Everview was closed"));
   }
 
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  /** Runs a wait until it ends or a signal aborts it. */
+  #during<Result>(signal: AbortSignal | undefined, run: (wait: number) => Promise<Result>): Promise<Result> {
+    const wait = (this.#last += 1);
+    let abort: () => void;
+    return new Promise<Result>((resolve, reject) => {
+      abort = () => {
+        const problem = this.connection?.problem;
+        const error = coded("aborted", `the wait was aborted${problem ? `: ${problem}` : ""}`, signal?.reason);
+        const end = () => reject(Object.assign(error, { name: signal?.reason?.name ?? "AbortError" }));
+        // The rows are without the command before anybody is told.
+        this.#engine.call("abort", wait).then(end, end);
+      };
+      if (signal?.aborted) return abort();
+      signal?.addEventListener("abort", abort);
+      Promise.resolve(run(wait)).then(resolve, (error) => signal?.aborted || reject(error));
+    }).finally(() => signal?.removeEventListener("abort", abort));
   }
 
   async #seek(): Promise<void> {

@@ -1,7 +1,6 @@
 // Events as programs write them, and as the engine reads them.
 
 import { coded } from "./border.js";
-import type { Message } from "./messages.js";
 
 /** An event. What is left out is filled in. */
 export interface EventInput {
@@ -43,28 +42,5 @@ function lineOf(event: EventInput): string {
     return `{${version}${id}${source}${JSON.stringify(event).slice(1)}`;
   } catch (cause) {
     throw coded("argument-invalid", `expected JSON values in \`${event.type}\`: ${(cause as Error).message}`, cause);
-  }
-}
-
-/**
- * Returns the events of a message: its data if that is an event or a list of them, or else an event with this data
- * whose type is the name of the message.
- */
-export function eventsOf({ event, data, id }: Message): EventInput[] {
-  const value = parsed(data);
-  if (Array.isArray(value)) return value.filter(isEvent);
-  const isWhole = isEvent(value) && (event === "" || event === value.type || "specversion" in value);
-  return [{ id: id || undefined, ...(isWhole ? value : { type: event || "message", data: value }) }];
-}
-
-function isEvent(value: any): value is EventInput {
-  return typeof value?.type === "string";
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return text;
   }
 }

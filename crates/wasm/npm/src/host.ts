@@ -1,13 +1,28 @@
 // The engine of an `Everview`, in a worker or beside the page.
 
-import { Ahead, type Expected } from "./ahead.js";
 import { coded } from "./border.js";
 import type { Definitions } from "./definitions.js";
-import { eventsOf, linesOf } from "./events.js";
-import { Engine, Reader, connect } from "./exports.js";
+import { followWith, notePosted, showPosted } from "./everview_bg.js";
+import { Engine, Reader } from "./exports.js";
 import type { Answer, AtTime, Command, Decider, Intake, Live, Outcome, Query, ReadOptions } from "./exports.js";
-import { type Connection, type Message, Messages } from "./messages.js";
+import { Messages } from "./messages.js";
 import { type Watch, Watched } from "./watched.js";
+
+/** An event that a command is expected to cause in its stream. */
+export interface Expected {
+  type: string;
+  data?: unknown;
+}
+
+/** The state of a connection to a server. */
+export interface Connection {
+  /** `stale` means that the server has been silent for longer than it should. */
+  readonly status: "live" | "stale" | "reconnecting" | "closed";
+  /** The cause of a wait for events or for a command, or what else is wrong. */
+  readonly problem: string | undefined;
+  /** The address of the Everview node that is followed. */
+  readonly node?: string;
+}
 
 /** The state of the engine, with the changes since it was last told. */
 export interface News {
@@ -21,22 +36,40 @@ export interface News {
 /** The result of adding events. */
 export type Added = Pick<Intake, "accepted" | "duplicates" | "refused" | "refusals">;
 
-/** The time within which an Everview server sends its first message, in milliseconds. */
-const INTRODUCTION = 300;
+/** An engine with the connection of `live.js`. */
+type Following = Live & {
+  __connection: {
+    wake(): void;
+    sync(key: string, signal: AbortSignal): Promise<unknown>;
+    send(command: Command, options: object, expected: string | undefined): Promise<Outcome>;
+  };
+};
+
+/** How far a command has come that the program posts itself, as `notePosted` takes it. */
+const [ACCEPTED, ANSWERED, OVERDUE, DONE] = [0, 1, 2, 3];
+
+/** The time after its answer within which the events of such a command should come from another server, in milliseconds. */
+const DUE_MS = 3_000;
 
 /** An engine with all that an `Everview` asks of it. */
 export class Host {
   #changed: () => void;
   #engine = new Engine();
-  #ahead: Ahead | undefined;
   #definitions: Definitions = { text: undefined, projectors: [] };
   #deciders: readonly Decider[] = [];
   #queries = new Map<number, Watched>();
   #inputs = new Map<number, { reader: Reader; before: Intake }>();
-  #messages: Messages | undefined;
-  #live: Live | undefined;
-  /** Counts what was followed, so that a connection that comes too late is noticed. */
-  #followed = 0;
+  /** The engine that has the connection. It becomes `#engine` if there is a node at the other end. */
+  #following: Following | undefined;
+  /** The commands that wait until it is known what is at the other end. */
+  #early: (() => void)[] | undefined;
+  /** What aborts the waits, by their numbers. */
+  #waits = new Map<number, AbortController>();
+  #isClosed = false;
+
+  get #node(): Following | undefined {
+    return this.#following === this.#engine ? this.#following : undefined;
+  }
 
   constructor(changed: () => void) {
     this.#changed = changed;
@@ -48,8 +81,8 @@ export class Host {
       const change = watched.changed(this.#engine);
       return change ? [[number, change] as const] : [];
     });
-    const state = this.#live?.state ?? this.#messages?.state;
-    const node = this.#live && { node: this.#live.state.node };
+    const state = this.#following?.state;
+    const node = this.#node && { node: this.#node.state.node };
     return { position, head, connection: state && { status: state.status, problem: state.problem, ...node }, queries };
   }
 
@@ -81,7 +114,7 @@ export class Host {
 
   /** Reads a part of an input. Returns the result for the input so far. */
   read(input: number, part: Uint8Array | string, isLast: boolean, options?: ReadOptions): Added {
-    if (this.#live) throw coded("add-refused", "the events are those of the followed server: send it a command");
+    if (this.#node) throw coded("add-refused", "the events are those of the followed server: send it a command");
     const bytes = typeof part === "string" ? new TextEncoder().encode(part) : part;
     const begun = this.#inputs.get(input) ?? { reader: new Reader(options), before: this.#engine.intake() };
     const { reader, before } = begun;
@@ -92,7 +125,6 @@ export class Host {
       this.#inputs.delete(input);
       reader.free();
     }
-    this.#ahead?.settle();
     const { accepted, duplicates, refused, refusals } = this.#engine.intake();
     return {
       accepted: accepted - before.accepted,
@@ -110,55 +142,75 @@ export class Host {
   }
 
   /** Follows the server-sent events at an address, or the Everview server that is there. */
-  async follow(url: string | string[], token: string | undefined): Promise<void> {
+  async follow(wait: number, url: string | string[], token: string | undefined): Promise<void> {
     this.#unfollow();
-    if (Array.isArray(url)) return this.#mirror(url, token);
-    let introduce!: (isServer: boolean) => void;
-    const introduced = new Promise<boolean>((resolve) => (introduce = resolve));
-    const messages = new Messages(
-      { url, token },
-      (some) => {
-        const isServer = isIntroduction(some[0]);
-        introduce(isServer);
-        if (!isServer && this.#messages === messages) this.#receive(some);
-      },
-      this.#changed,
-    );
-    this.#messages = messages;
-    const isStream = await messages.begin();
-    const timer = setTimeout(introduce, INTRODUCTION, false);
-    const isServer = !isStream || (await introduced);
-    clearTimeout(timer);
-    if (!isServer) return;
-    this.#unfollow();
-    await this.#mirror(isStream ? url.replace(/\/events\/?(\?.*)?$/, "") : url, token);
-  }
-
-  /** Shows a command until it is accepted or refused. Returns why it is rejected, if it is. */
-  show(command: Command, expected: readonly Expected[] | undefined): string | undefined {
-    return (this.#ahead ??= new Ahead(this.#engine)).show(command, expected);
-  }
-
-  accept(key: string): void {
-    this.#ahead?.accept(key);
-    this.#ahead?.settle();
-  }
-
-  refuse(key: string): void {
-    this.#ahead?.refuse(key);
+    const engine = new Engine() as Following;
+    this.#prepare(engine);
+    let messages: Messages;
+    const read = (bytes: Uint8Array, isFirst: boolean) => {
+      if (isFirst) messages = new Messages();
+      const [lines, ...resume] = messages.read(bytes);
+      if (lines) this.read(0, lines, true, { format: "ndjson" });
+      this.#changed();
+      return resume;
+    };
+    const found = () => {
+      this.#engine.free();
+      this.#engine = engine;
+    };
+    const hasViews = this.#definitions.text !== undefined;
+    const options = { addresses: [url].flat(), hasViews, token, watch: this.#changed, found };
+    this.#following = engine;
+    const opening = this.#during(wait, (signal) => followWith(engine, { ...options, signal, messages: Array.isArray(url) ? undefined : read }));
+    this.#early ??= [];
+    await opening.finally(() => {
+      if (this.#following !== engine) return;
+      this.#early?.forEach((send) => send());
+      this.#early = undefined;
+    });
   }
 
   /** Lets the followed server decide a command. */
-  async send(command: Command, expected: readonly Expected[] | undefined): Promise<Outcome> {
-    if (!this.#live) throw coded("not-following", "expected `post`, or an Everview server that is followed");
-    this.show(command, expected);
-    this.#changed();
-    return this.#live.send(command);
+  send(wait: number, command: Command, expected: string | undefined): Promise<Outcome> {
+    const send = async (signal: AbortSignal) => {
+      if (!this.#node) throw coded("not-following", "expected `post`, or an Everview server that is followed");
+      return this.#node.__connection.send(command, { signal }, expected);
+    };
+    const later = (signal: AbortSignal) => new Promise<Outcome>((resolve) => this.#early?.push(() => resolve(send(signal))));
+    return this.#during(wait, this.#early ? later : send);
+  }
+
+  /** Shows a command that the program posts itself. Returns why it is rejected, if it is. */
+  show(command: Command, expected: string | undefined): string | undefined {
+    return showPosted(this.#engine, command, expected);
+  }
+
+  /** Notes that its server has accepted it. Resolves when the views have its events, or show them ahead. */
+  async accept(wait: number, key: string): Promise<void> {
+    const node = this.#node;
+    const isShown = this.#note(key, node ? ACCEPTED : ANSWERED);
+    // A key that opens only some streams cannot ask the node how far it is.
+    const arrived = node && this.#during(wait, (signal) => node.__connection.sync(key, signal)).catch(() => undefined);
+    if (!isShown) await arrived;
+    else if (!node) (setTimeout(() => this.#note(key, OVERDUE), DUE_MS) as { unref?(): void }).unref?.();
+  }
+
+  refuse(key: string): void {
+    this.#note(key, DONE);
+  }
+
+  abort(wait: number): void {
+    this.#waits.get(wait)?.abort();
+  }
+
+  wake(): void {
+    this.#following?.__connection.wake();
   }
 
   close(): void {
     this.#unfollow();
     this.#engine.free();
+    this.#isClosed = true;
   }
 
   #prepare(engine: Engine): void {
@@ -168,38 +220,21 @@ export class Host {
     this.#deciders.forEach((decider) => engine.registerDecider(decider));
   }
 
-  #receive(messages: Message[]): void {
-    const lines = linesOf(messages.flatMap(eventsOf));
-    this.read(0, lines, true, { format: "ndjson" });
+  #note(key: string, stage: number): boolean {
     this.#changed();
+    return !this.#isClosed && notePosted(this.#engine, key, stage);
+  }
+
+  /** Runs a wait that `abort` can end. */
+  #during<Result>(wait: number, run: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+    const controller = new AbortController();
+    this.#waits.set(wait, controller);
+    return run(controller.signal).finally(() => this.#waits.delete(wait));
   }
 
   #unfollow(): void {
-    this.#followed += 1;
-    this.#messages?.close();
-    this.#live?.close();
-    this.#messages = this.#live = undefined;
+    if (this.#node) this.#node.close();
+    else this.#following?.free();
+    this.#following = undefined;
   }
-
-  /** Replaces the engine by one that has the log of a server. */
-  async #mirror(url: string | string[], token: string | undefined): Promise<void> {
-    const followed = this.#followed;
-    // Views that are functions come before those that read them.
-    const live = await connect(url, this.#definitions.text === undefined ? { token } : { token, views: '{"views":{}}' });
-    try {
-      if (followed !== this.#followed) throw coded("closed", `${url} is not followed any more`);
-      this.#prepare(live);
-    } catch (error) {
-      live.free();
-      throw error;
-    }
-    this.#engine.free();
-    [this.#engine, this.#live, this.#ahead] = [live, live, undefined];
-    live.watch(this.#changed);
-  }
-}
-
-/** Returns true for the first message of an Everview server. */
-function isIntroduction({ event, data }: Message): boolean {
-  return /^(continue|rewind)$/.test(event) && data.includes('"history"');
 }

@@ -1,123 +1,91 @@
-// Reads server-sent events of any server, with `fetch`, which workers and Node.js have too.
+// Reads the server-sent events of any server as lines of events. Their JSON stays text, so numbers stay exact.
 
-import { coded } from "./border.js";
+import { createParser, type EventSourceMessage } from "eventsource-parser";
 
-/** The first pause before another attempt, and the longest, in milliseconds. */
-const [FIRST_PAUSE, LONGEST_PAUSE] = [250, 10_000];
+import { newId } from "./events.js";
 
-export interface Message {
-  /** Its name, if it has one. */
-  event: string;
-  data: string;
-  id: string;
-}
+/** The most characters of a message. A record of a log has at most 16 MiB. */
+const LONGEST = 17 << 20;
 
-/** The state of a connection to a server. */
-export interface Connection {
-  /** `stale` means that the server has been silent for longer than it should. */
-  readonly status: "live" | "stale" | "reconnecting" | "closed";
-  /** The latest error, while there is one. */
-  readonly problem: string | undefined;
-  /** The address of the Everview node that is followed. */
-  readonly node?: string;
-}
-
-/** Receives the messages at an address, and connects again when the connection is lost. */
+/** The messages of one connection. */
 export class Messages {
-  state: Connection = { status: "reconnecting", problem: undefined };
-  #url: string;
-  #headers: Record<string, string>;
-  #take: (messages: Message[]) => void;
-  #changed: () => void;
-  #end = new AbortController();
-  #lastId = "";
+  #decoder = new TextDecoder();
+  /** The last character that was read. */
+  #last = "\n";
+  #lines: string[] = [];
+  /** The last id, and the pause that the server asks for before another request. */
+  #id: string | undefined;
+  #retry: number | undefined;
+  #parser = createParser({
+    maxBufferSize: LONGEST,
+    onEvent: (message) => this.#take(message),
+    onRetry: (retry) => {
+      this.#retry = retry;
+    },
+    onError: (error) => {
+      if (error.type === "max-buffer-size-exceeded") throw error;
+    },
+  });
 
-  constructor(
-    { url, token }: { url: string; token: string | undefined },
-    take: (messages: Message[]) => void,
-    changed: () => void,
-  ) {
-    this.#headers = { accept: "text/event-stream", ...(token && { authorization: `Bearer ${token}` }) };
-    [this.#url, this.#take, this.#changed] = [url, take, changed];
+  /** Returns the events that these bytes complete, the value for `Last-Event-ID`, and the pause. */
+  read(bytes: Uint8Array): [lines: string, id: string | undefined, retry: number | undefined] {
+    const text = this.#last + this.#decoder.decode(bytes, { stream: true });
+    this.#last = text.slice(-1);
+    // The parser holds back a last CR, and passes over a message that has only an id. So each gets a line of data more.
+    const whole = text.replace(/\r\n?/g, "\n").replace(/\n(?=\n)/g, "\ndata\n");
+    this.#parser.feed(whole.slice(1));
+    const id = this.#id && Array.from(new TextEncoder().encode(this.#id), (byte) => String.fromCharCode(byte)).join("");
+    return [this.#lines.splice(0).join("\n"), id, this.#retry];
   }
 
-  /** Connects. Resolves to false if there is something else at the address. */
-  async begin(): Promise<boolean> {
-    const answer = await this.#ask().catch((error) => {
-      this.close();
-      throw error;
-    });
-    if (!answer.headers.get("content-type")?.startsWith("text/event-stream")) {
-      this.close();
-      return false;
-    }
-    void this.#follow(answer);
-    return true;
-  }
-
-  close(): void {
-    this.#end.abort();
-    this.#set("closed", undefined);
-  }
-
-  #set(status: Connection["status"], problem: string | undefined): void {
-    this.state = { status, problem };
-    this.#changed();
-  }
-
-  async #ask(): Promise<Response> {
-    const headers = { ...this.#headers, ...(this.#lastId && { "last-event-id": this.#lastId }) };
-    const { signal } = this.#end;
-    const answer = await fetch(this.#url, { headers, signal, cache: "no-store" }).catch((cause) => {
-      // In Node.js, only the cause has the reason.
-      const reason = cause?.cause?.message || cause?.message;
-      throw coded("server-unreachable", `${this.#url} does not answer: ${reason}`, cause);
-    });
-    if (!answer.ok) throw coded("server-refused", `${this.#url} answers ${answer.status}`);
-    return answer;
-  }
-
-  async #follow(first: Response): Promise<void> {
-    const { signal } = this.#end;
-    let answer: Response | undefined = first;
-    for (let pause = FIRST_PAUSE; !signal.aborted; pause = Math.min(2 * pause, LONGEST_PAUSE)) {
-      let problem: string | undefined;
-      try {
-        answer ??= await this.#ask();
-        this.#set("live", undefined);
-        if (await this.#read(answer)) pause = FIRST_PAUSE;
-      } catch (error) {
-        problem = (error as Error).message;
-      }
-      answer = undefined;
-      if (signal.aborted) return;
-      this.#set("reconnecting", problem);
-      await new Promise((resolve) => setTimeout(resolve, pause));
+  /** Takes the data of a message if that is an event or a list of them. Else the name of the message is the type. */
+  #take({ event = "message", data, id }: EventSourceMessage): void {
+    // An id that stays the same marks a batch, and does not name an event.
+    const own = id === this.#id ? undefined : id;
+    this.#id = id ?? this.#id;
+    if (data === "" || (data === "\n" && event === "message")) return;
+    const [value, json] = parsed(data.slice(0, -1));
+    if (Array.isArray(value) && (value.length === 0 || value.some(isEvent))) {
+      for (const [at, element] of elements(json, value.length).entries()) this.#lines.push(filled(value[at], element));
+    } else if (isEvent(value) && (event === "message" || event === value.type || "specversion" in value)) {
+      this.#lines.push(filled(value, json, own));
+    } else {
+      this.#lines.push(filled({ type: event }, `{"type":${JSON.stringify(event)},"data":${json}}`, own));
     }
   }
+}
 
-  /** Passes on the messages until the answer ends. Returns true if there were any. */
-  async #read({ body }: Response): Promise<boolean> {
-    const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
-    let [rest, hasSome] = ["", false];
-    for (let read = await reader.read(); !read.done; read = await reader.read()) {
-      const parts = (rest + read.value).split(/\r\n\r\n|\n\n|\r\r/);
-      rest = parts.pop()!;
-      const messages = parts.map((part) => this.#message(part)).filter(({ data }) => data !== "");
-      if (messages.length > 0) this.#take(messages);
-      hasSome ||= messages.length > 0;
-    }
-    return hasSome;
-  }
+function isEvent(value: unknown): value is { type: string } {
+  return typeof (value as { type?: unknown } | null)?.type === "string";
+}
 
-  #message(text: string): Message {
-    const message = { event: "", data: "", id: this.#lastId };
-    for (const line of text.split(/\r\n|\n|\r/)) {
-      const [, field, value] = /^(event|data|id)(?:: ?(.*))?$/.exec(line) ?? [];
-      if (field === "data") message.data += (message.data && "\n") + (value ?? "");
-      else if (field) message[field as "event" | "id"] = value ?? "";
-    }
-    this.#lastId = message.id;
-    return message;
+/** Returns the value of a text, and its JSON on one line. */
+function parsed(text: string): [unknown, string] {
+  try {
+    return [JSON.parse(text), text.replaceAll("\n", " ").trim()];
+  } catch {
+    return [text, JSON.stringify(text)];
   }
+}
+
+/** Returns the JSON of each of the elements of a list. */
+function elements(list: string, count: number): string[] {
+  const all: string[] = [];
+  let [depth, start] = [0, 1];
+  for (const { 0: token, index } of list.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},]/g)) {
+    depth += Number(token === "[" || token === "{") - Number(token === "]" || token === "}");
+    if (depth > 1 || (depth === 1 && token !== ",")) continue;
+    all.push(list.slice(start, index).trim());
+    start = index + 1;
+  }
+  return all.slice(0, count);
+}
+
+/** Returns the JSON of an event with the attributes that it lacks. What is no event is left for the engine to refuse. */
+function filled(value: unknown, json: string, id?: string): string {
+  if (!isEvent(value)) return json;
+  const lacking = Object.entries({ specversion: "1.0", id: id || newId(), source: "/" }).filter(
+    ([name]) => !(name in value),
+  );
+  return `{${lacking.map(([name, text]) => `"${name}":${JSON.stringify(text)},`).join("")}${json.slice(1)}`;
 }

@@ -76,6 +76,6 @@ function needed(all) {
   all.filter(({ node }) => !types.has(node.id.name)).forEach(({ node }) => visit(node, false));
   return [...given].map((name) => types.get(name)).filter(({ node }) => node.body).map(({ node, text }) => {
     const required = node.body.body.filter(({ optional }) => !optional).map(({ key }) => text(key));
-    return `${node.id.name} needs only ${required.join(", ") || "nothing"}`;
+    return `${node.id.name} needs only ${[...new Set(required)].join(", ") || "nothing"}`;
   });
 }

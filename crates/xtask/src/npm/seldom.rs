@@ -9,8 +9,7 @@ use wasmparser::{ElementItems, ExternalKind, Operator, Parser, Payload, TypeRef}
 use crate::project;
 
 /// The scripts that hold the engine of an `Everview`, below `crates/wasm`.
-const CALLERS: [&str; 4] =
-    ["npm/src/host.ts", "npm/src/ahead.ts", "npm/src/watched.ts", "src/live.js"];
+const CALLERS: [&str; 3] = ["npm/src/host.ts", "npm/src/watched.ts", "src/live.js"];
 
 /// Returns the start and end of each function that is reached only by methods of `Engine` whose
 /// names are not in these scripts.

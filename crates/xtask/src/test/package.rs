@@ -18,9 +18,8 @@ const TESTS: [&str; 4] =
 pub(super) fn run(gate: &mut Gate) -> Result<()> {
     api::check_package(&gate.package()?)?;
     let mut test = in_consumer(gate, npm::SOURCES)?;
-    test.args(
-        ["package", "border", "live", "everview"].map(|name| format!("test/{name}.test.mjs")),
-    );
+    let names = ["package", "border", "live", "everview", "network", "sources", "predictions"];
+    test.args(names.map(|name| format!("test/{name}.test.mjs")));
     gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
 }
 
@@ -33,8 +32,8 @@ pub(super) fn in_bundlers(gate: &mut Gate) -> Result<()> {
 pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
     let mut test = cluster::script()?;
     // Without names, Node.js runs every `*.test.mjs`.
-    let files: &[&str] =
-        if gate.is_full { &[] } else { &["failover.test.mjs", "released.test.mjs"] };
+    let quick = ["network.test.mjs", "failover.test.mjs", "released.test.mjs"];
+    let files: &[&str] = if gate.is_full { &[] } else { &quick };
     test.args(TESTS)
         .args(files)
         .env("POSTGRES", cluster::postgres()?)

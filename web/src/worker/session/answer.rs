@@ -18,7 +18,7 @@ use crate::worker::row::why;
 use crate::worker::saved::saved;
 use crate::worker::shell::{
     Shell, confirm, connect, forget, give_up, open_capsule, open_example, open_file, open_url,
-    reopen, show_opening, tell_kept,
+    reopen, show_opening, tell_kept, wake,
 };
 
 /// A job that needs the browser's files or the network, which only the shell has.
@@ -118,6 +118,7 @@ impl Session {
             }
             Request::StudyWith(query) => self.begin_study(query),
             Request::CancelStudy => self.cancel_study(),
+            Request::Wake => self.begin(wake),
         };
         self.reply(id, reply);
     }

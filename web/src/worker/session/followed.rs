@@ -1,15 +1,16 @@
 //! The server that is followed.
 
-use std::collections::VecDeque;
+use std::collections::BTreeMap;
 
-use everview_cluster::Health;
-use everview_core::{DefineError, Digest, Engine, Limits, Position, Timestamp};
+use everview_core::json::Json;
+use everview_core::{DefineError, Engine, Limits, Outcome, Position, Timestamp};
+use everview_protocol::client::{Client, ClientError, ClientInput, ClientOutput, Phase, Status};
 use everview_protocol::definitions::{self, DefinitionsError};
 use everview_protocol::session::{
-    CaughtUp, Condition, ConnectionState, DigestCheck, KnownCommand, NodeReport, Source, Told,
-    Update,
+    CaughtUp, CommandOutcome, CommandResult, Condition, ConnectionState, DigestCheck, KnownCommand,
+    KnownField, NodeReport, Reply, Source, Told, Update,
 };
-use everview_protocol::wire::{LinkInput, Mirror, Pulse, Request};
+use everview_protocol::wire::{Link, Pulse};
 
 use super::Session;
 use crate::worker::cluster::News;
@@ -25,40 +26,22 @@ const SETTLED: i64 = 1_000;
 /// The time for which the end of an interruption is reported, in milliseconds.
 const TOLD: i64 = 20_000;
 
-/// The most positions whose digests are remembered.
-const REMEMBERED: usize = 500;
-
-/// The state of the connection to a server, without the network.
+/// What the page is told about the connection to a server.
 pub(super) struct Followed {
-    /// The address of the node that is followed, or was followed last.
-    url: String,
-    /// The node that was left for it, and when.
-    moved: Option<(String, Timestamp)>,
-    mirror: Mirror,
-    /// The definitions of the server's views.
-    definitions: String,
-    /// The time of the last input.
-    now: Timestamp,
-    /// The last position before the server was followed.
-    first_head: Position,
-    /// True once all events up to `first_head` have arrived.
-    is_complete: bool,
+    /// The number of the opening that it came from.
+    opening: u32,
+    state: ConnectionState,
+    told: Option<ConnectionState>,
+    /// The time at which the page moved on from another node.
+    moved: Option<Timestamp>,
     /// The current interruption.
     lost: Option<Lost>,
-    /// The end of the last interruption, and its time.
-    caught_up: Option<(CaughtUp, Timestamp)>,
-    commands: Vec<KnownCommand>,
-    /// The last problem with the network.
-    problem: Option<String>,
-    /// The reason why nothing more is read.
-    stopped: Option<String>,
-    check: Option<DigestCheck>,
-    /// The latest positions of the views here with their digests. The server reports its own when
-    /// more events have arrived already.
-    digests: VecDeque<(Position, Digest)>,
-    /// True if its definitions were read again since its views differ.
-    has_asked: bool,
-    told: Option<ConnectionState>,
+    /// The time at which the last interruption ended.
+    caught_up: Option<Timestamp>,
+    /// The position of the last event.
+    position: u64,
+    /// For each command that waits, that position when it was sent.
+    sent: BTreeMap<u32, u64>,
 }
 
 /// An interruption.
@@ -83,259 +66,217 @@ pub(in crate::worker) enum FollowError {
 }
 
 impl Session {
-    /// Opens the log of a server, given the definitions of its views and a position that they have
-    /// reached. [`Session::hear_server`] adds the events.
+    /// Opens the log of a server, given the definitions of its views and its list of commands.
+    /// [`Session::hear_server`] adds the events.
     ///
     /// # Errors
     ///
     /// Returns an error if its views cannot be defined here.
     pub(in crate::worker) fn follow_server(
         &mut self,
-        url: String,
-        (text, first_head): (String, Position),
-        now: Timestamp,
+        url: &str,
+        definitions: String,
+        (commands, opening): (&str, u32),
     ) -> Result<(), FollowError> {
         let mut engine = Engine::new(Limits { input_bytes: u64::MAX, ..LIMITS });
-        engine.define(&definitions::parse(&text)?)?;
-        let source = Source::Server { url: url.clone() };
-        let definitions = text.clone();
+        engine.define(&definitions::parse(&definitions)?)?;
+        let source = Source::Server { url: url.into() };
         self.open(Opened { source, engine, definitions, forks: Vec::new(), is_stored: false });
-        self.server = Some(Followed {
-            mirror: Mirror::new(vec![url.clone()], now.millis().unsigned_abs(), now),
-            url,
-            definitions: text,
-            now,
-            first_head,
+        let state = ConnectionState {
+            url: url.into(),
+            moved_from: None,
+            condition: Condition::Reconnecting,
+            heard_ms: 0,
+            silent_s: 0,
             is_complete: false,
-            lost: None,
-            moved: None,
             caught_up: None,
-            commands: Vec::new(),
             problem: None,
-            stopped: None,
+            node: None,
+            commands: known_commands(commands),
             check: None,
-            digests: VecDeque::new(),
-            has_asked: false,
-            told: None,
-        });
+        };
+        let (told, moved, lost, caught_up, sent) = (None, None, None, None, BTreeMap::new());
+        self.server =
+            Some(Followed { opening, state, told, moved, lost, caught_up, position: 0, sent });
         Ok(())
     }
 
-    /// Returns the address of the server that is followed.
-    pub(in crate::worker) fn server(&self) -> Option<&str> {
-        self.server.as_ref().map(|server| &*server.url)
+    /// Returns true if the server's log from this opening is still open.
+    pub(in crate::worker) fn is_following_server(&self, opening: u32) -> bool {
+        self.server.as_ref().is_some_and(|server| server.opening == opening)
     }
 
-    /// Sets the nodes to go on with when the server is lost. No event may have been read yet.
-    pub(in crate::worker) fn note_nodes(&mut self, nodes: Vec<String>) {
-        // Behind a balancer, the addresses of the nodes are not those that clients reach.
-        if let Some(server) = self.server.as_mut().filter(|own| nodes.first() == Some(&own.url)) {
-            server.mirror = Mirror::new(nodes, server.now.millis().unsigned_abs(), server.now);
-        }
-    }
-
-    /// Returns the addresses of all nodes, the followed one first.
-    pub(in crate::worker) fn nodes(&self) -> Vec<String> {
-        let Some(server) = &self.server else { return Vec::new() };
-        let others = server.mirror.link().addresses().iter().filter(|node| **node != server.url);
-        [&server.url].into_iter().chain(others).cloned().collect()
-    }
-
-    /// Processes bytes from the server, or passed time. If events have to be requested anew,
-    /// returns that request, which replaces the previous one.
+    /// Takes over the news of a client after a step at `now`. `date` is the time since 1970.
     pub(in crate::worker) fn hear_server(
         &mut self,
+        client: &mut Client,
         now: Timestamp,
-        input: LinkInput<'_>,
-    ) -> Option<Request> {
-        let server = self.server.as_mut().filter(|server| server.stopped.is_none())?;
-        server.now = now;
-        let wanted = server.mirror.step(now, input);
-        if server.mirror.has_news() {
+        date: Timestamp,
+    ) {
+        let mut rewound = None;
+        if client.has_news() && client.phase() != Phase::Closed {
             let engine = self.futures.root_mut();
             let before = (engine.log().base(), engine.position());
-            let stopped = match server.mirror.apply(engine) {
+            let stopped = match client.apply(engine) {
                 Ok(mirrored) => {
-                    server.note_rewind(mirrored.rewound);
-                    let news = mirrored.rewound.map_or(News::Events, News::Rewind);
+                    rewound = mirrored.rewound;
                     let events = engine.head().get();
-                    let kept = self.follow_log(before, news);
+                    let kept = self.follow_log(before, rewound.map_or(News::Events, News::Rewind));
                     kept.err().map(|bytes| OpeningError::Full { events, bytes }.to_string())
                 }
                 Err(error) => Some(error.to_string()),
             };
-            if let Some(server) = &mut self.server {
-                server.stopped = stopped;
+            if stopped.is_some() {
+                client.step(now, ClientInput::Close { problem: stopped.as_deref() });
             }
         }
-        let (engine, definitions) = (self.futures.root(), &self.definitions);
+        client.compare(self.futures.root());
         if let Some(server) = &mut self.server {
-            server.look();
-            server.compare(engine, definitions);
-        }
-        wanted.open
-    }
-
-    /// Returns true each time that the server's views begin to differ from those here. It may have
-    /// other definitions then.
-    pub(in crate::worker) fn doubts_definitions(&mut self) -> bool {
-        let Some(server) = &mut self.server else { return false };
-        let differs = server.check.as_ref().is_some_and(|check| !check.is_equal());
-        !std::mem::replace(&mut server.has_asked, differs) && differs
-    }
-
-    /// Takes over the definitions of the server, unless the user has defined other views here.
-    pub(in crate::worker) fn note_definitions(&mut self, text: String) {
-        let own = &self.definitions;
-        let Some(server) = self.server.as_mut().filter(|server| server.definitions == *own) else {
-            return;
-        };
-        if server.definitions != text {
-            server.definitions.clone_from(&text);
-            server.digests.clear();
-            server.check = None;
-            // If they cannot be read here, the views are no longer compared.
-            let _ = self.define(text);
+            server.note_rewind(rewound);
+            server.note_state(client, now, date);
+            server.note_interruption(client, now);
         }
     }
 
-    /// Records the commands that the server accepts.
-    pub(in crate::worker) fn note_commands(&mut self, commands: Vec<KnownCommand>) {
-        if let Some(server) = &mut self.server {
-            server.commands = commands;
-        }
-    }
-
-    /// Records the last problem with the network, if there is one.
-    pub(in crate::worker) fn note_problem(&mut self, problem: Option<String>) {
-        if let Some(server) = &mut self.server {
-            server.problem = problem;
+    /// Carries out an output of the client that needs no network.
+    pub(in crate::worker) fn hear_output(&mut self, output: ClientOutput) {
+        match output {
+            // If they cannot be built here, the client notices that the views differ.
+            ClientOutput::Redefined(text) => drop(self.define(text)),
+            ClientOutput::Decided { ticket, outcome } => {
+                let Ok(id) = u32::try_from(ticket) else { return };
+                let head = self.server.as_mut().and_then(|server| server.sent.remove(&id));
+                let result = result(outcome, head.unwrap_or_default());
+                self.reply(id, Reply::Command(CommandOutcome { node: None, result }));
+            }
+            _ => {}
         }
     }
 
     /// Sends the state of the connection to the page if it has changed.
     pub(super) fn tell_connection(&mut self) {
         let Some(server) = &mut self.server else { return };
-        let state = server.state();
-        if server.told.as_ref() != Some(&state) {
-            self.outbox.push(Told::Update(Update::Connection(Box::new(state.clone()))));
-            server.told = Some(state);
+        if server.told.as_ref() != Some(&server.state) {
+            self.outbox.push(Told::Update(Update::Connection(Box::new(server.state.clone()))));
+            server.told = Some(server.state.clone());
         }
     }
 }
 
 impl Lost {
     /// Returns the report of its end, if it was long enough or rewound the log.
-    fn over(self, position: Position, now: Timestamp) -> Option<(CaughtUp, Timestamp)> {
+    fn over(self, position: Position) -> Option<CaughtUp> {
         let after_ms = self.back?.millis_since(self.since);
         let caught_up = CaughtUp {
             events: position.get().saturating_sub(self.head.get()),
             after_ms: after_ms.unsigned_abs(),
             rewound: self.rewound.map(Position::get),
         };
-        (NOTICEABLE <= after_ms || self.rewound.is_some()).then_some((caught_up, now))
+        (NOTICEABLE <= after_ms || self.rewound.is_some()).then_some(caught_up)
     }
 }
 
 impl Followed {
+    /// Notes that the command of a request is sent.
+    pub(super) fn note_command(&mut self, id: u32) {
+        self.sent.insert(id, self.position);
+    }
+
     fn note_rewind(&mut self, rewound: Option<Position>) {
-        if rewound.is_some() {
-            self.digests.clear();
-        }
         if let (Some(lost), Some(to)) = (&mut self.lost, rewound) {
             lost.head = lost.head.min(to);
             lost.rewound = Some(lost.rewound.map_or(to, |before| before.min(to)));
         }
     }
 
-    /// Records interruptions and their ends.
-    fn look(&mut self) {
-        let link = self.mirror.link();
-        let position = link.position();
-        if let Some(node) = link.address().filter(|node| *node != self.url) {
-            self.moved = Some((std::mem::replace(&mut self.url, node.into()), self.now));
+    fn note_state(&mut self, client: &Client, now: Timestamp, date: Timestamp) {
+        let state = &mut self.state;
+        if let Some(node) = client.node().filter(|node| *node != state.url.trim_end_matches('/')) {
+            state.moved_from = Some(std::mem::replace(&mut state.url, node.into()));
+            self.moved = state.is_complete.then_some(now);
         }
-        let has_all = link.pulse().is_some_and(|pulse| pulse.head <= position);
-        let (now, health) = (self.now, link.health(self.now));
-        self.is_complete |= health == Health::Live && self.first_head <= position;
-        match (health, &mut self.lost) {
-            (Health::Live, None) => {}
-            (Health::Live, Some(lost)) => {
+        state.condition = match client.status() {
+            Status::Live => Condition::Live,
+            Status::Stale => Condition::Silent,
+            Status::Reconnecting => Condition::Reconnecting,
+            Status::Closed => Condition::Stopped,
+        };
+        // While the server is heard, the time is left out, since it would change the state with
+        // every message.
+        let is_waiting = matches!(state.condition, Condition::Silent | Condition::Reconnecting);
+        let age = if is_waiting { now.millis_since(client.heard()) } else { 0 };
+        let silent_s = age.unsigned_abs() / 1_000;
+        if !is_waiting || state.heard_ms == 0 || silent_s < state.silent_s {
+            state.heard_ms = if is_waiting { date.millis() - age } else { 0 };
+        }
+        (state.silent_s, state.problem) = (silent_s, client.problem());
+        state.is_complete |= client.phase() == Phase::Following;
+        state.node = client.link().and_then(Link::pulse).map(report).or(state.node.take());
+        state.check = client.check().map(|(position, own, theirs)| DigestCheck {
+            position: position.get(),
+            views: own.to_string(),
+            log: theirs.to_string(),
+        });
+        self.position = client.position().get();
+    }
+
+    /// Records interruptions and their ends.
+    fn note_interruption(&mut self, client: &Client, now: Timestamp) {
+        let (position, pulse) = (client.position(), client.link().and_then(Link::pulse));
+        let has_all = pulse.is_some_and(|pulse| pulse.head <= position);
+        match (client.status(), &mut self.lost) {
+            (Status::Live, None) => {}
+            (Status::Live, Some(lost)) => {
                 let back = *lost.back.get_or_insert(now);
                 if has_all && SETTLED <= now.millis_since(back) {
-                    self.caught_up = self.lost.take().and_then(|lost| lost.over(position, now));
+                    self.state.caught_up = self.lost.take().and_then(|lost| lost.over(position));
+                    self.caught_up = Some(now);
                 }
             }
             (_, Some(lost)) => lost.back = None,
             // Before the first events there is nothing to interrupt.
-            (_, None) if !self.is_complete => {}
-            (
-                Health::Stale { since }
-                | Health::Reconnecting { since }
-                | Health::Restoring { since },
-                None,
-            ) => {
+            (_, None) if !self.state.is_complete => {}
+            (_, None) => {
+                let since = client.heard();
                 self.lost = Some(Lost { since, head: position, rewound: None, back: None });
             }
         }
-        let is_old = |at: Timestamp| TOLD < self.now.millis_since(at);
-        self.caught_up.take_if(|(_, at)| is_old(*at));
-        self.moved.take_if(|(_, at)| is_old(*at));
+        let is_old = |at: Option<Timestamp>| at.is_none_or(|at| TOLD < now.millis_since(at));
+        self.state.caught_up.take_if(|_| is_old(self.caught_up));
+        self.state.moved_from.take_if(|_| is_old(self.moved));
     }
+}
 
-    /// Compares the views with those of the server at a position that both have had.
-    fn compare(&mut self, engine: &Engine, definitions: &str) {
-        if self.definitions != definitions {
-            self.check = None;
-            self.digests.clear();
-            return;
-        }
-        let here = engine.position();
-        if self.is_complete && self.digests.back().is_none_or(|(last, _)| *last != here) {
-            if self.digests.len() == REMEMBERED {
-                self.digests.pop_front();
+/// Returns the result of a command. `head` was the end of the log before.
+fn result(outcome: Result<Outcome, ClientError>, head: u64) -> CommandResult {
+    match outcome {
+        Ok(Outcome::Accepted { positions, .. }) => {
+            let first = positions.first().copied().unwrap_or_default().get();
+            let last = positions.last().copied().unwrap_or_default().get();
+            if last <= head {
+                CommandResult::Repeated { first, last }
+            } else {
+                CommandResult::Accepted { first, last }
             }
-            self.digests.push_back((here, engine.digest()));
         }
-        let Some(pulse) = self.mirror.link().pulse() else { return };
-        let known = self.digests.iter().rev().find(|(position, _)| *position == pulse.position);
-        if let Some((position, digest)) = known {
-            self.check = Some(DigestCheck {
-                position: position.get(),
-                views: digest.to_string(),
-                log: pulse.digest.to_string(),
-            });
-        }
+        Ok(Outcome::Rejected(reason)) => CommandResult::Rejected { reason },
+        Err(error) => CommandResult::Unavailable { reason: error.message },
     }
+}
 
-    fn state(&self) -> ConnectionState {
-        let link = self.mirror.link();
-        let (condition, since) = match link.health(self.now) {
-            _ if self.stopped.is_some() => (Condition::Stopped, None),
-            Health::Live => (Condition::Live, None),
-            Health::Stale { since } => (Condition::Silent, Some(since)),
-            Health::Reconnecting { since } | Health::Restoring { since } => {
-                (Condition::Reconnecting, Some(since))
-            }
-        };
-        // While the server is heard, the time is left out, since it would change the state with
-        // every message.
-        let silent_ms = since.map_or(0, |since| self.now.millis_since(since));
-        let problem = self.stopped.as_deref().or(link.problem()).or(self.problem.as_deref());
-        ConnectionState {
-            url: self.url.clone(),
-            moved_from: self.moved.clone().map(|(node, _)| node),
-            condition,
-            heard_ms: since.map_or(0, Timestamp::millis),
-            silent_s: silent_ms.unsigned_abs() / 1_000,
-            is_complete: self.is_complete,
-            caught_up: self.caught_up.map(|(caught_up, _)| caught_up),
-            problem: problem.map(str::to_owned),
-            node: link.pulse().map(report),
-            commands: self.commands.clone(),
-            check: self.check.clone(),
-        }
-    }
+/// Reads the commands that a server lists.
+fn known_commands(text: &str) -> Vec<KnownCommand> {
+    let listed = Json::parse(text).ok().and_then(|listed| listed.get("commands"));
+    let commands = listed.into_iter().flat_map(Json::elements).filter_map(|command| {
+        let properties = command.get("schema")?.get("properties")?;
+        let fields = properties.members().map(|(name, schema)| KnownField {
+            name: name.into_owned(),
+            is_number: schema.get("type").and_then(Json::as_str).as_deref() == Some("integer"),
+        });
+        let command_type = command.get("type")?.as_str()?.into_owned();
+        Some(KnownCommand { command_type, fields: fields.collect() })
+    });
+    commands.collect()
 }
 
 fn report(pulse: &Pulse) -> NodeReport {

@@ -1,81 +1,137 @@
-//! The requests to the server that is followed.
+//! Drives the client of a server over `fetch`. The client decides what is requested, and when.
 
-use std::borrow::Cow;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use everview_core::json::Json;
-use everview_core::{Command, Position, Timestamp};
-use everview_protocol::session::{
-    CommandOutcome, CommandResult, KnownCommand, KnownField, OpeningState, Reply, Told, Update,
+use everview_core::{Command, Timestamp};
+use everview_protocol::client::{
+    AnswerHead, Client, ClientInput, ClientOutput, Fetch, Phase, Target,
 };
-use everview_protocol::wire::{LinkInput, Request};
+use everview_protocol::session::{OpeningState, Told, Update};
 use gloo::timers::future::TimeoutFuture;
-use js_sys::{Date, Reflect};
+use js_sys::{Date, Math, Reflect};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::spawn_local;
-use web_sys::{AbortController, Headers, RequestCache, RequestInit, RequestRedirect};
+use web_sys::{
+    AbortController, AbortSignal, DedicatedWorkerGlobalScope, Headers, RequestCache, RequestInit,
+    RequestRedirect,
+};
 
-use super::stream::{ByteStream, StreamError};
+use super::stream::{self, ByteStream, StreamError};
 use super::{SLICE, Shell, begin, fail, flush, with, work};
 
-/// The time until a server that does not answer is asked again, in milliseconds.
-const PAUSE_MS: u32 = 500;
-
-/// Aborts a request when it is dropped.
-pub(super) struct AbortOnDrop {
-    controller: AbortController,
-}
-
-impl Drop for AbortOnDrop {
-    fn drop(&mut self) {
-        self.controller.abort();
-    }
+/// A client with its requests.
+pub(super) struct Connection {
+    url: String,
+    client: RefCell<Client>,
+    requests: RefCell<BTreeMap<u64, AbortController>>,
+    /// The number of the opening that it belongs to.
+    opening: u32,
+    /// True once the session has its log.
+    is_open: Cell<bool>,
 }
 
 /// The server cannot be followed.
 #[derive(Debug, thiserror::Error)]
-#[error("{error}{hint}")]
-struct Refused {
-    error: StreamError,
-    hint: String,
-}
+#[error("{0}")]
+struct Refused(String);
 
 /// Opens the log of a server, and follows it. If nothing is open yet, this waits until the server
 /// answers, however long that takes.
 pub(in crate::worker) fn connect(shell: &Rc<Shell>, url: String) {
-    let shell = Rc::clone(shell);
-    spawn_local(async move {
-        let number = begin(&shell);
-        let is_patient = !shell.session.borrow().is_open();
-        let state = OpeningState { name: url.clone(), ..OpeningState::default() };
+    let mut target = Target::nodes(vec![url.clone()]);
+    target.lists_commands = true;
+    let mut client = Client::new(target, Math::random().to_bits(), now());
+    if !shell.session.borrow().is_open() {
+        client.be_patient();
+    }
+    let (client, requests, is_open) = (client.into(), RefCell::default(), Cell::new(false));
+    let connection = Connection { url, client, requests, opening: begin(shell), is_open };
+    shell.connections.borrow_mut().push(Rc::new(connection));
+    tick(shell);
+}
+
+/// Lets time pass for all clients.
+pub(super) fn tick(shell: &Rc<Shell>) {
+    step_all(shell, ClientInput::Tick);
+}
+
+/// Lets all clients try again at once.
+pub(in crate::worker) fn wake(shell: &Rc<Shell>) {
+    step_all(shell, ClientInput::Wake);
+}
+
+/// Queues a command for the server that is followed. Its outcome is the reply.
+pub(in crate::worker) fn dispatch(shell: &Rc<Shell>, id: u32, command: &Command) {
+    let all = shell.connections.borrow().clone();
+    if let Some(followed) = all.iter().rfind(|it| it.is_open.get()) {
+        step(shell, followed, ClientInput::Send { ticket: id.into(), command: Some(command) });
+    }
+}
+
+fn step_all(shell: &Rc<Shell>, input: ClientInput<'_>) {
+    let all = shell.connections.borrow().clone();
+    for connection in &all {
+        step(shell, connection, input);
+    }
+}
+
+/// Passes an input to a client, and carries out its decisions.
+fn step(shell: &Rc<Shell>, connection: &Rc<Connection>, input: ClientInput<'_>) {
+    let Connection { url, opening, is_open, requests, .. } = &**connection;
+    let client = &mut *connection.client.borrow_mut();
+    let is_wanted = shell.session.borrow().is_following_server(*opening)
+        || !is_open.get() && *opening == *shell.opening.borrow();
+    client.step(now(), if is_wanted { input } else { ClientInput::Close { problem: None } });
+    if is_wanted && is_open.get() {
+        with(shell, |session| session.hear_server(client, now(), millis(Date::now())));
+    } else if is_wanted {
+        let name = client.problem().map_or(url.clone(), |problem| format!("{url} ({problem})"));
+        let state = OpeningState { name, ..OpeningState::default() };
         shell.port.tell(&Told::Update(Update::Opening(Some(state))));
-        let views = loop {
-            let views = views(&url).await;
-            if *shell.opening.borrow() != number {
-                return;
+    }
+    while let Some(output) = client.next_output() {
+        match output {
+            ClientOutput::Fetch(fetch) => {
+                // Every browser that runs WebAssembly has abort controllers.
+                let Ok(controller) = AbortController::new() else { continue };
+                spawn_local(ask(
+                    Rc::clone(shell),
+                    Rc::clone(connection),
+                    fetch.clone(),
+                    controller.signal(),
+                ));
+                requests.borrow_mut().insert(fetch.request, controller);
             }
-            match views {
-                Ok(views) => break views,
-                Err(StreamError::Browser(_)) if is_patient => TimeoutFuture::new(PAUSE_MS).await,
-                Err(error) => return fail(&shell, &url, &Refused { hint: hint(&url), error }),
+            ClientOutput::Abort(request) => {
+                requests.borrow().get(&request).inspect(|controller| controller.abort());
             }
-        };
-        // A server that does not list its commands accepts events only.
-        let commands = text(&format!("{url}/commands")).await.unwrap_or_default();
-        let cluster = text(&format!("{url}/cluster")).await.unwrap_or_default();
-        if *shell.opening.borrow() != number {
-            return;
+            ClientOutput::Opened { definitions, commands } => {
+                let opened = shell.session.borrow_mut().follow_server(
+                    url,
+                    definitions,
+                    (&commands, *opening),
+                );
+                client.be_patient();
+                is_open.set(opened.is_ok());
+                if let Err(error) = opened {
+                    client.step(now(), ClientInput::Close { problem: None });
+                    fail(shell, url, &error);
+                }
+                flush(shell);
+                work(shell);
+            }
+            ClientOutput::Failed(error) if !is_open.get() => {
+                fail(shell, url, &Refused(format!("{error}{}", hint(url))));
+            }
+            output => with(shell, |session| session.hear_output(output)),
         }
-        let followed = shell.session.borrow_mut().follow_server(url.clone(), views, now());
-        if let Err(error) = followed {
-            return fail(&shell, &url, &error);
-        }
-        shell.session.borrow_mut().note_commands(known_commands(&commands));
-        shell.session.borrow_mut().note_nodes(addresses(&cluster));
-        step(&shell, LinkInput::Tick);
-        flush(&shell);
-        work(&shell);
-    });
+    }
+    // A client that has stopped stays to refuse commands, as long as its log is open.
+    if client.phase() == Phase::Closed && (!is_wanted || !is_open.get()) {
+        shell.connections.borrow_mut().retain(|other| !Rc::ptr_eq(other, connection));
+    }
 }
 
 /// Returns advice for the user if the browser may have blocked the request, because the page is of
@@ -91,134 +147,56 @@ fn hint(url: &str) -> String {
     }
 }
 
-/// Returns the definitions of a server's views, and a position that the server has reached.
-async fn views(url: &str) -> Result<(String, Position), StreamError> {
-    let definitions = text(&format!("{url}/definitions")).await?;
-    // The views contain every event that the server has reported as written.
-    let views = text(&format!("{url}/views")).await?;
-    let views = Json::parse(&views).ok();
-    let position = views.and_then(|views| views.get("position")?.as_i64()?.try_into().ok());
-    Ok((definitions, Position::new(position.unwrap_or_default())))
-}
-
-/// Reads the addresses of the nodes that a server lists.
-fn addresses(cluster: &str) -> Vec<String> {
-    let nodes = Json::parse(cluster).ok().and_then(|cluster| cluster.get("nodes"));
-    let nodes = nodes.into_iter().flat_map(Json::elements);
-    nodes.filter_map(|node| Some(node.get("address")?.as_str()?.into_owned())).collect()
-}
-
-/// Reads the commands that a server lists.
-fn known_commands(text: &str) -> Vec<KnownCommand> {
-    let listed = Json::parse(text).ok().and_then(|listed| listed.get("commands"));
-    let commands = listed.into_iter().flat_map(Json::elements).filter_map(|command| {
-        let properties = command.get("schema")?.get("properties")?;
-        let fields = properties.members().map(|(name, schema)| KnownField {
-            name: name.into_owned(),
-            is_number: schema.get("type").and_then(Json::as_str).as_deref() == Some("integer"),
-        });
-        let command_type = command.get("type")?.as_str()?.into_owned();
-        Some(KnownCommand { command_type, fields: fields.collect() })
-    });
-    commands.collect()
-}
-
-async fn text(address: &str) -> Result<String, StreamError> {
-    let mut stream = ByteStream::of_request(address, &request()).await?;
-    let mut bytes = Vec::new();
-    while let Some(more) = stream.next().await? {
-        bytes.extend(more);
-    }
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
-}
-
-fn request() -> RequestInit {
-    let request = RequestInit::new();
-    request.set_cache(RequestCache::NoStore);
-    request
-}
-
-#[expect(clippy::cast_possible_truncation, reason = "a whole number of milliseconds")]
+/// Returns the time of a clock that is never set.
 fn now() -> Timestamp {
-    Timestamp::from_millis(Date::now() as i64)
+    let scope: DedicatedWorkerGlobalScope = js_sys::global().unchecked_into();
+    millis(scope.performance().map_or_else(Date::now, |clock| clock.now()))
 }
 
-/// Passes an input to the session, and sends the request that it asks for.
-pub(super) fn step(shell: &Rc<Shell>, input: LinkInput<'_>) {
-    let mut session = shell.session.borrow_mut();
-    if session.server().is_none() {
-        drop(session);
-        // Another log is open, so the events are not needed any more.
-        drop(shell.feed.take());
-        return;
-    }
-    let wanted = session.hear_server(now(), input);
-    let doubts = session.doubts_definitions();
-    drop(session);
-    if doubts {
-        read_definitions(shell);
-    }
-    if let Some(wanted) = wanted {
-        ask(shell, wanted);
-    }
+#[expect(clippy::cast_possible_truncation, reason = "times fit")]
+fn millis(time: f64) -> Timestamp {
+    Timestamp::from_millis(time as i64)
 }
 
-/// Reads the definitions of the server again.
-fn read_definitions(shell: &Rc<Shell>) {
-    let shell = Rc::clone(shell);
-    spawn_local(async move {
-        let url = shell.session.borrow().server().unwrap_or_default().to_owned();
-        let Ok(text) = text(&format!("{url}/definitions")).await else { return };
-        with(&shell, |session| {
-            if session.server() == Some(&url) {
-                session.note_definitions(text);
-            }
-        });
-        flush(&shell);
-        work(&shell);
-    });
+/// Makes a request, and passes on what becomes of it.
+async fn ask(shell: Rc<Shell>, connection: Rc<Connection>, fetch: Fetch, signal: AbortSignal) {
+    let request = fetch.request;
+    let error =
+        read(&shell, &connection, fetch, &signal).await.err().map(|error| error.to_string());
+    connection.requests.borrow_mut().remove(&request);
+    step(&shell, &connection, ClientInput::End { request, error: error.as_deref() });
+    flush(&shell);
 }
 
-/// Requests events, and aborts the previous request.
-fn ask(shell: &Rc<Shell>, Request { number, address }: Request) {
-    // Every browser that runs WebAssembly has abort controllers.
-    let Ok(controller) = AbortController::new() else { return };
-    let signal = controller.signal();
-    drop(shell.feed.replace(Some(AbortOnDrop { controller })));
-    let shell = Rc::clone(shell);
-    spawn_local(async move {
-        let request = request();
-        request.set_signal(Some(&signal));
-        if let Ok(headers) = Headers::new() {
-            // This fails only for invalid names and values.
-            let _ = headers.set("accept", "text/event-stream");
-            request.set_headers(&headers);
-        }
-        let is_over = || signal.aborted();
-        let ended = read(&shell, (number, &address), &request, &is_over).await;
-        if !is_over() {
-            with(&shell, |session| {
-                session.note_problem(ended.err().map(|error| error.to_string()));
-            });
-            step(&shell, LinkInput::Closed { request: number });
-        }
-    });
-}
-
-/// Passes the bytes of an answer to the session, until the answer ends.
 async fn read(
     shell: &Rc<Shell>,
-    (number, address): (u64, &str),
-    request: &RequestInit,
-    is_over: &dyn Fn() -> bool,
+    connection: &Rc<Connection>,
+    fetch: Fetch,
+    signal: &AbortSignal,
 ) -> Result<(), StreamError> {
-    let mut stream = ByteStream::of_request(address, request).await?;
-    let mut slice = Date::now();
+    let Fetch { request, address, headers, body, .. } = fetch;
+    let (init, sent) = (RequestInit::new(), Headers::new()?);
+    headers.iter().try_for_each(|(name, value)| sent.set(name, value))?;
+    init.set_headers(&sent);
+    init.set_cache(RequestCache::NoStore);
+    init.set_signal(Some(signal));
+    if let Some(body) = body {
+        init.set_method("POST");
+        init.set_redirect(RequestRedirect::Manual);
+        init.set_body(&body.into());
+    }
+    step(shell, connection, ClientInput::Sent { request });
+    let response = stream::fetch(&address, &init).await?;
+    let header = |name| response.headers().get(name).ok().flatten().unwrap_or_default();
+    let retry = header("retry-after");
+    let seconds = retry.parse().unwrap_or(((Date::parse(&retry) - Date::now()) / 1e3).ceil());
+    let headers = format!("content-type: {}\nretry-after: {seconds}", header("content-type"));
+    let head = AnswerHead { status: response.status(), headers: &headers };
+    step(shell, connection, ClientInput::Head { request, head });
+    let Some(body) = response.body() else { return Ok(()) };
+    let (mut stream, mut slice) = (ByteStream::of(&body)?, Date::now());
     while let Some(bytes) = stream.next().await? {
-        if is_over() {
-            break;
-        }
-        step(shell, LinkInput::Bytes { request: number, bytes: &bytes });
+        step(shell, connection, ClientInput::Bytes { request, bytes: &bytes });
         if SLICE <= Date::now() - slice {
             // Messages are answered in between.
             TimeoutFuture::new(0).await;
@@ -226,74 +204,4 @@ async fn read(
         }
     }
     Ok(())
-}
-
-/// Sends a command to the server that is followed, and replies with the outcome.
-pub(in crate::worker) fn dispatch(shell: &Rc<Shell>, id: u32, command: Command) {
-    let shell = Rc::clone(shell);
-    spawn_local(async move {
-        let (nodes, head) = {
-            let session = shell.session.borrow();
-            (session.nodes(), session.head())
-        };
-        let mut answer = Ok(String::new());
-        for node in nodes {
-            answer = send(&node, &command).await;
-            // The redirect of a standby has no text. Only a command with a key can be sent twice.
-            if !answer.as_ref().map_or(command.idempotency_key.is_some(), String::is_empty) {
-                break;
-            }
-        }
-        let result = match answer {
-            Ok(answer) => result(&answer, head),
-            Err(error) => CommandResult::Unavailable {
-                reason: format!("{error}. Send it again with the same key: it is done once"),
-            },
-        };
-        let reply = Reply::Command(CommandOutcome { node: None, result });
-        shell.port.tell(&Told::Reply { id, reply });
-    });
-}
-
-async fn send(url: &str, command: &Command) -> Result<String, StreamError> {
-    let part = |text: &str| String::from(js_sys::encode_uri_component(text));
-    let (kind, stream) = (part(&command.command_type), part(&command.stream));
-    let request = request();
-    request.set_method("POST");
-    // After a redirect between nodes, a browser would no longer name the origin of the page.
-    request.set_redirect(RequestRedirect::Manual);
-    request.set_body(&JsValue::from_str(&command.data));
-    let headers = Headers::new()?;
-    headers.set("content-type", "application/json")?;
-    if let Some(key) = &command.idempotency_key {
-        headers.set("idempotency-key", key)?;
-    }
-    request.set_headers(&headers);
-    let address = format!("{url}/commands/{kind}?stream={stream}");
-    ByteStream::answer(&address, &request).await
-}
-
-/// Reads the result of a command from a server's answer. `head` was the end of the log before.
-fn result(answer: &str, head: u64) -> CommandResult {
-    let unavailable = |reason: &str| CommandResult::Unavailable { reason: reason.to_owned() };
-    let Ok(answer) = Json::parse(answer) else {
-        return unavailable("the server answers something that is not JSON");
-    };
-    let text = |field| answer.get(field).and_then(Json::as_str).map(Cow::into_owned);
-    match text("outcome").as_deref() {
-        Some("accepted") => {
-            let positions = answer.get("positions").into_iter().flat_map(Json::elements);
-            let positions = positions.filter_map(|position| position.as_i64()?.try_into().ok());
-            let positions: Vec<u64> = positions.collect();
-            let first = positions.first().copied().unwrap_or_default();
-            let last = positions.last().copied().unwrap_or_default();
-            if last <= head {
-                CommandResult::Repeated { first, last }
-            } else {
-                CommandResult::Accepted { first, last }
-            }
-        }
-        Some(_) => CommandResult::Rejected { reason: text("reason").unwrap_or_default() },
-        None => unavailable(&text("detail").unwrap_or_default()),
-    }
 }

@@ -50,18 +50,7 @@ impl ByteStream {
 
     /// Returns the bytes at an address.
     pub(super) async fn of_url(url: &str) -> Result<Self, StreamError> {
-        Self::of_request(url, &RequestInit::new()).await
-    }
-
-    /// Returns the text of an answer, whatever its status.
-    pub(super) async fn answer(url: &str, request: &RequestInit) -> Result<String, StreamError> {
-        let text = JsFuture::from(fetch(url, request).await?.text()?).await?;
-        Ok(text.as_string().unwrap_or_default())
-    }
-
-    /// Returns the bytes of an answer.
-    pub(super) async fn of_request(url: &str, request: &RequestInit) -> Result<Self, StreamError> {
-        let response = fetch(url, request).await?;
+        let response = fetch(url, &RequestInit::new()).await?;
         if !response.ok() {
             let (status, text) = (response.status(), response.status_text());
             return Err(StreamError::Status { status, text });
@@ -72,7 +61,8 @@ impl ByteStream {
         }
     }
 
-    fn of(stream: &ReadableStream) -> Result<Self, StreamError> {
+    /// Returns the bytes of a stream.
+    pub(super) fn of(stream: &ReadableStream) -> Result<Self, StreamError> {
         let reader = stream.get_reader().dyn_into().map_err(JsValue::from)?;
         Ok(Self { reader })
     }
@@ -93,7 +83,7 @@ impl ByteStream {
     }
 }
 
-async fn fetch(url: &str, request: &RequestInit) -> Result<Response, JsValue> {
+pub(super) async fn fetch(url: &str, request: &RequestInit) -> Result<Response, JsValue> {
     let scope: DedicatedWorkerGlobalScope = js_sys::global().unchecked_into();
     let answer = JsFuture::from(scope.fetch_with_str_and_init(url, request)).await?;
     Ok(answer.unchecked_into())

@@ -2,9 +2,10 @@
 
 use everview_cluster::{History, Lineage, Role, Term};
 use everview_core::{Digest, Epoch, Position, Timestamp};
+use everview_protocol::client::{AnswerHead, Client, ClientInput, ClientOutput, Fetch, Target};
 use everview_protocol::definitions::ANY_STREAM;
 use everview_protocol::session::{CaughtUp, Condition, ConnectionState};
-use everview_protocol::wire::{Frame, LinkInput, Pulse};
+use everview_protocol::wire::{Frame, Pulse};
 
 use super::*;
 
@@ -12,11 +13,6 @@ const URL: &str = "http://127.0.0.1:4300";
 
 fn at(millis: i64) -> Timestamp {
     Timestamp::from_millis(millis)
-}
-
-/// Returns the definitions of some views, and a position that the server has reached.
-fn views(position: u64) -> (String, Position) {
-    (ANY_STREAM.into(), Position::new(position))
 }
 
 fn lineage() -> Lineage {
@@ -59,83 +55,134 @@ fn connection(session: &mut Session) -> Option<ConnectionState> {
     told.next_back()
 }
 
-#[test]
-fn events_come_as_they_happen_and_an_interruption_changes_nothing_but_the_age() {
-    let mut session = simulated(1);
-    session.follow_server(URL.into(), views(4), at(0)).unwrap();
-    let asked = session.hear_server(at(0), LinkInput::Tick).unwrap();
-    assert_eq!(asked.address, format!("{URL}/events?after=0"));
-    assert!(!connection(&mut session).unwrap().is_complete);
+/// A session with a client, driven as the shell drives them.
+struct Page {
+    session: Session,
+    client: Client,
+    requests: Vec<Fetch>,
+}
 
-    let bytes = answer(0, 4);
-    session.hear_server(at(10), LinkInput::Bytes { request: 1, bytes: bytes.as_bytes() });
-    let known = connection(&mut session).unwrap();
-    assert_eq!((known.condition, known.is_complete), (Condition::Live, true));
-    assert_eq!(known.check.map(|check| check.is_equal()), Some(false), "it told of no views");
-    assert_eq!(page(&mut session, "streams", None, "").total, 2);
+impl Page {
+    /// Follows a server that has four events.
+    fn following() -> Self {
+        let client = Client::new(Target::nodes(vec![URL.into()]), 7, at(0));
+        let mut page = Self { session: simulated(1), client, requests: Vec::new() };
+        page.step(0, ClientInput::Tick);
+        page.answer(0, "/cluster", "{}");
+        page.answer(0, "/definitions", ANY_STREAM);
+        page.answer(0, "/views", r#"{"position":4}"#);
+        page
+    }
 
-    session.hear_server(at(20), LinkInput::Closed { request: 1 });
-    let asked = session.hear_server(at(5_020), LinkInput::Tick).unwrap();
-    assert!(asked.address.ends_with(".4"), "{}", asked.address);
-    let known = connection(&mut session).unwrap();
-    assert_eq!((known.condition, known.silent_s), (Condition::Reconnecting, 5));
-    assert_eq!(page(&mut session, "streams", None, "").total, 2);
+    fn step(&mut self, now: i64, input: ClientInput<'_>) {
+        self.client.step(at(now), input);
+        if matches!(self.session.state().source, Source::Server { .. }) {
+            self.session.hear_server(&mut self.client, at(now), at(now));
+        }
+        while let Some(output) = self.client.next_output() {
+            match output {
+                ClientOutput::Fetch(fetch) => self.requests.push(fetch),
+                ClientOutput::Opened { definitions, commands } => {
+                    self.session.follow_server(URL, definitions, (&commands, 1)).unwrap();
+                }
+                output => self.session.hear_output(output),
+            }
+        }
+    }
 
-    let bytes = answer(4, 6);
-    let request = asked.number;
-    session.hear_server(at(5_030), LinkInput::Bytes { request, bytes: bytes.as_bytes() });
-    let known = connection(&mut session).unwrap();
-    assert_eq!((known.condition, known.caught_up), (Condition::Live, None), "more may come");
-    session.hear_server(at(6_030), LinkInput::Tick);
-    let known = connection(&mut session).unwrap();
-    let late = CaughtUp { events: 2, after_ms: 5_020, rewound: None };
-    assert_eq!((known.condition, known.caught_up), (Condition::Live, Some(late)));
-    assert_eq!(page(&mut session, "streams", None, "").total, 3);
-    session.hear_server(at(6_040), LinkInput::Tick);
-    assert_eq!(connection(&mut session), None, "nothing changed");
+    /// Begins the answer to the last request for a path, and returns the number of that request.
+    fn begin(&mut self, now: i64, path: &str, text: &str) -> u64 {
+        let asked = self.requests.iter().rfind(|fetch| fetch.address.contains(path));
+        let request = asked.unwrap().request;
+        let head = AnswerHead { status: 200, headers: "content-type: text/event-stream" };
+        self.step(now, ClientInput::Sent { request });
+        self.step(now, ClientInput::Head { request, head });
+        self.step(now, ClientInput::Bytes { request, bytes: text.as_bytes() });
+        request
+    }
+
+    fn answer(&mut self, now: i64, path: &str, text: &str) {
+        let request = self.begin(now, path, text);
+        self.step(now, ClientInput::End { request, error: None });
+    }
+
+    fn rows(&mut self, view: &str) -> u64 {
+        page(&mut self.session, view, None, "").total
+    }
 }
 
 #[test]
-fn the_definitions_of_a_server_are_taken_over_when_they_change() {
-    let mut session = simulated(1);
-    session.follow_server(URL.into(), views(4), at(0)).unwrap();
-    session.hear_server(at(0), LinkInput::Tick);
-    let bytes = answer(0, 4);
-    session.hear_server(at(10), LinkInput::Bytes { request: 1, bytes: bytes.as_bytes() });
-    assert_eq!([session.doubts_definitions(), session.doubts_definitions()], [true, false]);
+fn events_come_as_they_happen_and_an_interruption_changes_nothing_but_the_age() {
+    let mut page = Page::following();
+    assert_eq!(page.requests.last().unwrap().address, format!("{URL}/events?after=0"));
+    assert!(!connection(&mut page.session).unwrap().is_complete);
 
+    let request = page.begin(10, "/events", &answer(0, 4));
+    let known = connection(&mut page.session).unwrap();
+    assert_eq!((known.condition, known.is_complete), (Condition::Live, true));
+    assert_eq!(known.check.map(|check| check.is_equal()), Some(false), "it told of no views");
+    assert_eq!(page.rows("streams"), 2);
+
+    page.step(20, ClientInput::End { request, error: None });
+    page.step(5_020, ClientInput::Tick);
+    let asked = &page.requests.last().unwrap().address;
+    assert!(asked.ends_with(".4"), "{asked}");
+    let known = connection(&mut page.session).unwrap();
+    assert_eq!((known.condition, known.silent_s), (Condition::Reconnecting, 5));
+    assert_eq!(page.rows("streams"), 2);
+
+    page.begin(5_030, "/events", &answer(4, 6));
+    let known = connection(&mut page.session).unwrap();
+    assert_eq!((known.condition, known.caught_up), (Condition::Live, None), "more may come");
+    page.step(6_030, ClientInput::Tick);
+    let known = connection(&mut page.session).unwrap();
+    let late = CaughtUp { events: 2, after_ms: 5_020, rewound: None };
+    assert_eq!((known.condition, known.caught_up), (Condition::Live, Some(late)));
+    assert_eq!(page.rows("streams"), 3);
+    page.step(6_040, ClientInput::Tick);
+    assert_eq!(connection(&mut page.session), None, "nothing changed");
+}
+
+#[test]
+fn the_definitions_of_a_server_are_taken_over_unless_the_user_has_own_ones() {
     let others = ANY_STREAM.replace("streams", "things");
-    session.note_definitions(others.clone());
-    assert_eq!(page(&mut session, "things", None, "").total, 2);
+    for has_own in [false, true] {
+        let mut page = Page::following();
+        page.begin(10, "/events", &answer(0, 4));
+        page.step(20, ClientInput::Tick);
+        if has_own {
+            reply(
+                &mut page.session,
+                Request::Define { text: ANY_STREAM.replace("streams", "own") },
+            );
+        }
 
-    reply(&mut session, Request::Define { text: ANY_STREAM.into() });
-    session.note_definitions(others);
-    assert_eq!(page(&mut session, "streams", None, "").total, 2, "the user's own stay");
+        page.answer(30, "/definitions", &others);
+
+        assert!(page.session.is_following_server(1));
+        assert_eq!(page.rows(if has_own { "own" } else { "things" }), 2);
+    }
 }
 
 #[test]
 fn who_looks_at_the_past_of_a_server_stays_there() {
-    let mut session = simulated(1);
-    session.follow_server(URL.into(), views(4), at(0)).unwrap();
-    session.hear_server(at(0), LinkInput::Tick);
-    let (first, more) = (answer(0, 4), answer(4, 6));
-    session.hear_server(at(10), LinkInput::Bytes { request: 1, bytes: first.as_bytes() });
-    reply(&mut session, Request::Seek { position: 4 });
+    let mut page = Page::following();
+    let request = page.begin(10, "/events", &answer(0, 4));
+    reply(&mut page.session, Request::Seek { position: 4 });
+    let more = answer(4, 6);
     let (_, more) = more.split_once("\n\n").unwrap();
-    session.hear_server(at(20), LinkInput::Bytes { request: 1, bytes: more.as_bytes() });
+    page.step(20, ClientInput::Bytes { request, bytes: more.as_bytes() });
 
-    let state = session.state();
+    let state = page.session.state();
     assert_eq!((state.head, state.position, state.is_following), (6, 4, false));
-    reply(&mut session, Request::Follow);
-    assert_eq!(session.state().position, 6);
+    reply(&mut page.session, Request::Follow);
+    assert_eq!(page.session.state().position, 6);
 }
 
 #[test]
 fn definitions_that_are_not_understood_leave_what_is_open() {
     let mut session = simulated(1);
-    let error = session
-        .follow_server(URL.into(), ("views = 1".into(), Position::START), at(0))
-        .unwrap_err();
+    let error = session.follow_server(URL, "views = 1".into(), ("", 1)).unwrap_err();
     assert!(error.to_string().starts_with("its definitions are not understood: "), "{error}");
     assert_eq!(session.state().source, Source::Simulation { seed: 1 });
 }

@@ -1,0 +1,33 @@
+//! For callers that know more about the connection than the follower does.
+
+use everview_core::{Position, Timestamp};
+
+use super::{Follower, Link};
+
+impl Follower {
+    /// Returns true during the pause before it asks a node again.
+    pub const fn is_pausing(&self) -> bool {
+        matches!(self.link, Link::Waiting { .. })
+    }
+
+    /// Ends that pause with the next step.
+    pub fn end_pause(&mut self, now: Timestamp) {
+        if let Link::Waiting { until } = &mut self.link {
+            *until = now.min(*until);
+        }
+    }
+
+    /// Keeps the connection at least until a time, even if the node sends nothing whole.
+    pub fn keep_until(&mut self, time: Timestamp) {
+        if let Link::Asking { until, .. } | Link::Following { until, .. } = &mut self.link {
+            *until = time.max(*until);
+        }
+    }
+
+    /// Moves the cursor over events that the followed node leaves out, as a filter has asked it to.
+    pub fn pass_over(&mut self, last: Position) {
+        if self.node().is_some() && self.position < last {
+            (self.position, self.event_id) = (last, None);
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! The addresses that programs give.
+
+use alloc::format;
+use alloc::string::String;
+
+/// Returns the address of a node, and the path of its events if the address filters them. That path
+/// ends in `?` or `&`. `is_events` says that the address is known to be that of events.
+pub(super) fn split(address: &str, is_events: bool) -> Result<(String, Option<String>), String> {
+    if !address.starts_with("http://") && !address.starts_with("https://") {
+        return Err(format!("expected an address such as http://localhost:4300, found {address}"));
+    }
+    let address = address.split('#').next().unwrap_or_default();
+    let (path, query) = address.split_once('?').unwrap_or((address, ""));
+    let path = path.trim_end_matches('/');
+    let mut filter = String::new();
+    for pair in query.split('&') {
+        match pair.split_once('=').unwrap_or((pair, "")) {
+            ("stream" | "type", _) => filter.extend([pair, "&"]),
+            // These select nothing.
+            ("after", "" | "0") | ("heartbeat" | "", _) => {}
+            _ => return Err(format!("expected `stream` or `type` as a filter, found `{pair}`")),
+        }
+    }
+    let before = path.strip_suffix("/events");
+    let stream = before.and_then(|before| before.rsplit_once('/')?.0.strip_suffix("/streams"));
+    let (node, events) = match (stream, before) {
+        (Some(node), _) if !node.ends_with('/') => (node, &path[node.len()..]),
+        // Otherwise `/events` may be the prefix under which a node is reached.
+        (_, Some(node)) if is_events || !filter.is_empty() => (node, "/events"),
+        _ => (path, "/events"),
+    };
+    let is_whole = events == "/events" && filter.is_empty();
+    Ok((node.into(), (!is_whole).then(|| format!("{events}?{filter}"))))
+}
+
+/// Returns a text as a part of an address.
+pub(super) fn encoded(text: &str) -> String {
+    let digit = |value: u8| char::from(b"0123456789ABCDEF"[usize::from(value)]);
+    let mut out = String::new();
+    for byte in text.bytes() {
+        if byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) {
+            out.push(char::from(byte));
+        } else {
+            out.extend(['%', digit(byte >> 4), digit(byte & 15)]);
+        }
+    }
+    out
+}

@@ -1,0 +1,204 @@
+//! Whether a client has the definitions and the rows of its server.
+//!
+//! Heartbeats have a digest of each. If the rows differ, the likely cause is new definitions, so
+//! these are read. Only if they are the same, and the difference lasts, is the log loaded anew.
+
+use alloc::collections::VecDeque;
+use alloc::format;
+use alloc::rc::Rc;
+use alloc::string::String;
+
+use everview_core::json::Json;
+use everview_core::{Definitions, Digest, Engine, Position};
+
+use super::exchange::Purpose;
+use super::{Client, ClientOutput, Phase, STALE_MS, Status};
+use crate::definitions;
+
+/// The most positions whose digests are remembered.
+const REMEMBERED: usize = 500;
+
+/// The least time between two reloads, in milliseconds. A difference may have a lasting cause.
+const RELOAD_MS: i64 = 600_000;
+
+/// What a client knows about the views of its server.
+#[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
+pub(super) struct Agreement {
+    /// The server's definitions, and what they say if they can be read.
+    text: String,
+    theirs: Option<Rc<Definitions>>,
+    /// The last of the server's definitions that the engine had.
+    shared: Option<Rc<Definitions>>,
+    /// True if the server's have changed since the start, and since the engine was last looked at.
+    has_changed: bool,
+    is_new: bool,
+    /// True if they have changed to others than the engine has.
+    is_behind: bool,
+    /// The last digest of definitions in a heartbeat, and whether they have yet to be read.
+    announced: Option<Digest>,
+    is_outdated: bool,
+    /// The latest positions of the views here with their digests. The server reports its own when
+    /// more events have arrived already.
+    digests: VecDeque<(Position, Digest)>,
+    /// The last comparison: its position, the digest here, and the server's.
+    check: Option<(Position, Digest, Digest)>,
+    /// The times of the first and the last comparison that differed, since one was equal.
+    doubt: Option<(i64, i64)>,
+    /// The time of the next request for definitions, and the number of those without a change.
+    due: Option<i64>,
+    asked: usize,
+    /// The time of the last reload, and whether the views differ in spite of it.
+    reloaded: Option<i64>,
+    is_apart: bool,
+}
+
+impl Agreement {
+    pub(super) fn begin(&mut self, text: &str) {
+        self.text = text.into();
+        self.theirs = definitions::parse(text).ok().map(Rc::new);
+    }
+
+    pub(super) fn forget_digests(&mut self) {
+        self.digests.clear();
+        (self.check, self.doubt, self.is_apart) = (None, None, false);
+    }
+
+    fn is_difference_lasting(&self) -> bool {
+        self.doubt.is_some_and(|(first, last)| last - first >= STALE_MS)
+    }
+
+    /// Returns the name of a view that the server defines otherwise than an engine does.
+    fn differing<'e>(&self, engine: &'e Engine) -> Option<&'e str> {
+        let theirs = self.theirs.as_ref()?;
+        let mut views = engine.definitions().views.iter();
+        let view = views.find(|(name, own)| theirs.view(name).is_some_and(|other| other != own));
+        view.map(|(name, _)| name.as_str())
+    }
+}
+
+impl Client {
+    /// Compares the definitions and the rows of an engine with the server's. Rows are compared only
+    /// while its views are at the last event of the server, and show no predictions.
+    pub fn compare(&mut self, engine: &Engine) {
+        let (is_live, agreement) = (self.status() == Status::Live, &mut self.agreement);
+        let Some(link) = self.mirror.as_ref().map(crate::wire::Mirror::link) else { return };
+        let are_own =
+            |known: &Option<Rc<Definitions>>| known.as_deref() == Some(engine.definitions());
+        let is_same = are_own(&agreement.theirs);
+        let was_same = !is_same && are_own(&agreement.shared);
+        let takes = core::mem::take(&mut agreement.is_new) && !self.target.has_views;
+        if takes && (was_same || is_same) {
+            self.outputs.push_back(ClientOutput::Redefined(agreement.text.clone()));
+        }
+        agreement.is_behind = agreement.has_changed
+            && !(takes && was_same || engine.building().is_some())
+            && (was_same || agreement.differing(engine).is_some());
+        if is_same {
+            agreement.shared.clone_from(&agreement.theirs);
+        }
+        let mut views = engine.views();
+        let is_whole = views
+            .by_ref()
+            .take(engine.definitions().views.len())
+            .all(|view| view.failure().is_none())
+            && views.next().is_none();
+        if !is_same || !is_whole || self.filter.is_some() {
+            return agreement.forget_digests();
+        }
+        let (here, digests) = (link.position(), &mut agreement.digests);
+        let is_current = engine.position() == here && engine.head() == here;
+        if is_current && digests.back().is_none_or(|(last, _)| *last != here) {
+            if digests.len() == REMEMBERED {
+                digests.pop_front();
+            }
+            digests.push_back((here, engine.digest()));
+        }
+        let Some(pulse) = link.pulse().filter(|_| is_live) else { return };
+        let Some(&(position, own)) = digests.iter().rfind(|(at, _)| *at == pulse.position) else {
+            return;
+        };
+        agreement.check = Some((position, own, pulse.digest));
+        let first = agreement.doubt.map_or(self.heard, |(first, _)| first);
+        agreement.doubt = (own != pulse.digest).then_some((first, self.heard));
+        agreement.is_apart &= own != pulse.digest;
+    }
+
+    /// Returns the last comparison of rows: its position, the digest here, and the server's.
+    pub const fn check(&self) -> Option<(Position, Digest, Digest)> {
+        self.agreement.check
+    }
+
+    /// Returns a sentence if the server defines a view of an engine otherwise.
+    pub fn notice(&self, engine: &Engine) -> Option<String> {
+        let name = self.agreement.differing(engine)?;
+        Some(format!("the view `{name}` differs from the server's view of that name"))
+    }
+
+    pub(super) fn disagreement(&self) -> Option<&'static str> {
+        if self.phase == Phase::Reloading {
+            Some("the rows differed from the server's, so its log is loaded anew")
+        } else if self.agreement.is_behind {
+            Some("the server has new definitions, from which the views here differ")
+        } else {
+            self.agreement
+                .is_apart
+                .then_some("the rows differ from the server's, also after loading its log anew")
+        }
+    }
+
+    /// Reads the definitions again if there is a reason to.
+    pub(super) fn ask_for_definitions(&mut self) {
+        let is_asking = self.is_asking(&|it| matches!(it, Purpose::Definitions | Purpose::Views));
+        if is_asking || self.status() != Status::Live {
+            return;
+        }
+        let announced = self.link().and_then(|link| link.decoder.notes.definitions);
+        let agreement = &mut self.agreement;
+        if announced.is_some() && announced != agreement.announced {
+            agreement.is_outdated = announced != Some(Digest::of(agreement.text.as_bytes()));
+            (agreement.announced, agreement.due) = (announced, None);
+        }
+        // A node of the first release does not say when its definitions change back.
+        let is_unsure = agreement.is_behind && agreement.announced.is_none();
+        if !agreement.is_outdated && !is_unsure && agreement.doubt.is_none() {
+            (agreement.due, agreement.asked) = (None, 0);
+        } else if agreement.due.is_none_or(|due| due <= self.now) {
+            agreement.due =
+                Some(self.now + STALE_MS + self.line.pause_ms(agreement.asked + 1, 60_000));
+            agreement.asked += 1;
+            self.get(Purpose::Definitions, self.feed.node, "/definitions");
+        }
+    }
+
+    /// Handles an answer to `GET /definitions` or `GET /views`.
+    pub(super) fn hear_views(&mut self, purpose: Purpose, text: &str, json: Json<'_>) {
+        let agreement = &mut self.agreement;
+        if purpose == Purpose::Definitions {
+            agreement.is_outdated = false;
+            if text != agreement.text {
+                agreement.begin(text);
+                (agreement.has_changed, agreement.is_new) = (true, true);
+                agreement.forget_digests();
+            } else if agreement.is_difference_lasting() {
+                self.get(Purpose::Views, self.feed.node, "/views");
+            }
+            return;
+        }
+        // A node may still be building its views, have further ones in Rust, or one that has failed.
+        let views = || json.get("views").into_iter().flat_map(Json::elements);
+        let is_unset = |value: Option<Json<'_>>| value.is_none_or(Json::is_null);
+        let is_comparable = is_unset(json.get("building"))
+            && views().all(|view| is_unset(view.get("failure")))
+            && agreement.theirs.as_ref().is_some_and(|it| it.views.len() == views().count());
+        if !is_comparable || !agreement.is_difference_lasting() {
+            return;
+        }
+        agreement.is_apart = agreement.reloaded.is_some_and(|at| self.now - at < RELOAD_MS);
+        if !agreement.is_apart {
+            agreement.reloaded = Some(self.now);
+            agreement.forget_digests();
+            self.reload();
+        }
+    }
+}

@@ -1,0 +1,293 @@
+//! The requests that are under way: their answers, and how long each may take.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use everview_core::json::Json;
+
+use super::{AnswerHead, Client, ClientError, ClientOutput, Fetch, Phase, STALE_MS};
+use crate::wire::{LONE_SUSPICION_MS, SUSPICION_MS};
+
+/// The time for a token, and for another server to begin its answer, in milliseconds. Some send
+/// their headers only with their first message.
+const LONG_MS: i64 = 60_000;
+
+/// The time for the first answer of a node, before anything is known about the line.
+const FIRST_MS: i64 = 15_000;
+
+/// The least time for the answer of one node among several.
+pub(super) const ANSWER_MS: i64 = 1_000;
+
+/// The longest `Retry-After` that is obeyed: an hour.
+const LONGEST_RETRY_S: u32 = 3_600;
+
+/// The largest answer, other than events.
+const MOST_BYTES: usize = 32 << 20;
+
+/// The reason for a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// Whatever is at the address that the program gave.
+    Source,
+    Cluster,
+    Definitions,
+    Views,
+    Commands,
+    /// The events, with the number that the link gave this request.
+    Events(u64),
+    /// The command with this ticket.
+    Command(u64),
+}
+
+/// A request, with as much of its answer as has come.
+#[derive(Debug)]
+pub(super) struct Exchange {
+    number: u64,
+    pub(super) purpose: Purpose,
+    /// The index of the node.
+    pub(super) node: usize,
+    is_sent: bool,
+    pub(super) begun: i64,
+    /// The time of the last sign of life.
+    pub(super) alive: i64,
+    status: Option<u16>,
+    /// True if the answer is server-sent events, whose bytes are passed on and not kept.
+    pub(super) is_stream: bool,
+    retry_ms: Option<i64>,
+    body: Vec<u8>,
+}
+
+/// A request that has not got what it asked for.
+#[derive(Debug)]
+pub(super) struct Setback {
+    pub(super) error: ClientError,
+    /// The status, if the whole answer came.
+    pub(super) status: Option<u16>,
+    /// The pause that the server asks for.
+    pub(super) retry_ms: Option<i64>,
+}
+
+impl Setback {
+    pub(super) fn lost(message: String) -> Self {
+        let error = ClientError::new("server-unreachable", message);
+        Self { error, status: None, retry_ms: None }
+    }
+
+    /// Returns true if the same request would be refused again.
+    pub(super) fn is_final(&self) -> bool {
+        self.status.is_some_and(|it| (400..500).contains(&it) && ![408, 425, 429].contains(&it))
+    }
+}
+
+/// Returns a text in a JSON object.
+pub(super) fn text_at(json: Json<'_>, name: &str) -> Option<String> {
+    json.get(name)?.as_str().map(Into::into)
+}
+
+impl Client {
+    /// Asks the driver for a request to a node.
+    pub(super) fn fetch(
+        &mut self,
+        (purpose, node): (Purpose, usize),
+        address: String,
+        headers: Vec<(&'static str, String)>,
+        body: Option<String>,
+    ) {
+        self.requests += 1;
+        self.exchanges.push(Exchange {
+            number: self.requests,
+            purpose,
+            node,
+            is_sent: false,
+            begun: self.now,
+            alive: self.now,
+            status: None,
+            is_stream: false,
+            retry_ms: None,
+            body: Vec::new(),
+        });
+        let fetch = Fetch { request: self.requests, address, headers, body };
+        self.outputs.push_back(ClientOutput::Fetch(fetch));
+    }
+
+    /// Asks for a path of a node.
+    pub(super) fn get(&mut self, purpose: Purpose, node: usize, path: &str) {
+        let address = [&self.nodes[node], path].concat();
+        self.fetch((purpose, node), address, Vec::new(), None);
+    }
+
+    pub(super) fn abort(&mut self, is_meant: &dyn Fn(Purpose) -> bool) {
+        while let Some(at) = self.exchanges.iter().position(|one| is_meant(one.purpose)) {
+            self.take_away(at);
+        }
+    }
+
+    pub(super) fn take_away(&mut self, at: usize) -> Exchange {
+        let exchange = self.exchanges.remove(at);
+        self.outputs.push_back(ClientOutput::Abort(exchange.number));
+        exchange
+    }
+
+    pub(super) fn is_asking(&self, is_meant: &dyn Fn(Purpose) -> bool) -> bool {
+        self.exchanges.iter().any(|exchange| is_meant(exchange.purpose))
+    }
+
+    pub(super) fn is_streaming(&self) -> bool {
+        self.exchanges.iter().any(|exchange| exchange.is_stream)
+    }
+
+    fn place_of(&self, request: u64) -> Option<usize> {
+        self.exchanges.iter().position(|exchange| exchange.number == request)
+    }
+
+    /// Returns the address of a node, or else the one that the program gave.
+    pub(super) fn name_of(&self, node: usize) -> &str {
+        self.nodes.get(node).or(self.target.addresses.first()).map_or("", String::as_str)
+    }
+
+    pub(super) fn hear_sent(&mut self, request: u64) {
+        if let Some(at) = self.place_of(request) {
+            let exchange = &mut self.exchanges[at];
+            (exchange.is_sent, exchange.begun, exchange.alive) = (true, self.now, self.now);
+        }
+    }
+
+    pub(super) fn hear_head(&mut self, request: u64, head: AnswerHead<'_>) {
+        let Some(at) = self.place_of(request) else { return };
+        let exchange = &mut self.exchanges[at];
+        let purpose = exchange.purpose;
+        // Other answers may wait for the log or the views.
+        if matches!(purpose, Purpose::Cluster | Purpose::Events(_)) && head.status == 200 {
+            self.line.note_answer(self.now - exchange.alive);
+        }
+        let seconds = head.get("retry-after").and_then(|seconds| seconds.parse::<u32>().ok());
+        let kind = head.get("content-type").and_then(|kind| kind.get(..17));
+        (exchange.status, exchange.alive) = (Some(head.status), self.now);
+        exchange.retry_ms = seconds.map(|seconds| i64::from(seconds.min(LONGEST_RETRY_S)) * 1_000);
+        exchange.is_stream = head.status == 200
+            && matches!(purpose, Purpose::Source | Purpose::Events(_))
+            && kind.is_some_and(|kind| kind.eq_ignore_ascii_case("text/event-stream"));
+        if purpose == Purpose::Source {
+            let is_stream = exchange.is_stream;
+            self.hear_source(head, is_stream);
+        }
+    }
+
+    pub(super) fn hear_bytes(&mut self, request: u64, bytes: &[u8]) {
+        let Some(at) = self.place_of(request) else { return };
+        let has_lasted = self.now - self.exchanges[at].begun > 2 * self.patience_ms(at);
+        let exchange = &mut self.exchanges[at];
+        let gap = self.now - core::mem::replace(&mut exchange.alive, self.now);
+        match exchange.purpose {
+            Purpose::Source if exchange.is_stream => self.hear_messages(bytes),
+            Purpose::Events(request) if exchange.is_stream => {
+                self.line.note_gap(gap);
+                if has_lasted {
+                    self.line.forget_misses();
+                }
+                self.hear_events(request, bytes);
+            }
+            _ if exchange.body.len() + bytes.len() > MOST_BYTES => {
+                let exchange = self.take_away(at);
+                self.conclude(&exchange, Some("its answer is longer than 32 MiB"));
+            }
+            _ => exchange.body.extend_from_slice(bytes),
+        }
+    }
+
+    pub(super) fn hear_end(&mut self, request: u64, error: Option<&str>) {
+        if let Some(at) = self.place_of(request) {
+            let exchange = self.exchanges.remove(at);
+            self.conclude(&exchange, error);
+        }
+    }
+
+    /// Returns the time for which a request may show no sign of life.
+    fn patience_ms(&self, at: usize) -> i64 {
+        let Exchange { purpose, is_sent, status, is_stream, .. } = self.exchanges[at];
+        let has_others = self.nodes.len() > 1 && self.phase != Phase::Loading;
+        let least = match purpose {
+            _ if !is_sent => return LONG_MS,
+            Purpose::Source if is_stream => return i64::from(i32::MAX),
+            Purpose::Source => return LONG_MS,
+            Purpose::Command(_) => return self.attempt_ms(),
+            Purpose::Events(_) if has_others && status.is_some() => SUSPICION_MS,
+            Purpose::Events(_) if has_others => ANSWER_MS,
+            Purpose::Events(_) => LONE_SUSPICION_MS,
+            _ => FIRST_MS,
+        };
+        self.line.patience_ms(least, self.nodes.len(), status.is_some())
+    }
+
+    /// Gives up the requests that have been silent for too long.
+    pub(super) fn expire(&mut self) {
+        let mut at = 0;
+        while let Some(&Exchange { alive, purpose, is_sent, .. }) = self.exchanges.get(at) {
+            if !self.is_due(alive + self.patience_ms(at)) {
+                at += 1;
+                continue;
+            }
+            match purpose {
+                Purpose::Command(_) => self.queue.misses += 1,
+                _ if is_sent => self.line.note_miss(),
+                _ => {}
+            }
+            let exchange = self.take_away(at);
+            let reason = if is_sent { "it has been silent for too long" } else { NO_TOKEN };
+            self.conclude(&exchange, Some(reason));
+            // That may have aborted others.
+            at = 0;
+        }
+    }
+
+    /// Returns the cause, if a request has been silent for a noticeable time.
+    pub(super) fn silence(&self) -> Option<String> {
+        let silent = self.exchanges.iter().find(|exchange| match exchange.purpose {
+            Purpose::Source if exchange.is_stream => false,
+            Purpose::Command(_) if exchange.is_sent => false,
+            Purpose::Events(_) if exchange.is_stream => self.now - self.heard > STALE_MS,
+            _ => self.now - exchange.alive > STALE_MS,
+        })?;
+        let node = self.name_of(silent.node);
+        Some(if silent.is_sent { format!("{node} is silent") } else { NO_TOKEN.into() })
+    }
+
+    /// Passes the result of a request that has ended to the part that made it.
+    fn conclude(&mut self, exchange: &Exchange, error: Option<&str>) {
+        let Exchange { purpose, node, status, retry_ms, is_stream, .. } = *exchange;
+        let (name, text) = (self.name_of(node), String::from_utf8_lossy(&exchange.body));
+        let json = Json::parse(&text).unwrap_or(Json::NULL);
+        let setback = match (error, status) {
+            (Some(error), _) => Setback::lost(format!("{name} does not answer: {error}")),
+            (None, Some(status)) if !is_stream => {
+                // Only the answers of a node have codes that programs know.
+                let code = text_at(json, "code").filter(|_| purpose != Purpose::Source);
+                let hint = if status == 200 { ", but not with what was asked for" } else { "" };
+                let said = || format!("{name} answers {status}{hint}");
+                let message = text_at(json, "detail").unwrap_or_else(said);
+                let error = ClientError::new(code.as_deref().unwrap_or("server-refused"), message);
+                Setback { error, status: Some(status), retry_ms }
+            }
+            (None, _) => {
+                Setback { retry_ms, ..Setback::lost(format!("{name} has ended the connection")) }
+            }
+        };
+        let is_read = setback.status == Some(200);
+        match purpose {
+            Purpose::Events(request) => self.lose_events(request, node, setback),
+            Purpose::Command(ticket) => self.hear_decision((ticket, node), json, setback),
+            Purpose::Source => self.lose_opening(setback),
+            _ if self.mirror.is_some() && is_read => self.hear_views(purpose, &text, json),
+            // They are asked for again as long as there is a reason to.
+            _ if self.mirror.is_some() => {}
+            _ if is_read => self.hear_opening((purpose, node), &text, json),
+            _ if setback.is_final() && self.can_do_without(purpose) => {
+                self.hear_opening((purpose, node), "", Json::NULL);
+            }
+            _ => self.lose_opening(setback),
+        }
+    }
+}
+
+const NO_TOKEN: &str = "the function for the token has not returned one";

@@ -1,0 +1,167 @@
+//! The request for events. The link decides which node gets it, and the client when.
+
+use alloc::format;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use everview_core::Timestamp;
+
+use super::exchange::{ANSWER_MS, Exchange, Purpose, Setback};
+use super::{Client, ClientOutput, Phase, STALE_MS, Signal};
+use crate::wire::{Link, LinkInput, Mirror, Request};
+
+/// The time over which the followers of a lost node spread their next requests, in milliseconds: so
+/// much for each of them, at most so much, and so much if the node has not said how many they are.
+const SPREAD_MS: (u64, u64, u64) = (2, 3_000, 100);
+
+/// The state of the request for events.
+#[derive(Debug, Default)]
+pub(super) struct Feed {
+    /// The index of the node that is followed, or was followed last.
+    pub(super) node: usize,
+    /// The next request, and its time.
+    next: Option<(Request, i64)>,
+    /// For each node, the time before which it does not want to be asked.
+    barred: Vec<i64>,
+    /// The number of followers that the node has told.
+    followers: Option<u64>,
+}
+
+const fn is_events(purpose: Purpose) -> bool {
+    matches!(purpose, Purpose::Events(_))
+}
+
+impl Client {
+    fn new_link(&mut self) -> Link {
+        let (seed, now) = (self.line.rng.next_u64(), Timestamp::from_millis(self.now));
+        let mut link = Link::new(self.nodes.clone(), seed, now);
+        if let Some(path) = &self.filter {
+            link.narrow(path.clone());
+        }
+        link
+    }
+
+    pub(super) fn begin_feed(&mut self) {
+        self.feed.barred = vec![self.now; self.nodes.len()];
+        self.queue.barred.clone_from(&self.feed.barred);
+        self.mirror = Some(Mirror::over(self.new_link()));
+    }
+
+    /// Removes all events, and asks for them again.
+    pub(super) fn reload(&mut self) {
+        self.abort(&is_events);
+        (self.feed.next, self.opening.goal) = (None, Some(self.position()));
+        let link = self.new_link();
+        if let Some(mirror) = &mut self.mirror {
+            mirror.start_over(link);
+        }
+        self.signal(Signal::Difference);
+    }
+
+    /// Makes the request that is due, and notices when the engine has caught up.
+    pub(super) fn follow(&mut self) {
+        self.step_link(LinkInput::Tick);
+        let due = self.feed.next.as_ref().map(|(_, at)| *at);
+        let is_due = due.is_some_and(|at| self.is_due(at));
+        let next = self.feed.next.take_if(|_| is_due);
+        let Some(link) = self.link() else { return };
+        let (node, reached, is_followed) = (link.asked, link.reached(), link.address().is_some());
+        let head = link.pulse().map(|pulse| pulse.head);
+        if let Some((Request { number, address }, _)) = next {
+            let headers = vec![("accept", "text/event-stream".into())];
+            self.fetch((Purpose::Events(number), node), address, headers, None);
+        }
+        self.opening.goal = self.opening.goal.or(head);
+        // The log may have lost events since the goal was told. But a first heartbeat may be old.
+        let since = |one: &Exchange| one.begun.max(self.opening.progress);
+        let is_recent =
+            self.exchanges.iter().any(|it| it.is_stream && since(it) + STALE_MS < self.heard);
+        let goal = self.opening.goal.min(head.filter(|_| is_recent).or(self.opening.goal));
+        if is_followed && goal.is_some_and(|goal| goal <= reached) {
+            if self.phase == Phase::Loading {
+                self.outputs.push_back(ClientOutput::Ready { is_node: true });
+            }
+            self.signal(Signal::CaughtUp);
+        }
+    }
+
+    pub(super) fn hear_events(&mut self, request: u64, bytes: &[u8]) {
+        let state = |client: &Self| client.link().map(|it| (it.position(), it.address().is_some()));
+        let Some((position, was_followed)) = state(self) else { return };
+        self.heard = self.now;
+        self.step_link(LinkInput::Bytes { request, bytes });
+        if position != self.position() {
+            self.opening.note_progress(self.now);
+        }
+        let Some(link) = self.link().filter(|link| link.address().is_some()) else { return };
+        (self.feed.node, self.feed.followers) = (link.asked, link.decoder.notes.followers);
+        if self.phase != Phase::Closed {
+            self.problem = None;
+        }
+        if !was_followed {
+            // The line is back.
+            self.hurry();
+        }
+    }
+
+    pub(super) fn lose_events(&mut self, request: u64, node: usize, mut setback: Setback) {
+        if let Some(told) = self.mirror.as_mut().and_then(|it| it.link_mut().decoder.problem.take())
+        {
+            setback.error.message = told;
+        }
+        if let Some(pause) = setback.retry_ms {
+            self.feed.barred[node] = self.now + pause + self.line.jitter_ms(pause / 4);
+        }
+        if self.bear(setback) {
+            self.step_link(LinkInput::Closed { request });
+        }
+    }
+
+    pub(super) fn wake_feed(&mut self) {
+        let since = self.now - self.line.patience_ms(ANSWER_MS, 1, false);
+        let silent = self.exchanges.iter().find(|one| is_events(one.purpose) && one.alive < since);
+        if let Some(Purpose::Events(request)) = silent.map(|silent| silent.purpose) {
+            self.abort(&is_events);
+            self.step_link(LinkInput::Closed { request });
+        }
+        if let Some(mirror) = &mut self.mirror {
+            mirror.link_mut().follower.end_pause(Timestamp::from_millis(self.now));
+        }
+    }
+
+    fn step_link(&mut self, mut input: LinkInput<'_>) {
+        let now = Timestamp::from_millis(self.now);
+        while let Some(mirror) = self.mirror.as_mut().filter(|_| self.phase != Phase::Closed) {
+            // The client knows the line, so it decides how long a node may be silent.
+            mirror.link_mut().follower.keep_until(now.plus_millis(1));
+            let was_followed = mirror.link().address().is_some();
+            let wanted = mirror.step(now, input);
+            let (node, is_pausing) = (mirror.link().asked, mirror.link().follower.is_pausing());
+            if is_pausing {
+                self.is_due(wanted.until.millis());
+            } else if wanted.open.is_none() {
+                return;
+            }
+            self.leave_node();
+            self.feed.next = None;
+            let Some(request) = wanted.open else { return };
+            if self.now < self.feed.barred[node] {
+                input = LinkInput::Closed { request: request.number };
+                continue;
+            }
+            let (each, most, unknown) = SPREAD_MS;
+            let spread = self.feed.followers.map_or(unknown, |all| all.min(most / each) * each);
+            let pause = if was_followed { self.line.jitter_ms(spread.cast_signed()) } else { 0 };
+            self.feed.next = Some((request, self.now + pause));
+            return;
+        }
+    }
+
+    /// Ends the request for events if the link has given it up because of what the node sent.
+    fn leave_node(&mut self) {
+        let Some(at) = self.exchanges.iter().position(|one| is_events(one.purpose)) else { return };
+        let node = self.take_away(at).node;
+        let reason = self.link().and_then(Link::problem).unwrap_or("its log has another history");
+        self.bear(Setback::lost(format!("{} cannot be followed: {reason}", self.name_of(node))));
+    }
+}

@@ -1,0 +1,305 @@
+//! Which event replaces which prediction.
+//!
+//! An event belongs to a command if its id has the command's key, as a node's events do. Other
+//! servers choose their own ids. For a command that went to one of them, an event of its stream
+//! counts if it has the predicted type and data. One with other data may be somebody else's, so it
+//! counts only after the answer. Each event replaces at most one predicted event.
+
+use alloc::borrow::Cow;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use everview_core::command::{AnyDecider, Decision, Draft, Outbox, is_event_of};
+use everview_core::json::{Json, quote};
+use everview_core::{
+    Command, CommandBus, DispatchError, Engine, Event, Outcome, Position, Timestamp, Value,
+};
+
+/// The type of the commands whose data is the events that are expected.
+const EXPECTED: &str = "everview.expected";
+
+/// How far a command has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum CommandStage {
+    /// It is in the queue of a client, so a node names its events.
+    Queued,
+    /// The program sends it in its own way.
+    Posted,
+    /// Its server has accepted it, and it will be known when its events should have arrived.
+    Accepted,
+    /// Its server has accepted it, so the next event of a predicted type is presumably its own.
+    Answered,
+    /// Its events should have arrived, so any event of its stream is presumably its own.
+    Overdue,
+    /// It was refused, or its events have arrived.
+    Done,
+}
+
+/// An engine with the deciders and the commands that it shows ahead of its server.
+#[derive(Debug)]
+pub struct Ahead<'a> {
+    /// The engine.
+    pub engine: &'a mut Engine,
+    /// The deciders.
+    pub bus: &'a mut CommandBus,
+    /// The pending commands.
+    pub outbox: &'a mut Outbox,
+}
+
+/// The commands whose predicted events are shown until their own have arrived.
+#[derive(Debug, Default)]
+pub struct Predictions {
+    shown: Vec<Shown>,
+    /// The last confirmed event that was compared with them.
+    seen: Position,
+}
+
+#[derive(Debug)]
+struct Shown {
+    key: String,
+    /// The command in the outbox.
+    command: Command,
+    now: Timestamp,
+    stage: CommandStage,
+    /// The last confirmed position before it was shown.
+    after: Position,
+    /// The predicted events that no event has replaced.
+    events: Vec<Draft>,
+    /// True if the outbox does not know yet that one was replaced.
+    is_changed: bool,
+    /// True if an event has come that may have been its own.
+    has_candidate: bool,
+}
+
+impl Predictions {
+    /// Shows a command with an idempotency key: the `expected` events, a JSON list of objects with
+    /// `type` and `data`, or else those of its decider. Returns the reason if that rejects it.
+    pub fn show(
+        &mut self,
+        ahead: &mut Ahead<'_>,
+        (mut command, expected): (Command, Option<String>),
+        stage: CommandStage,
+        now: Timestamp,
+    ) -> Option<String> {
+        let key = command.idempotency_key.clone()?;
+        if self.shown.iter().any(|shown| shown.key == key) {
+            return None;
+        }
+        if let Some(events) = expected {
+            if ahead.engine.log().stream(&command.stream).any(|event| is_named(&event.id, &key)) {
+                return None;
+            }
+            (command.command_type, command.data) = (EXPECTED.into(), events);
+        }
+        // This fails from the second time on.
+        let _ = ahead.bus.register(Expecting);
+        // Without a decider for it, a command shows only once the server has decided it.
+        let outcome = ahead.outbox.dispatch(ahead.engine, ahead.bus, now, &command).ok()?;
+        if let Outcome::Rejected(reason) = outcome {
+            return Some(reason);
+        }
+        self.seen = ahead.outbox.position();
+        let (after, events) = (self.seen, Vec::new());
+        let (is_changed, has_candidate) = (false, false);
+        self.shown.push(Shown {
+            key,
+            command,
+            now,
+            stage,
+            after,
+            events,
+            is_changed,
+            has_candidate,
+        });
+        self.look(ahead, self.shown.len() - 1);
+        None
+    }
+
+    /// Returns true if events are predicted for the command with this key.
+    pub fn is_shown(&self, key: &str) -> bool {
+        self.shown.iter().any(|shown| shown.key == key)
+    }
+
+    /// Notes how far the command with this key has come.
+    pub fn note(&mut self, ahead: &mut Ahead<'_>, key: &str, stage: CommandStage) {
+        if let Some(shown) = self.shown.iter_mut().find(|shown| shown.key == key) {
+            shown.stage = stage;
+            self.settle(ahead);
+        }
+    }
+
+    /// Removes the predicted events that confirmed ones replace. Call it after each
+    /// [`Outbox::confirmed`], before anybody reads the views.
+    pub fn settle(&mut self, ahead: &mut Ahead<'_>) {
+        let confirmed = ahead.outbox.position();
+        let seen = core::mem::replace(&mut self.seen, confirmed);
+        if self.shown.is_empty() {
+            return;
+        }
+        for event in ahead.engine.log().after(seen).take_while(|it| it.position <= confirmed) {
+            self.place(&event);
+        }
+        let mut is_moving = false;
+        self.shown.retain_mut(|shown| {
+            let is_over = match shown.stage {
+                CommandStage::Queued | CommandStage::Posted => false,
+                CommandStage::Done => true,
+                stage => {
+                    shown.events.is_empty() || stage == CommandStage::Overdue && shown.has_candidate
+                }
+            };
+            let is_over = is_over || shown.is_changed && shown.events.is_empty();
+            if is_over || is_moving || shown.is_changed {
+                ahead.outbox.refused(ahead.engine, ahead.bus, shown.pending_key());
+            }
+            if is_over {
+                return false;
+            }
+            if core::mem::take(&mut shown.is_changed) {
+                shown.expect_rest();
+                // It goes to the end of the outbox, so the later ones must follow it there.
+                is_moving = true;
+            }
+            if is_moving {
+                let _ = ahead.outbox.dispatch(ahead.engine, ahead.bus, shown.now, &shown.command);
+            }
+            true
+        });
+        self.look(ahead, 0);
+    }
+
+    /// Gives an event to the command that it belongs to, if there is one.
+    fn place(&mut self, event: &Event<'_>) {
+        // An event without a subject has its source for one.
+        let is_near =
+            |shown: &Shown| event.subject == shown.command.stream || event.subject == event.source;
+        let is_open = |shown: &Shown| {
+            is_near(shown) && shown.stage != CommandStage::Queued && shown.after < event.position
+        };
+        let has_key = event.id.starts_with("command/");
+        let is_same_type = |draft: &Draft| draft.event_type == event.event_type;
+        let is_equal = |draft: &Draft| {
+            let data = || Json::parse(&draft.data).ok().zip(Json::parse(&event.data).ok());
+            is_same_type(draft) && data().is_some_and(|(one, other)| agree(one, other))
+        };
+        let tests: [&dyn Fn(&Shown) -> bool; 3] = [
+            &|shown| {
+                (is_near(shown) || has_key && shown.stage != CommandStage::Queued)
+                    && is_named(&event.id, &shown.key)
+            },
+            &|shown| !has_key && is_open(shown) && shown.events.iter().any(is_equal),
+            &|shown| {
+                let is_answered =
+                    matches!(shown.stage, CommandStage::Answered | CommandStage::Overdue);
+                !has_key && is_open(shown) && is_answered && shown.events.iter().any(is_same_type)
+            },
+        ];
+        if let Some(at) = tests.iter().find_map(|test| self.shown.iter().position(test)) {
+            let Shown { events, is_changed, has_candidate, .. } = &mut self.shown[at];
+            let same =
+                events.iter().position(is_equal).or_else(|| events.iter().position(is_same_type));
+            if !events.is_empty() {
+                events.remove(same.unwrap_or(0));
+            }
+            (*is_changed, *has_candidate) = (true, true);
+        } else if let Some(shown) =
+            self.shown.iter_mut().find(|it| is_open(it) && !it.has_candidate)
+        {
+            shown.has_candidate = true;
+        }
+    }
+
+    /// Reads what is predicted now for the commands from an index on, since deciders may have
+    /// decided otherwise. Forgets those that the outbox no longer has.
+    fn look(&mut self, ahead: &Ahead<'_>, mut at: usize) {
+        while let Some(shown) = self.shown.get_mut(at) {
+            let key = &shown.command.idempotency_key;
+            let Some(pending) =
+                ahead.outbox.pending().find(|it| it.command.idempotency_key == *key)
+            else {
+                self.shown.remove(at);
+                continue;
+            };
+            shown.events.clear();
+            if let Ok(Outcome::Accepted { positions, .. }) = &pending.prediction {
+                let events =
+                    positions.iter().filter_map(|position| ahead.engine.log().get(*position));
+                shown.events.extend(events.map(|event| Draft {
+                    event_type: String::from(event.event_type).into(),
+                    data: event.data.into_owned(),
+                }));
+            }
+            at += 1;
+        }
+    }
+}
+
+impl Shown {
+    fn pending_key(&self) -> &str {
+        self.command.idempotency_key.as_deref().unwrap_or_default()
+    }
+
+    /// Replaces the command by one that causes only the events that have not come.
+    fn expect_rest(&mut self) {
+        let mut data = String::new();
+        for draft in &self.events {
+            data.push_str(if data.is_empty() { "[{\"type\":" } else { ",{\"type\":" });
+            quote(&draft.event_type, &mut data);
+            data.extend([",\"data\":", &draft.data, "}"]);
+        }
+        data.push(']');
+        let command = &mut self.command;
+        // The log has events that are named after the key itself.
+        command.idempotency_key = Some(format!("{}+", self.key));
+        (command.command_type, command.data, command.expected_version) =
+            (EXPECTED.into(), data, None);
+    }
+}
+
+/// Returns true if an id is a key, or is `command/KEY/` with a number.
+fn is_named(id: &str, key: &str) -> bool {
+    id == key || is_event_of(key, id)
+}
+
+/// Returns true if two values are equal, apart from members that only one of them has.
+fn agree(one: Json<'_>, other: Json<'_>) -> bool {
+    let kind = |json: Json<'_>| json.text().bytes().next();
+    match (kind(one), kind(other)) {
+        (Some(b'{'), Some(b'{')) => {
+            one.members().all(|(name, value)| other.get(&name).is_none_or(|it| agree(value, it)))
+        }
+        (Some(b'['), Some(b'[')) => {
+            one.elements().count() == other.elements().count()
+                && one.elements().zip(other.elements()).all(|(one, other)| agree(one, other))
+        }
+        _ => {
+            one == other
+                || Value::from_json(one).is_some_and(|it| Some(it) == Value::from_json(other))
+        }
+    }
+}
+
+/// Decides that a command causes the events that are its data.
+struct Expecting;
+
+impl AnyDecider for Expecting {
+    fn command_types(&self) -> Vec<Cow<'static, str>> {
+        vec![EXPECTED.into()]
+    }
+
+    fn source(&self) -> &'static str {
+        "/"
+    }
+
+    fn decide(&self, _: &[Event<'_>], _: &str, data: Json<'_>) -> Result<Decision, DispatchError> {
+        let draft = |event: Json<'_>| {
+            let event_type = event.get("type")?.as_str()?.into_owned().into();
+            let data = event.get("data").filter(|data| !data.is_null());
+            Some(Draft { event_type, data: data.map_or("{}", Json::text).into() })
+        };
+        Ok(Ok(data.elements().filter_map(draft).collect()))
+    }
+}

@@ -1,0 +1,249 @@
+//! The commands of a client. One at a time is sent, until a node decides it, so they keep their
+//! order. Its key makes it harmless to send a command again, or to two nodes.
+
+use alloc::collections::VecDeque;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use everview_core::json::Json;
+use everview_core::{Command, Outcome, Position};
+
+use super::address::encoded;
+use super::exchange::{ANSWER_MS, Purpose, Setback, text_at};
+use super::opening::position_in;
+use super::{Client, ClientError, ClientOutput, Phase, STALE_MS, Status};
+
+/// The least time after which a command is sent to the same node again, in milliseconds.
+const ATTEMPT_MS: i64 = 5_000;
+
+/// The bytes that the thinnest line takes in a millisecond. A body on its way gives no sign of life.
+const THINNEST: usize = 8;
+
+/// The number of rounds over all nodes after which pauses double. A failover takes fewer.
+const QUICK_ROUNDS: usize = 16;
+
+/// The commands that are not decided, or whose events have not arrived.
+#[derive(Debug, Default)]
+pub(super) struct Queue {
+    /// Those with an answer come first.
+    all: VecDeque<Queued>,
+    /// The index of the node that is asked next.
+    node: usize,
+    /// The time of the next attempt.
+    due: i64,
+    /// For each node, the time before which it does not want to be asked.
+    pub(super) barred: Vec<i64>,
+    /// The number of attempts that have failed, and of those that got no answer in time.
+    failures: usize,
+    pub(super) misses: usize,
+    /// The reason for the last failure.
+    problem: Option<String>,
+}
+
+#[derive(Debug)]
+struct Queued {
+    ticket: u64,
+    command: Option<Command>,
+    /// The time since which it waits.
+    since: i64,
+    /// The outcome of an accepted command, the last position of its events, and the time of the answer.
+    accepted: Option<(Outcome, Position, i64)>,
+}
+
+impl Queue {
+    /// Returns the command that is being sent.
+    fn current(&self) -> Option<&Queued> {
+        self.all.iter().find(|queued| queued.accepted.is_none())
+    }
+
+    fn upload_ms(&self) -> i64 {
+        let command = self.current().and_then(|queued| queued.command.as_ref());
+        command.map_or(0, |command| command.data.len() / THINNEST).try_into().unwrap_or_default()
+    }
+}
+
+const fn is_command(purpose: Purpose) -> bool {
+    matches!(purpose, Purpose::Command(_))
+}
+
+impl Client {
+    pub(super) fn enqueue(&mut self, ticket: u64, command: Option<Command>) {
+        if self.queue.current().is_none() {
+            self.begin_next();
+        }
+        self.queue.all.push_back(Queued { ticket, command, since: self.now, accepted: None });
+        if self.phase == Phase::Closed {
+            self.end_queue();
+        }
+    }
+
+    pub(super) fn cancel(&mut self, ticket: u64) {
+        if self.queue.current().is_some_and(|current| current.ticket == ticket) {
+            self.begin_next();
+        }
+        self.queue.all.retain(|queued| queued.ticket != ticket);
+    }
+
+    /// Tells the outcomes that are known. For the other commands there will be none.
+    pub(super) fn end_queue(&mut self) {
+        while let Some(Queued { ticket, accepted, .. }) = self.queue.all.pop_front() {
+            let reason = "the connection was closed before the server had answered";
+            let outcome = accepted.map(|(outcome, ..)| outcome);
+            let outcome = outcome.ok_or_else(|| ClientError::new("closed", reason.into()));
+            self.outputs.push_back(ClientOutput::Decided { ticket, outcome });
+        }
+    }
+
+    fn begin_next(&mut self) {
+        self.abort(&is_command);
+        let queue = &mut self.queue;
+        (queue.due, queue.failures, queue.misses, queue.problem) = (self.now, 0, 0, None);
+    }
+
+    /// Tries again at once, and no longer waits for attempts that should have been answered.
+    pub(super) fn hurry(&mut self) {
+        let since = self.now - self.line.answer_ms(ANSWER_MS) - self.queue.upload_ms();
+        while let Some(at) =
+            self.exchanges.iter().position(|one| is_command(one.purpose) && one.alive < since)
+        {
+            self.take_away(at);
+        }
+        if !self.is_asking(&is_command) {
+            self.queue.due = self.now;
+        }
+    }
+
+    /// Returns the time after which an attempt is given up.
+    pub(super) fn attempt_ms(&self) -> i64 {
+        let once = self.line.answer_ms(ATTEMPT_MS) + self.queue.upload_ms();
+        once << (self.queue.misses / self.nodes.len()).min(3)
+    }
+
+    /// Returns the cause, if a command has been waiting for a noticeable time.
+    pub(super) fn delay(&self) -> Option<String> {
+        let first = self.queue.all.front().filter(|first| self.now - first.since > ANSWER_MS)?;
+        let cause = match (&first.accepted, &self.queue.problem) {
+            (Some(_), _) => "its events have not arrived",
+            (None, Some(problem)) => problem,
+            (None, None) => "no node has answered it",
+        };
+        Some(format!("a command waits: {cause}"))
+    }
+
+    /// Tells the outcomes whose events have arrived, and makes the attempt that is due.
+    pub(super) fn send(&mut self) {
+        self.finish_accepted();
+        let Some(ticket) = self.queue.current().map(|current| current.ticket) else { return };
+        if !self.is_due(self.queue.due) {
+            return;
+        }
+        let count = self.nodes.len();
+        let is_free = |node: &usize| {
+            self.queue.barred[*node] <= self.now
+                && !self.exchanges.iter().any(|one| is_command(one.purpose) && one.node == *node)
+        };
+        let Some(node) = (0..count).map(|turn| (self.queue.node + turn) % count).find(is_free)
+        else {
+            self.queue.due = self.now + self.line.pause_ms(0, ANSWER_MS);
+            self.is_due(self.queue.due);
+            return;
+        };
+        // If this node takes longer, the next one is asked too.
+        self.queue.due = self.now + self.line.answer_ms(ANSWER_MS) + self.queue.upload_ms();
+        self.queue.node = (node + 1) % count;
+        let Some(command) = self.queue.current().and_then(|queued| queued.command.as_ref()) else {
+            return self.get(Purpose::Command(ticket), node, "/views");
+        };
+        let (kind, stream) = (encoded(&command.command_type), encoded(&command.stream));
+        let address = format!("{}/commands/{kind}?stream={stream}", self.nodes[node]);
+        let mut headers = vec![("content-type", "application/json".into())];
+        headers.extend(command.idempotency_key.clone().map(|key| ("idempotency-key", key)));
+        headers.extend(command.expected_version.map(|it| ("if-match", format!("\"{it}\""))));
+        self.fetch((Purpose::Command(ticket), node), address, headers, Some(command.data.clone()));
+    }
+
+    fn finish_accepted(&mut self) {
+        let Some(link) = self.link() else { return };
+        let (reached, head) = (link.reached(), link.pulse().map(|pulse| pulse.head));
+        while let Some(Queued { ticket, accepted: Some((outcome, last, at)), .. }) =
+            self.queue.all.front()
+        {
+            if *last <= reached {
+                let decided =
+                    ClientOutput::Decided { ticket: *ticket, outcome: Ok(outcome.clone()) };
+                self.outputs.push_back(decided);
+                self.queue.all.pop_front();
+                continue;
+            }
+            let is_overdue = self.heard - at > self.line.answer_ms(STALE_MS);
+            if is_overdue && self.status() == Status::Live && head.is_some_and(|it| it < *last) {
+                // A failover may have lost the events. If not, the answers will be the same.
+                self.queue.all.iter_mut().for_each(|queued| queued.accepted = None);
+                self.begin_next();
+            }
+            return;
+        }
+    }
+
+    /// Handles the end of an attempt. `setback` applies unless the answer is a decision.
+    pub(super) fn hear_decision(
+        &mut self,
+        (ticket, node): (u64, usize),
+        json: Json<'_>,
+        setback: Setback,
+    ) {
+        let Some(at) = self.queue.all.iter().position(|it| it.ticket == ticket) else { return };
+        let outcome = if self.queue.all[at].command.is_some() {
+            outcome_in(json)
+        } else {
+            position_in(json).map(|last| Outcome::Accepted { positions: vec![last], version: 0 })
+        };
+        // A decider that fails would do so again, and keep all later commands waiting.
+        let is_final = setback.is_final() || setback.error.code == "command-undecided";
+        if outcome.is_none() && !is_final {
+            return self.try_again(node, setback);
+        }
+        self.begin_next();
+        self.queue.node = node;
+        match outcome {
+            Some(Outcome::Accepted { positions, version }) => {
+                let last = positions.iter().copied().max().unwrap_or_default();
+                let outcome = Outcome::Accepted { positions, version };
+                self.queue.all[at].accepted = Some((outcome, last, self.now));
+            }
+            other => {
+                self.queue.all.remove(at);
+                let outcome = other.ok_or(setback.error);
+                self.outputs.push_back(ClientOutput::Decided { ticket, outcome });
+            }
+        }
+    }
+
+    fn try_again(&mut self, node: usize, setback: Setback) {
+        let queue = &mut self.queue;
+        if let Some(pause) = setback.retry_ms {
+            queue.barred[node] = self.now + pause + self.line.jitter_ms(pause / 4);
+        }
+        queue.failures += 1;
+        queue.problem = Some(setback.error.message);
+        let (rounds, rest) = (queue.failures / self.nodes.len(), queue.failures % self.nodes.len());
+        let pause =
+            if rest == 0 { self.line.pause_ms(rounds / QUICK_ROUNDS, ANSWER_MS) } else { 0 };
+        queue.due = self.now + pause;
+    }
+}
+
+fn outcome_in(answer: Json<'_>) -> Option<Outcome> {
+    let count = |json: Json<'_>| u64::try_from(json.as_i64()?).ok();
+    match &*text_at(answer, "outcome")? {
+        "accepted" => {
+            let positions = answer.get("positions")?.elements().filter_map(count);
+            let version = count(answer.get("version")?)?;
+            Some(Outcome::Accepted { positions: positions.map(Position::new).collect(), version })
+        }
+        "rejected" => text_at(answer, "reason").map(Outcome::Rejected),
+        _ => None,
+    }
+}

@@ -1,0 +1,199 @@
+//! The client that `live.js` drives.
+
+use everview_core::Timestamp;
+use everview_protocol::client::{
+    AnswerHead, Client, ClientInput, ClientOutput, CommandStage, Status, Target,
+};
+use everview_protocol::definitions;
+use everview_protocol::javascript::{Command, Outcome, moment};
+use js_sys::{Array, Date, Math, Uint8Array};
+use wasm_bindgen::prelude::wasm_bindgen;
+use wasm_bindgen::{JsCast as _, JsValue};
+
+use crate::argument;
+use crate::engine::{Engine, exact, number};
+use crate::error::{Code, message, with_code};
+use crate::values::out;
+
+/// The number of events that one step folds into new views.
+const BUILT: usize = 5_000;
+
+/// Decides what a connection does. Programs have no access to it.
+#[wasm_bindgen(skip_typescript)]
+#[derive(Debug)]
+pub struct Follower {
+    client: Client,
+    has_views: bool,
+    /// The tickets that are queued, each with the key of its command and the stage after it.
+    keys: Vec<(u64, String, CommandStage)>,
+    rewinds: u32,
+    /// Counts the changes of rows that do not come with an event.
+    changes: u32,
+    /// True while the views of the server's new definitions are built.
+    is_building: bool,
+}
+
+#[wasm_bindgen]
+impl Follower {
+    /// Sets what is followed.
+    pub fn begin(&mut self, addresses: Vec<String>, has_views: bool, may_be_other: bool, now: f64) {
+        let mut target = Target::nodes(addresses);
+        (target.has_views, target.may_be_other) = (has_views, may_be_other);
+        let client = Client::new(target, Math::random().to_bits(), moment(now));
+        (self.client, self.has_views) = (client, has_views);
+    }
+
+    /// Handles an input: its kind, the number of its request or ticket, a text and another value.
+    /// Returns the state, followed by the outputs. Throws `argument-invalid` for a command.
+    pub fn step(&mut self, engine: &mut Engine, now: f64, input: &Array) -> Result<Array, JsValue> {
+        let (now, text, value) = (moment(now), input.get(2).as_string(), input.get(3));
+        let request = argument::count(input.get(1).as_f64().unwrap_or_default()) as u64;
+        let bytes = value.dyn_ref().map(Uint8Array::to_vec).unwrap_or_default();
+        let (text, count, command) =
+            (text.as_deref(), value.as_f64().map(|it| moment(it).millis()), &mut None);
+        let input = match &*input.get(0).as_string().unwrap_or_default() {
+            "wake" => ClientInput::Wake,
+            "sent" => ClientInput::Sent { request },
+            "head" => {
+                let status = count.and_then(|it| it.try_into().ok()).unwrap_or_default();
+                ClientInput::Head {
+                    request,
+                    head: AnswerHead { status, headers: text.unwrap_or("") },
+                }
+            }
+            "bytes" => ClientInput::Bytes { request, bytes: &bytes },
+            "end" => ClientInput::End { request, error: text },
+            "resume" => ClientInput::Resume { id: text, retry_ms: count },
+            "sync" => {
+                self.keys.push((request, text.unwrap_or("").into(), CommandStage::Overdue));
+                ClientInput::Send { ticket: request, command: None }
+            }
+            "send" => {
+                let command = command.insert(argument::read(&value, Command::from_json)?);
+                let key = command.idempotency_key.clone().unwrap_or_default();
+                self.keys.push((request, key, CommandStage::Done));
+                let (shown, date) = ((command.clone(), text.map(Into::into)), moment(Date::now()));
+                engine.predict(|all, ahead| all.show(ahead, shown, CommandStage::Queued, date));
+                self.changes += u32::from(engine.head() > engine.confirmed());
+                ClientInput::Send { ticket: request, command: Some(command) }
+            }
+            "cancel" => ClientInput::Cancel { ticket: self.finish(engine, request) },
+            "close" => ClientInput::Close { problem: text },
+            _ => ClientInput::Tick,
+        };
+        self.client.step(now, input);
+        let (report, mut done) = (Array::of1(&JsValue::NULL), self.receive(engine, bytes.len()));
+        loop {
+            if let Err(error) = done {
+                self.client.step(now, ClientInput::Close { problem: Some(&message(&error)) });
+                report.push(&list(&["thrown".into(), 0.into(), error]));
+            }
+            let Some(output) = self.client.next_output() else { break };
+            done = self.carry_out(engine, output).map(|told| _ = told.map(|it| report.push(&it)));
+        }
+        report.set(0, self.state(now));
+        Ok(report)
+    }
+
+    /// Returns a sentence if the server defines a view otherwise.
+    pub fn notice(&self, engine: &Engine) -> Option<String> {
+        self.client.notice(&engine.inner)
+    }
+}
+
+impl Follower {
+    pub(crate) fn new() -> Self {
+        let (client, keys) = (Client::new(Target::default(), 0, moment(0.0)), Vec::new());
+        Self { client, has_views: false, keys, rewinds: 0, changes: 0, is_building: false }
+    }
+
+    /// Brings the engine up to date.
+    fn receive(&mut self, engine: &mut Engine, read: usize) -> Result<(), JsValue> {
+        if self.client.has_news() {
+            let mirrored = engine.receive(read, |engine| self.client.apply(engine))?;
+            let mirrored = mirrored.map_err(with_code(Code::FollowFailed))?;
+            self.rewinds += u32::from(mirrored.rewound.is_some());
+        } else if self.client.status() == Status::Live {
+            // Rows can be compared only when they are folded.
+            engine.follow();
+        }
+        if self.is_building {
+            engine.ask(|engine| engine.build_step(BUILT))?;
+            self.is_building = engine.inner.building().is_some();
+            self.changes += u32::from(!self.is_building);
+        }
+        self.client.compare(&engine.inner);
+        Ok(())
+    }
+
+    /// Carries out an output, or returns it for `live.js`: its kind, its number and its values.
+    fn carry_out(
+        &mut self,
+        engine: &mut Engine,
+        output: ClientOutput,
+    ) -> Result<Option<JsValue>, JsValue> {
+        let (kind, number, one, other): (_, _, JsValue, JsValue) = match output {
+            ClientOutput::Fetch(fetch) => {
+                let headers =
+                    fetch.headers.into_iter().map(|(name, it)| list(&[name.into(), it.into()]));
+                let parts = list(&[headers.collect::<Array>().into(), fetch.body.into()]);
+                ("fetch", fetch.request, fetch.address.into(), parts)
+            }
+            ClientOutput::Abort(request) => ("abort", request, JsValue::NULL, JsValue::NULL),
+            ClientOutput::Messages { is_first } => ("messages", 0, is_first.into(), JsValue::NULL),
+            ClientOutput::Ready { is_node } => ("done", 0, is_node.into(), JsValue::NULL),
+            ClientOutput::Decided { ticket, outcome } => {
+                match (self.finish(engine, ticket), outcome) {
+                    (_, Ok(it)) => {
+                        ("done", ticket, out(&Outcome::from(it))?.js_value(), JsValue::NULL)
+                    }
+                    (_, Err(error)) => ("failed", ticket, error.code.into(), error.message.into()),
+                }
+            }
+            ClientOutput::Failed(error) => ("failed", 0, error.code.into(), error.message.into()),
+            ClientOutput::Opened { definitions, .. } if !self.has_views => {
+                return engine.define(&definitions).map(|()| None);
+            }
+            ClientOutput::Redefined(text) => {
+                // If they cannot be built, the client notices that the views differ.
+                let Ok(parsed) = definitions::parse(&text) else { return Ok(None) };
+                self.is_building = engine.ask(|engine| engine.begin_define(&parsed))?.is_ok();
+                return Ok(None);
+            }
+            _ => return Ok(None),
+        };
+        Ok(Some(list(&[kind.into(), exact(number).into(), one, other])))
+    }
+
+    /// Settles what is predicted for a ticket that leaves the queue, and returns the ticket.
+    fn finish(&mut self, engine: &mut Engine, ticket: u64) -> u64 {
+        if let Some(at) = self.keys.iter().position(|(known, ..)| *known == ticket) {
+            let ((_, key, stage), head) = (self.keys.remove(at), engine.inner.head());
+            engine.predict(|all, ahead| all.note(ahead, &key, stage));
+            self.changes += u32::from(head != engine.inner.head());
+        }
+        ticket
+    }
+
+    /// Returns the milliseconds until the next step, and the parts of the state.
+    fn state(&self, now: Timestamp) -> JsValue {
+        let Self { client, rewinds, changes, .. } = self;
+        let millis = |time: i64| exact(time.unsigned_abs());
+        let pause = if self.is_building { 0 } else { client.until().millis_since(now) };
+        let heard = (client.status() != Status::Live).then(|| millis(client.heard().millis()));
+        list(&[
+            millis(pause).into(),
+            ["live", "stale", "reconnecting", "closed"][client.status() as usize].into(),
+            heard.into(),
+            number(client.position()).into(),
+            (*rewinds).into(),
+            client.node().into(),
+            client.problem().into(),
+            (*changes).into(),
+        ])
+    }
+}
+
+fn list(values: &[JsValue]) -> JsValue {
+    values.iter().collect::<Array>().into()
+}
