@@ -13,6 +13,7 @@ mod scene;
 pub mod select;
 pub mod snapshot;
 pub mod stored;
+pub mod wire;
 
 /// Panics if the property does not hold for the input.
 pub type Check = fn(&[u8]);
@@ -26,4 +27,5 @@ pub const TARGETS: &[(&str, Check)] = &[
     ("select", select::check),
     ("snapshot", snapshot::check),
     ("stored", stored::check),
+    ("wire", wire::check),
 ];
