@@ -4,7 +4,8 @@
 // its files, and of the worker's, contain their hashes, so a kept file is never outdated. Data that
 // is opened from an address is not kept.
 
-const KEPT = "everview-dashboard";
+// A proxy may have several dashboards under one origin, and each deletes what it does not need.
+const KEPT = `everview-dashboard${new URL(self.registration.scope).pathname.slice(0, -1)}`;
 
 self.addEventListener("install", (event) => {
   self.skipWaiting();
@@ -15,12 +16,17 @@ self.addEventListener("activate", (event) => event.waitUntil(self.clients.claim(
 
 self.addEventListener("fetch", (event) => {
   const { method, mode, url } = event.request;
-  if (method === "GET" && mode === "navigate") {
+  if (method === "GET" && mode === "navigate" && isPage(url)) {
     event.respondWith(newestPage(event));
   } else if (method === "GET" && isPart(url)) {
     event.respondWith(caches.match(url).then((part) => part ?? fetch(event.request)));
   }
 });
+
+/** A node has other addresses beside its page, such as `views`. */
+function isPage(url) {
+  return url.split(/[?#]/)[0].replace(/index\.html$/, "") === self.registration.scope;
+}
 
 function isPart(url) {
   return url.startsWith(self.registration.scope) && /\.(css|js|wasm)$/.test(url);
@@ -33,7 +39,6 @@ async function newestPage(event) {
     if (page.ok) event.waitUntil(keep(page.clone()));
     return page;
   } catch (error) {
-    // Every address of the dashboard is the same page.
     const page = await caches.match(self.registration.scope);
     if (page) return page;
     throw error;

@@ -2,7 +2,7 @@
 //!
 //! The links with `data-trunk` in `index.html` name the parts. The files are those of trunk's
 //! release build, except that the script that starts the page is a file too. So a server can forbid
-//! scripts inside pages.
+//! scripts inside pages. Their addresses are relative, so the page works under any path.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -48,7 +48,7 @@ fn replace(link: &str, build: Build, folder: &Path) -> Result<String> {
             let stem = source.file_stem().unwrap_or_default().to_string_lossy();
             let name = format!("{stem}-{:016x}.css", xxh3_64(&text));
             fs::write(folder.join(&name), text)?;
-            Ok(format!(r#"<link rel="stylesheet" href="/{name}" />"#))
+            Ok(format!(r#"<link rel="stylesheet" href="./{name}" />"#))
         }
         Some("copy-file") => {
             fs::copy(&source, folder.join(source.file_name().unwrap_or_default()))?;
@@ -65,9 +65,9 @@ fn replace(link: &str, build: Build, folder: &Path) -> Result<String> {
             let name = format!("{program}-{:016x}", xxh3_64(&module.wasm));
             write(&name, &module, folder)?;
             Ok(format!(
-                r#"<link rel="modulepreload" href="/{name}.js" />
-    <link rel="preload" href="/{name}_bg.wasm" as="fetch" type="application/wasm" crossorigin />
-    <script type="module" src="/{name}_loader.js"></script>"#
+                r#"<link rel="modulepreload" href="./{name}.js" />
+    <link rel="preload" href="./{name}_bg.wasm" as="fetch" type="application/wasm" crossorigin />
+    <script type="module" src="./{name}_loader.js"></script>"#
             ))
         }
         other => bail!("expected css, copy-file or rust, found {other:?}"),
