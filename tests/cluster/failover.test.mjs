@@ -21,5 +21,9 @@ for (const [name, store] of Object.entries({ JetStream: new JetStream({ servers:
 
     assert.ok((await epoch()) > before);
     assert.deepEqual(await clients.violations(), []);
+    // A redirect would lose the header, so a standby passes this on.
+    const [body, headers] = [{ customer: "ann", region: "north" }, { authorization: "Bearer any" }];
+    const place = (node) => node.ask(`/commands/PlaceOrder?stream=${node.name}`, { body, headers, redirect: "error" });
+    for (const node of cluster.nodes) assert.equal((await place(node)).outcome, "accepted");
   });
 }

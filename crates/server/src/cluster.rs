@@ -83,6 +83,10 @@ pub struct SharedLog {
     #[arg(long, value_name = "FILE", requires = "log")]
     log_trust: Option<PathBuf>,
 
+    /// Trust the certificates in this PEM file when a write is passed on to another node
+    #[arg(long, value_name = "FILE", requires = "log")]
+    node_trust: Option<PathBuf>,
+
     /// Pass over this entry of the log if it cannot be read; may be repeated
     #[arg(long = "skip-entry", value_name = "NUMBER", requires = "log")]
     skipped: Vec<u64>,
@@ -126,6 +130,12 @@ impl SharedLog {
         Self { log_trust: Some(file.into()), ..self }
     }
 
+    /// Trusts the certificates in a PEM file when a write is passed on to another node, instead of
+    /// this node's own and the public authorities.
+    pub fn node_trust(self, file: impl Into<PathBuf>) -> Self {
+        Self { node_trust: Some(file.into()), ..self }
+    }
+
     /// Passes over the entry with this number if it cannot be read. This is for bytes of another
     /// program that begin like an entry, and every node needs it.
     pub fn skip_entry(mut self, number: u64) -> Self {
@@ -136,6 +146,11 @@ impl SharedLog {
     /// Returns the file with the trusted certificates.
     pub(crate) const fn trusted(&self) -> Option<&PathBuf> {
         self.log_trust.as_ref()
+    }
+
+    /// Returns the file with the certificates of the other nodes.
+    pub(crate) fn trusted_nodes(&self) -> Option<PathBuf> {
+        self.node_trust.clone()
     }
 }
 

@@ -1,12 +1,15 @@
 //! The HTTP interface of a node: its routes and what every request passes through.
 
 mod bodies;
+mod changes;
 mod commands;
 mod conditions;
 mod definitions;
 mod erasure;
+mod event_stream;
 mod events;
 mod following;
+mod forward;
 mod guard;
 mod gzip;
 mod intake;
@@ -30,6 +33,7 @@ use utoipa_axum::routes;
 use crate::node::Node;
 use crate::traces;
 use crate::views::Stopped;
+pub(crate) use forward::Forwarder;
 pub(crate) use guard::Guard;
 pub(crate) use listener::Listener;
 pub(crate) use origin::Allowed;
@@ -45,7 +49,7 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(commands::dispatch))
         .routes(routes!(views::list))
         .routes(routes!(views::read))
-        .routes(routes!(views::changes))
+        .routes(routes!(changes::changes))
         .routes(routes!(definitions::definitions, definitions::define))
         .routes(routes!(state::cluster))
         .routes(routes!(state::lead))
@@ -58,18 +62,25 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
 }
 
 /// Returns the service that answers all requests, from the first check to the dashboard.
-pub(crate) fn routes(node: Arc<Node>, allowed: Allowed, guard: Guard) -> Router {
+pub(crate) fn routes(
+    node: Arc<Node>,
+    allowed: Allowed,
+    guard: Guard,
+    forwarder: Forwarder,
+) -> Router {
     let (routes, document) = interface().split_for_parts();
     routes
         .route("/login", post(guard::login))
         .fallback(page::read)
         .layer(Extension(guard.clone()))
         .layer(Extension(openapi::finish(document)))
+        .layer(from_fn_with_state((Arc::new(forwarder), Arc::clone(&node)), forward::forward))
         .layer(from_fn(conditions::check))
         .layer(DefaultBodyLimit::disable())
         .layer(from_fn_with_state(bodies::Memory::new(), bodies::receive))
         .layer(from_fn(problem::explain))
         .layer(from_fn_with_state((guard, Arc::clone(&node)), guard::check))
+        .layer(from_fn(event_stream::refuse_by_event))
         .layer(from_fn(gzip::pack))
         .layer(from_fn(traces::request))
         .layer(from_fn_with_state((Arc::new(allowed), node.cluster.clone()), origin::check))

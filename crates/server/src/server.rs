@@ -17,7 +17,7 @@ use everview_protocol::definitions::DefinitionsError;
 use crate::access::{Access, AccessError};
 use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
 use crate::command_line::eprint_line;
-use crate::http::Allowed;
+use crate::http::{Allowed, Forwarder};
 use crate::log::{LogError, LogKeys, SqliteLog};
 use crate::node::DefinitionsText;
 use crate::region::{self, Exchange, Region};
@@ -101,6 +101,14 @@ pub enum ServeError {
     Exposed {
         /// The address.
         address: SocketAddr,
+    },
+    /// An allowed origin or host name is none, so no request could match it.
+    #[error("expected {expected}, found `{found}`: name each one, without a path or `*`")]
+    Allowed {
+        /// The form that it must have.
+        expected: &'static str,
+        /// The text.
+        found: String,
     },
     /// Other nodes could not send clients to this one.
     #[error("clients cannot connect to {address}: name the address of this node with --advertise")]
@@ -206,7 +214,7 @@ impl Server {
         self
     }
 
-    /// Accepts requests for another host name too, as behind a proxy.
+    /// Accepts requests for another host name too, and from the pages that a proxy has under it.
     pub fn allow_host(mut self, host: impl Into<String>) -> Self {
         self.allowed.hosts.push(host.into());
         self
@@ -368,7 +376,20 @@ impl Server {
         }
         let clients = self.client_certificates.clone();
         let tls = certificate.clone().map(|own| Acceptor::new(own, clients)).transpose()?;
-        Ok(Entrance { address, allowed: self.allowed.clone(), access, certificate, tls })
+        let nodes = self.shared_log.as_ref().and_then(SharedLog::trusted_nodes);
+        if let Some(file) = &nodes {
+            // It is read again for each write, which would be too late to find a mistake.
+            tls::client::config(file, None)?;
+        }
+        let forwarder = Forwarder::new(certificate.clone(), nodes);
+        Ok(Entrance {
+            address,
+            allowed: self.allowed.checked()?,
+            access,
+            certificate,
+            tls,
+            forwarder,
+        })
     }
 }
 

@@ -46,6 +46,8 @@ enum Message {
     FoldAgain(History),
     /// A term has begun, and the log has this history now.
     Term(History),
+    /// The views may be others now, at the same position.
+    Defined,
 }
 
 /// The progress of the views.
@@ -172,6 +174,12 @@ impl Views {
     pub(crate) fn begin_term(&self, history: History) {
         // If the thread has ended, the node is stopping.
         let _ = self.messages.send(Message::Term(history));
+    }
+
+    /// Wakes those who wait for a change of the state. New definitions that need no build make none.
+    pub(crate) fn note_definitions(&self) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(Message::Defined);
     }
 
     /// Returns the current progress.

@@ -235,9 +235,17 @@ impl Members {
         self.alive(now).filter(|node| node.role != MemberRole::Reader).find(writes)?.address.clone()
     }
 
-    /// Returns true if a node has this address.
-    pub(crate) fn has_address(&self, address: &str) -> bool {
-        self.others.values().any(|(node, _)| node.address.as_deref() == Some(address))
+    /// Returns true if the node at an address is silent, and another one takes writes.
+    pub(crate) fn is_replaced(&self, address: &str, now: Instant) -> bool {
+        self.alive(now).all(|node| node.address.as_deref() != Some(address))
+            && (self.role() == MemberRole::Leader || self.writer(now).is_some())
+    }
+
+    /// Returns true if the address of a node has this origin. It may have a path after that.
+    pub(crate) fn has_origin(&self, origin: &str) -> bool {
+        let addresses = self.others.values().filter_map(|(node, _)| node.address.as_deref());
+        let mut paths = addresses.filter_map(|address| address.strip_prefix(origin));
+        origin.contains("://") && paths.any(|path| path.is_empty() || path.starts_with('/'))
     }
 
     pub(crate) fn report(&self, now: Instant) -> ClusterReport {

@@ -17,11 +17,10 @@ use serde::Deserialize;
 use serde_json::json;
 use utoipa::IntoParams;
 
-use super::Problem;
 use super::conditions::precondition;
 use super::following::FollowerStream;
 use super::guard::Limited;
-use super::intake;
+use super::{Problem, event_stream, intake};
 use crate::feed::{EventFilter, cursor_at};
 use crate::log::LogError;
 use crate::node::Node;
@@ -97,7 +96,7 @@ async fn answer(
     (headers, limited): (&HeaderMap, Limited),
     expected: Option<(String, Precondition)>,
 ) -> Result<Response, Problem> {
-    let resumed = headers.get("last-event-id").and_then(|id| id.to_str().ok());
+    let resumed = headers.get(event_stream::LAST_EVENT_ID).and_then(|id| id.to_str().ok());
     let after = resumed.or(query.after.as_deref()).filter(|after| !after.is_empty());
     let resume = match after {
         None => Resume::default(),
@@ -118,8 +117,7 @@ async fn answer(
     if shared == head && !node.is_in_touch() {
         return Err(LogError::Unavailable("follow another node".into()).into());
     }
-    let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
-    let follows = accept.is_some_and(|accept| accept.contains("text/event-stream"));
+    let follows = event_stream::is_accepted(headers);
     let mut tag = None;
     if let Some((stream, expected)) =
         expected.filter(|(_, expected)| !follows || !expected.is_empty())
@@ -159,15 +157,16 @@ async fn answer(
         let event_id = id_at(&node, shared, &wanted).await?;
         Frame::Continue { epoch, history: history.clone(), event_id }
     };
+    let mut fields = event_stream::retry(1);
+    if resumed.is_none() && after.is_some_and(|after| after.contains('.')) {
+        // An `EventSource` then comes back with an id, and is not taken for the npm package.
+        fields = format!("{fields}id: {}\n", cursor_at(&history, shared));
+    }
     let pause = Duration::from_millis(query.heartbeat.unwrap_or(500).clamp(100, 60_000));
-    let body = FollowerStream::new(node, (history, shared, wanted), &answer, pause, limited).body();
-    let kind = [
-        (header::CONTENT_TYPE, "text/event-stream"),
-        (header::CACHE_CONTROL, "no-store"),
-        // Otherwise proxies may hold back events until they have more to send.
-        (header::HeaderName::from_static("x-accel-buffering"), "no"),
-    ];
-    Ok((kind, cursor, body).into_response())
+    let body =
+        FollowerStream::new(node, (history, shared, wanted), (fields, &answer), pause, limited)
+            .body();
+    Ok((cursor, event_stream::response(body)).into_response())
 }
 
 /// Returns the id of the event at a position, if the filter lets it through. The reader may have no

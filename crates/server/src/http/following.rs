@@ -17,7 +17,7 @@ use hyper::body::Frame as Piece;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until};
 
-use super::Problem;
+use super::event_stream;
 use super::guard::Limited;
 use crate::feed::{EventFilter, Next, frames};
 use crate::log::LogError;
@@ -50,15 +50,15 @@ pub(super) struct FollowerStream {
 }
 
 impl FollowerStream {
-    /// Creates the events for a follower that is at a position. `answer` is sent first.
+    /// Creates the events for a follower that is at a position. `answer` is sent first, with the
+    /// fields in `text`.
     pub(super) fn new(
         node: Arc<Node>,
         (history, position, wanted): (History, Position, EventFilter),
-        answer: &Frame,
+        (mut text, answer): (String, &Frame),
         pause: Duration,
         limited: Limited,
     ) -> Self {
-        let mut text = String::new();
         answer.write(&mut text);
         let heads = node.feed.heads();
         let stream = wanted.stream.as_deref();
@@ -134,9 +134,7 @@ impl FollowerStream {
                 Next::Older => {
                     let bytes = self.read().await.unwrap_or_else(|error| {
                         self.has_failed = true;
-                        let problem = Problem::from(error);
-                        let told = problem.discreet().filter(|_| self.limited.0).unwrap_or(problem);
-                        format!("event: problem\ndata: {}\n\n", told.body()).into()
+                        event_stream::problem(error.into(), self.limited).into()
                     });
                     if !bytes.is_empty() {
                         return Some(bytes);

@@ -85,9 +85,6 @@ pub(super) async fn check(
         response.headers_mut().remove(header::CONTENT_LENGTH);
         *response.body_mut() = body.into();
     }
-    // A cache in between would give the answer to others, since it takes no cookie for a key.
-    let caching = response.headers_mut().entry(header::CACHE_CONTROL);
-    caching.or_insert(HeaderValue::from_static("no-store"));
     let status @ (401 | 403 | 429) = response.status().as_u16() else { return response };
     let route = route.as_ref().map_or("/", MatchedPath::as_str);
     let route = format!("{} {route}", method.unwrap_or("OTHER"));
@@ -139,10 +136,11 @@ async fn check_with(
 }
 
 fn identify(access: &Access, headers: &HeaderMap) -> Result<Identity, Refusal> {
-    let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
-    let bearer = text(header::AUTHORIZATION).and_then(|value| value.split_once(' '));
+    let texts = |name| headers.get_all(name).into_iter().filter_map(|value| value.to_str().ok());
+    let bearer = texts(header::AUTHORIZATION).next().and_then(|value| value.split_once(' '));
     let bearer = bearer.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
-    let cookies = text(header::COOKIE).into_iter().flat_map(|cookies| cookies.split(';'));
+    // In HTTP/2, each cookie may be a header of its own.
+    let cookies = texts(header::COOKIE).flat_map(|cookies| cookies.split(';'));
     let mut cookies = cookies.filter_map(|cookie| cookie.trim().split_once('='));
     let cookie = || cookies.find(|(name, _)| *name == COOKIE).map(|(_, value)| value);
     let credential = bearer.map(|(_, value)| value.trim()).or_else(cookie);
@@ -244,13 +242,13 @@ pub(super) async fn login(
         return login_page(&refusal);
     }
     let secure = if is_encrypted || came_by_tls(&headers) { "; Secure" } else { "" };
-    // `Strict`: pages of other sites cannot use the cookie.
-    let cookie = format!(
-        "{COOKIE}={key}; HttpOnly; SameSite=Strict; Path=/; Max-Age={COOKIE_SECONDS}{secure}"
-    );
+    // `Strict`: pages of other sites cannot use the cookie. Without a `Path`, it holds for the path
+    // under which a proxy has the node, and for no other application there.
+    let cookie =
+        format!("{COOKIE}={key}; HttpOnly; SameSite=Strict; Max-Age={COOKIE_SECONDS}{secure}");
     match HeaderValue::from_str(&cookie) {
         Ok(cookie) => {
-            let start = HeaderValue::from_static("/");
+            let start = HeaderValue::from_static("./");
             let headers = [(header::SET_COOKIE, cookie), (header::LOCATION, start)];
             (StatusCode::SEE_OTHER, headers).into_response()
         }

@@ -1,23 +1,29 @@
 //! Accepts connections and limits their number and their time.
 
+mod http2;
+
 use std::io;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::server::graceful::GracefulShutdown;
 use hyper_util::service::TowerToHyperService;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, watch};
 use tokio_io_timeout::TimeoutStream;
 
 use crate::command_line::eprint_line;
 use crate::tls::Acceptor;
 
-/// How long it may take to receive the headers of a request.
+/// The most bytes in the headers of a request.
+const MAX_HEADER_BYTES: u16 = 32 << 10;
+
+/// How long it may take to receive the headers of a request, also since the last answer.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a client may read nothing before its connection is closed.
@@ -46,17 +52,18 @@ impl Listener {
     }
 
     /// Serves requests until `stop` is ready, then lets the current ones finish. With `tls`, every
-    /// connection is encrypted.
+    /// connection is encrypted, and clients may choose HTTP/2.
     pub(crate) async fn serve(
         self,
         routes: Router,
         tls: Option<Arc<Acceptor>>,
         stop: impl Future<Output = ()>,
     ) {
-        let mut builder = http1::Builder::new();
-        builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(32 << 10);
-        let ending = GracefulShutdown::new();
-        let mut stop = std::pin::pin!(stop);
+        let requests = Arc::new(Semaphore::new(self.connections.available_permits()));
+        let limits = http2::Limits { requests, idle: HEADER_TIMEOUT, blocked: WRITE_TIMEOUT };
+        // Each connection has a receiver until it ends.
+        let ending = watch::Sender::new(());
+        let mut stop = pin!(stop);
         loop {
             // While no connection is free, new ones wait in the queue of the system.
             let place = tokio::select! {
@@ -81,29 +88,53 @@ impl Listener {
             let _ = stream.set_nodelay(true);
             let mut stream = TimeoutStream::new(stream);
             stream.set_write_timeout(Some(WRITE_TIMEOUT));
-            let (builder, ending, tls) = (builder.clone(), ending.watcher(), tls.clone());
-            let service = TowerToHyperService::new(routes.clone());
+            let (routes, limits, tls) = (routes.clone(), limits.clone(), tls.clone());
+            let mut ending = ending.subscribe();
             tokio::spawn(async move {
                 let _place = place;
                 let stream = Box::pin(stream);
+                let Some(tls) = tls else { return serve_http1(stream, routes, &mut ending).await };
+                let shaken = tokio::time::timeout(HEADER_TIMEOUT, tls.accept(stream));
                 // An error means that the client is gone, or that it speaks no TLS 1.3.
-                let _ = match tls {
-                    None => {
-                        ending.watch(builder.serve_connection(TokioIo::new(stream), service)).await
-                    }
-                    Some(tls) => {
-                        let shaken = tokio::time::timeout(HEADER_TIMEOUT, tls.accept(stream));
-                        let Ok(Ok((stream, withdrawn))) = shaken.await else { return };
-                        let served = builder.serve_connection(TokioIo::new(stream), service);
-                        tokio::select! {
-                            served = ending.watch(served) => served,
-                            () = withdrawn => Ok(()),
-                        }
+                let Ok(Ok((stream, withdrawn))) = shaken.await else { return };
+                let served = async {
+                    if stream.get_ref().1.alpn_protocol() == Some(b"h2") {
+                        // In a box, so that other connections do not take its memory too.
+                        Box::pin(http2::serve(stream, routes, limits, &mut ending)).await;
+                    } else {
+                        Box::pin(serve_http1(stream, routes, &mut ending)).await;
                     }
                 };
+                tokio::select! {
+                    () = served => {}
+                    () = withdrawn => {}
+                }
             });
         }
         drop(self.socket);
-        let _ = tokio::time::timeout(STOP_TIMEOUT, ending.shutdown()).await;
+        ending.send_replace(());
+        let _ = tokio::time::timeout(STOP_TIMEOUT, ending.closed()).await;
     }
+}
+
+/// Serves the requests of a connection until it ends. When `stop` changes, the current one is the
+/// last.
+async fn serve_http1(
+    stream: impl AsyncRead + AsyncWrite + Unpin,
+    routes: Router,
+    stop: &mut watch::Receiver<()>,
+) {
+    let mut builder = http1::Builder::new();
+    builder
+        .timer(TokioTimer::new())
+        .header_read_timeout(HEADER_TIMEOUT)
+        .max_buf_size(MAX_HEADER_BYTES.into());
+    let service = TowerToHyperService::new(routes);
+    let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), service));
+    // An error means that the client is gone.
+    tokio::select! {
+        _ = connection.as_mut() => return,
+        _ = stop.changed() => connection.as_mut().graceful_shutdown(),
+    }
+    let _ = connection.await;
 }

@@ -17,8 +17,9 @@ static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page.rs"));
 
 const INDEX: &str = "index.html";
 
-/// The tag that tells the dashboard to connect to the node that served it.
-const CONNECTED: &str = "<head>\n    <meta name=\"everview-server\" content=\"/\">";
+/// The tag that tells the dashboard to connect to the node that served it. Like all addresses in
+/// the page, it is relative: a proxy may have the node under any path.
+const CONNECTED: &str = "<head>\n    <meta name=\"everview-server\" content=\"./\">";
 
 const MISSING: &str = "<!doctype html><title>No dashboard</title><p>This program was built without its \
                        dashboard: <code>cargo xtask demo</code> builds both.</p>";

@@ -34,6 +34,9 @@ pub(super) struct Problem {
 const WITHHELD: &str =
     "the node has a problem, and tells the reason only to keys that are not limited";
 
+/// The seconds after which a client should try again after 503. A failover takes about as long.
+const RETRY_SECONDS: &str = "1";
+
 /// The body that an error response has for a limited caller.
 #[derive(Clone)]
 pub(super) struct DiscreetBody(pub(super) String);
@@ -99,7 +102,7 @@ impl Problem {
 
 /// The address of the node that a request is sent on to.
 #[derive(Clone)]
-struct Leader(String);
+pub(super) struct Leader(pub(super) String);
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
@@ -111,7 +114,9 @@ impl IntoResponse for Problem {
             .map(|node| Extension(Leader(node.into())));
         let discreet = self.discreet().map(|problem| format!("{}\n", problem.body()));
         let discreet = discreet.map(|body| Extension(DiscreetBody(body)));
-        (self.status, kind, leader, discreet, format!("{}\n", self.body())).into_response()
+        let is_passing = self.status == StatusCode::SERVICE_UNAVAILABLE;
+        let wait = is_passing.then_some([(header::RETRY_AFTER, RETRY_SECONDS)]);
+        (self.status, kind, wait, leader, discreet, format!("{}\n", self.body())).into_response()
     }
 }
 

@@ -1,19 +1,14 @@
-//! The addresses for views: their rows and changes.
+//! The addresses for views and their rows.
 
-use std::convert::Infallible;
 use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::{Body, Bytes};
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use everview_core::{Answer, AtTime, Position, Progress, Read, ReadError};
+use everview_core::{Answer, AtTime, Position, Progress, Read};
 use everview_protocol::FORMULA_SIGNS;
-use futures_util::stream;
-use http_body_util::StreamBody;
-use hyper::body::Frame as Piece;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use utoipa::IntoParams;
@@ -55,17 +50,6 @@ pub(super) struct RowsQuery {
     /// `json`, `ndjson` or `csv`, for clients that cannot set `Accept`.
     #[param(example = "json")]
     format: Option<String>,
-}
-
-/// The query of an address that follows a view.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub(super) struct ChangesQuery {
-    /// A condition, in SQL over the view's columns.
-    #[serde(rename = "where")]
-    #[param(example = "region = 'north'")]
-    filter: Option<String>,
 }
 
 /// The format of the rows in a response.
@@ -280,107 +264,4 @@ fn without_formula(cell: &everview_core::Value) -> everview_core::Value {
         }
         other => other.clone(),
     }
-}
-
-/// Returns all rows of a view, and then each change, as server-sent events. A slow client gets the
-/// net changes since its last event.
-#[utoipa::path(
-    get,
-    path = "/views/{view}/changes",
-    params(("view" = String, Path, example = "orders"), ChangesQuery),
-    responses(
-        (status = 200, description = "The changes as they happen", body = String, content_type = "text/event-stream"),
-        (status = 404, description = "There is no such view"),
-    )
-)]
-pub(super) async fn changes(
-    State(node): State<Arc<Node>>,
-    Path(view): Path<String>,
-    Query(ChangesQuery { filter }): Query<ChangesQuery>,
-) -> Result<Response, Problem> {
-    let read = Read { view, filter, ..Read::default() };
-    let number = node.views.run(move |engine| engine.subscribe(&read)).await??;
-    let subscribed = ViewSubscription { node, number, is_new: true };
-    let pieces = stream::unfold(subscribed, |mut subscribed| async {
-        let text = subscribed.next().await?;
-        Some((Ok::<_, Infallible>(Piece::data(Bytes::from(text))), subscribed))
-    });
-    let kind = [(header::CONTENT_TYPE, "text/event-stream"), (header::CACHE_CONTROL, "no-store")];
-    Ok((kind, Body::new(StreamBody::new(pieces))).into_response())
-}
-
-/// A client that follows a view. Dropping this ends its subscription.
-struct ViewSubscription {
-    node: Arc<Node>,
-    number: u64,
-    is_new: bool,
-}
-
-impl ViewSubscription {
-    async fn next(&mut self) -> Option<String> {
-        let mut states = self.node.views.states();
-        loop {
-            let (number, is_new) = (self.number, core::mem::take(&mut self.is_new));
-            let news = self.node.views.run(move |engine| {
-                if !is_new && !engine.has_news(number)? {
-                    return Ok(None);
-                }
-                let batch = engine.poll(number, None)?;
-                Ok::<_, ReadError>((is_new || !batch.deltas.is_empty()).then_some(batch))
-            });
-            let batch = news.await.ok()?.ok()?;
-            if let Some(batch) = batch {
-                return Some(changes_text(&batch));
-            }
-            tokio::select! {
-                changed = states.changed() => changed.ok()?,
-                () = tokio::time::sleep(Duration::from_secs(15)) => return Some(": alive\n\n".into()),
-                () = self.node.stopping() => return None,
-            }
-        }
-    }
-}
-
-impl Drop for ViewSubscription {
-    fn drop(&mut self) {
-        let number = self.number;
-        self.node.views.run_detached(move |engine| {
-            engine.unsubscribe(number);
-        });
-    }
-}
-
-fn changes_text(batch: &everview_core::Batch) -> String {
-    let as_of = batch.as_of;
-    let mut out = format!(
-        "event: changes\nid: {0}\ndata: {{\"position\":{0},\"digest\":\"{1}\",\"changes\":[",
-        as_of.position.get(),
-        as_of.digest
-    );
-    let list = |values: &[everview_core::Value], out: &mut String| {
-        out.push('[');
-        for (index, value) in values.iter().enumerate() {
-            if index > 0 {
-                out.push(',');
-            }
-            rows::push_value(value, out);
-        }
-        out.push(']');
-    };
-    for (index, delta) in batch.deltas.iter().enumerate() {
-        out.push_str(if index == 0 { "{\"key\":" } else { ",{\"key\":" });
-        list(&delta.key, &mut out);
-        for (name, row) in [("before", &delta.before), ("after", &delta.after)] {
-            out.push_str(",\"");
-            out.push_str(name);
-            out.push_str("\":");
-            match row {
-                Some(row) => list(row, &mut out),
-                None => out.push_str("null"),
-            }
-        }
-        out.push('}');
-    }
-    out.push_str("]}\n\n");
-    out
 }

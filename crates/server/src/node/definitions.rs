@@ -154,7 +154,9 @@ impl Node {
         let parsed = definitions::parse(text)?;
         let building =
             self.views.run(move |engine| engine.begin_define(&parsed).map(|()| engine.building()));
-        building.await?.map_err(|error| ReplaceError::Define(Box::new(error)))
+        let building = building.await?;
+        self.views.note_definitions();
+        building.map_err(|error| ReplaceError::Define(Box::new(error)))
     }
 
     /// Puts the node's definitions into the shared log, if they come from a changed file or the log
@@ -229,6 +231,7 @@ impl Node {
             });
             let Ok((text, head)) = proposed.await else { return };
             if let Some(text) = text {
+                self.views.note_definitions();
                 // If they cannot be stored, the next start proposes them again.
                 let _ = self.store(PROPOSED, &text);
                 current.text = text;

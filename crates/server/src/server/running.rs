@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 use super::ServeError;
 use crate::Everview;
 use crate::access::{Access, CHECK_PAUSE};
-use crate::http::{self, Allowed, Guard, Listener};
+use crate::http::{self, Allowed, Forwarder, Guard, Listener};
 use crate::node::{Action, Node};
 use crate::tls::{Acceptor, Certificate};
 use crate::writer::ClusterJob;
@@ -27,12 +27,13 @@ pub(crate) struct Entrance {
     pub(super) access: Option<Arc<Access>>,
     pub(super) certificate: Option<Arc<Certificate>>,
     pub(super) tls: Option<Arc<Acceptor>>,
+    pub(super) forwarder: Forwarder,
 }
 
 impl Entrance {
     /// Listens, and answers requests from this node.
     pub(crate) fn open(self, everview: Everview) -> Result<Running, ServeError> {
-        let Self { address, allowed, access, tls, .. } = self;
+        let Self { address, allowed, access, tls, forwarder, .. } = self;
         let node = everview.node();
         let runtime = Runtime::new().map_err(ServeError::System)?;
         let listener = runtime.block_on(Listener::bind(address, connections()));
@@ -48,6 +49,8 @@ impl Entrance {
                 return Err(ServeError::Unadvertised { address });
             }
             let url = own.address.get_or_insert_with(|| format!("{scheme}://{address}"));
+            // Paths are appended to it.
+            url.truncate(url.trim_end_matches('/').len());
             if own.node.is_empty() {
                 own.node = url.rsplit("://").next().unwrap_or(url).into();
             }
@@ -67,7 +70,7 @@ impl Entrance {
         runtime.spawn(async move { views.print_notices().await });
         let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
         runtime.spawn(read_again(access, tls.clone(), Arc::clone(node)));
-        let routes = http::routes(Arc::clone(node), allowed, guard);
+        let routes = http::routes(Arc::clone(node), allowed, guard, forwarder);
         let serving = runtime.spawn(listener.serve(routes, tls, async {
             // `Running` may be dropped without `stop`, which also ends the server.
             let _ = stopped.await;

@@ -106,6 +106,6 @@ fn read(
     let builder =
         builder.with_protocol_versions(&[&TLS13])?.with_client_cert_verifier(Arc::clone(&verifier));
     let mut config = builder.with_cert_resolver(Arc::clone(own) as _);
-    config.alpn_protocols = vec![b"http/1.1".to_vec()];
+    config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
     Ok(Some(Settings { config: config.into(), verifier }))
 }

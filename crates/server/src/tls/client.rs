@@ -10,7 +10,7 @@ use tokio_rustls::rustls::crypto::aws_lc_rs::default_provider;
 use tokio_rustls::rustls::pki_types::pem;
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::version::TLS13;
-use tokio_rustls::rustls::{self, ClientConfig};
+use tokio_rustls::rustls::{self, ClientConfig, RootCertStore};
 use ureq::tls::{self, ClientCert, PrivateKey, RootCerts, TlsConfig};
 use ureq::{Agent, RequestBuilder};
 
@@ -32,8 +32,28 @@ pub(crate) fn config(
     trusted: &Path,
     own: Option<Arc<Certificate>>,
 ) -> Result<ClientConfig, CertificateError> {
+    with_roots(roots(trusted, &content(trusted, &mut Files::default())?)?, own)
+}
+
+/// Returns the settings for connections to the other nodes of a cluster. Without a file, they may
+/// have this node's certificate, or one that its chain or a public authority vouches for.
+pub(crate) fn config_for_nodes(
+    trusted: Option<&Path>,
+    own: Option<Arc<Certificate>>,
+) -> Result<ClientConfig, CertificateError> {
+    if let Some(file) = trusted {
+        return config(file, own);
+    }
+    let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.into() };
+    roots.add_parsable_certificates(own.iter().flat_map(|own| own.current.get().cert.clone()));
+    with_roots(roots, own)
+}
+
+fn with_roots(
+    roots: RootCertStore,
+    own: Option<Arc<Certificate>>,
+) -> Result<ClientConfig, CertificateError> {
     let builder = ClientConfig::builder_with_provider(default_provider().into());
-    let roots = roots(trusted, &content(trusted, &mut Files::default())?)?;
     let builder = builder.with_protocol_versions(&[&TLS13])?.with_root_certificates(roots);
     Ok(match own {
         Some(own) => builder.with_client_cert_resolver(own),

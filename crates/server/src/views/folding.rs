@@ -126,6 +126,7 @@ impl Folding {
                 }
                 Ok(Message::MoreInLog) => self.read_log(),
                 Ok(Message::Term(history)) => self.kept.history = history,
+                Ok(Message::Defined) => self.state.send_modify(|_| {}),
                 Ok(Message::FoldAgain(history)) => self.fold_again(history),
                 Err(TryRecvError::Empty) => {
                     self.work();

@@ -17,7 +17,8 @@ fn a_follower_gets_every_event_with_its_cursor_and_resumes_from_it() {
     node.restart();
     let resumed = node.follow(&format!("/events?after={cursor}"));
     let mut resumed = resumed.filter(|(name, _, _)| name != "heartbeat");
-    assert_eq!(resumed.next().unwrap().0, "continue");
+    let (name, id, _) = resumed.next().unwrap();
+    assert_eq!((&*name, id), ("continue", cursor));
     assert_eq!(resumed.next().unwrap().2, event("2", "ItemAdded", "{}"));
 }
 
@@ -57,6 +58,8 @@ fn a_follower_of_a_damaged_log_gets_the_events_before_the_damage_and_the_reason(
     assert!(frames[2].2.contains("event #2 of the log is damaged"), "{}", frames[2].2);
     let (status, problem) = node.get("/readyz");
     assert!(status == 503 && problem["detail"].as_str().unwrap().contains("damaged"), "{problem}");
+    let refused = node.agent.get(node.address("/readyz")).call().unwrap();
+    assert_eq!(refused.headers()["retry-after"], "1");
 }
 
 #[test]

@@ -151,6 +151,21 @@ fn too_many_requests_are_told_when_to_come_back() {
     let refused = (0..30).map(|_| get()).find(|response| response.status() == 429).unwrap();
     assert_eq!(refused.headers()["retry-after"], "1");
     assert_eq!(refused.headers()["ratelimit"], "\"requests\";r=0;t=1");
+
+    // An `EventSource` would give up for good after 429.
+    let follow = |path: &str| {
+        let request = node.0.agent.get(node.0.address(path)).header("accept", "text/event-stream");
+        request.header("authorization", format!("Bearer {key}")).call().unwrap()
+    };
+    let mut followed = (0..30).map(|_| follow("/events"));
+    let mut told = followed.find(|told| told.headers().contains_key("retry-after")).unwrap();
+    let text = told.body_mut().read_to_string().unwrap();
+    assert_eq!((told.status().as_u16(), &text[..7]), (200, "retry: "));
+    assert!(
+        text.contains("\nevent: problem\ndata: {") && text.contains("too-many-requests"),
+        "{text}"
+    );
+    assert!((0..30).any(|_| follow("/events?after=0").status() == 429), "the package is refused");
 }
 
 #[cfg(feature = "redis")]
@@ -214,10 +229,11 @@ fn a_browser_logs_in_with_a_key_and_keeps_it_in_a_cookie() {
 
     assert_eq!(
         (response.status().as_u16(), &response.headers()["location"]),
-        (303, &"/".parse().unwrap())
+        (303, &"./".parse().unwrap())
     );
     let cookie = response.headers()["set-cookie"].to_str().unwrap().to_owned();
     assert!(cookie.contains("HttpOnly; SameSite=Strict"), "{cookie}");
+    assert!(!cookie.contains("Path"), "a proxy may have other applications beside the node");
     assert!(!start(cookie.split(';').next().unwrap()).contains("API key"));
     assert!(!cookie.contains("Secure"), "a browser would not send it without TLS");
     for (name, value) in [
@@ -417,7 +433,7 @@ fn a_client_that_is_taken_out_of_the_file_loses_its_connections_and_sessions() {
     running.stop();
 }
 
-fn trusting(file: &Path) -> ConfigBuilder<ClientConfig, WantsClientCert> {
+pub(super) fn trusting(file: &Path) -> ConfigBuilder<ClientConfig, WantsClientCert> {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(file).unwrap()).unwrap();
     let provider = Arc::new(tokio_rustls::rustls::crypto::aws_lc_rs::default_provider());

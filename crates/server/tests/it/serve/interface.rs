@@ -148,7 +148,8 @@ fn the_root_serves_the_dashboard_or_says_how_to_build_it() {
     if page.contains("cargo xtask demo") {
         return;
     }
-    assert!(page.contains(r#"<meta name="everview-server" content="/">"#), "{page}");
+    assert!(page.contains(r#"<meta name="everview-server" content="./">"#), "{page}");
+    assert!(!page.contains("=\"/"), "a proxy may have the page under a path: {page}");
     assert!(policy.unwrap().to_str().unwrap().starts_with("default-src 'none'"));
 }
 

@@ -1,0 +1,223 @@
+//! The address that sends the rows of a view, and then their changes.
+
+use std::convert::Infallible;
+use std::fmt::Write as _;
+use std::future::ready;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::{Path, Query, State};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::Response;
+use everview_core::{Batch, Engine, Position, Read, ReadError, Value};
+use futures_util::{StreamExt as _, stream};
+use serde::Deserialize;
+use serde_json::json;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until};
+use utoipa::IntoParams;
+
+use super::guard::Limited;
+use super::{Problem, event_stream};
+use crate::command_line::output::json::push_value;
+use crate::log::LogError;
+use crate::node::Node;
+use crate::views::{Stopped, Views, ViewsState};
+use crate::writer::ClusterJob;
+
+/// How often a response checks that the views still follow the log.
+const CHECK_PAUSE: Duration = Duration::from_secs(1);
+
+/// The query of an address that follows a view.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ChangesQuery {
+    /// A condition, in SQL over the view's columns.
+    #[serde(rename = "where")]
+    #[param(example = "region = 'north'")]
+    filter: Option<String>,
+    /// The time between two comments that keep the connection alive, in milliseconds.
+    #[param(example = 15_000)]
+    heartbeat: Option<u64>,
+}
+
+/// Returns all rows of a view, and then each change, as server-sent events. An event with all rows
+/// has `reset` and the `columns`. A slow client gets the net changes since its last event.
+#[utoipa::path(
+    get,
+    path = "/views/{view}/changes",
+    params(("view" = String, Path, example = "orders"), ChangesQuery),
+    responses(
+        (status = 200, description = "The changes as they happen", body = String, content_type = "text/event-stream"),
+        (status = 404, description = "There is no such view"),
+    )
+)]
+pub(super) async fn changes(
+    State(node): State<Arc<Node>>,
+    Path(view): Path<String>,
+    Query(ChangesQuery { filter, heartbeat }): Query<ChangesQuery>,
+    (headers, limited): (HeaderMap, Limited),
+) -> Result<Response, Problem> {
+    if let Some(id) = headers.get(event_stream::LAST_EVENT_ID) {
+        // The client has rows, maybe from another node. Older ones must not replace them.
+        check_current(&node)?;
+        let known = id.to_str().ok().and_then(|id| id.parse().ok()).map(Position::new);
+        if Some(node.feed.head()) < known {
+            node.writer.in_cluster(ClusterJob::CatchUp).await?;
+        }
+    }
+    let states = node.views.states();
+    let read = Read { view, filter, ..Read::default() };
+    let (subscription, rows) = Subscription::open(&node.views, Arc::new(read)).await?;
+    let pause = Duration::from_millis(heartbeat.unwrap_or(15_000).clamp(100, 60_000));
+    let (check, heartbeat) = (Instant::now(), Instant::now() + pause);
+    let changes = ChangeStream { node, subscription, states, check, heartbeat, pause };
+    let later = stream::unfold(Some(changes), move |changes| async move {
+        let mut changes = changes?;
+        Some(match changes.next().await.transpose()? {
+            Ok(text) => (text, Some(changes)),
+            Err(problem) => (event_stream::problem(problem, limited), None),
+        })
+    });
+    let events = stream::once(ready(event_stream::retry(1) + &rows)).chain(later);
+    Ok(event_stream::response(Body::from_stream(events.map(Ok::<_, Infallible>))))
+}
+
+/// Returns an error if the views of the node may lack events, and cannot get them now.
+fn check_current(node: &Node) -> Result<(), Problem> {
+    if !node.is_in_touch() {
+        return Err(LogError::Unavailable("follow another node".into()).into());
+    }
+    let failed = |failure| Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", failure));
+    node.views.state().failure.map_or(Ok(()), failed)
+}
+
+/// The state of a client's connection.
+struct ChangeStream {
+    node: Arc<Node>,
+    subscription: Subscription,
+    states: watch::Receiver<ViewsState>,
+    /// The times of the next check and of the next comment, which changes of other rows do not move.
+    check: Instant,
+    heartbeat: Instant,
+    pause: Duration,
+}
+
+impl ChangeStream {
+    /// Returns the next text to send, or none if the node is stopping.
+    async fn next(&mut self) -> Result<Option<String>, Problem> {
+        loop {
+            tokio::select! {
+                changed = self.states.changed() => {
+                    changed.map_err(|_| Stopped)?;
+                    if let Some(text) = self.subscription.poll().await? {
+                        return Ok(Some(text));
+                    }
+                }
+                () = sleep_until(self.check) => {
+                    self.check = Instant::now() + CHECK_PAUSE;
+                    check_current(&self.node)?;
+                }
+                () = sleep_until(self.heartbeat) => {
+                    self.heartbeat = Instant::now() + self.pause;
+                    return Ok(Some(": alive\n\n".into()));
+                }
+                () = self.node.stopping() => return Ok(None),
+            }
+        }
+    }
+}
+
+/// A subscription of the engine. Dropping this ends it.
+struct Subscription {
+    views: Views,
+    number: u64,
+    read: Arc<Read>,
+    /// The columns that the client was told.
+    columns: Arc<[String]>,
+}
+
+impl Subscription {
+    /// Subscribes, and also returns the event with all rows.
+    async fn open(views: &Views, read: Arc<Read>) -> Result<(Self, String), Problem> {
+        let own = views.clone();
+        let opened = views.run(move |engine| {
+            let (number, columns) = (engine.subscribe(&read)?, columns(engine, &read).into());
+            // Created here, so that it also ends if the client has hung up meanwhile.
+            let subscription = Self { views: own, number, read, columns };
+            Ok::<_, ReadError>((subscription, engine.poll(number, None)?))
+        });
+        let (subscription, rows) = opened.await??;
+        let text = event(&rows, Some(&subscription.columns));
+        Ok((subscription, text))
+    }
+
+    /// Returns the event with the changes since the last one, if there are any.
+    async fn poll(&mut self) -> Result<Option<String>, Problem> {
+        let (number, read, told) = (self.number, Arc::clone(&self.read), Arc::clone(&self.columns));
+        let polled = self.views.run(move |engine| {
+            let batch = engine.has_news(number)?.then(|| engine.poll(number, None)).transpose()?;
+            Ok::<_, ReadError>((batch, *columns(engine, &read) == *told))
+        });
+        let (batch, has_same_columns) = polled.await??;
+        if has_same_columns {
+            return Ok(batch.filter(|it| !it.deltas.is_empty()).map(|batch| event(&batch, None)));
+        }
+        let (subscription, rows) = Self::open(&self.views, Arc::clone(&self.read)).await?;
+        *self = subscription;
+        Ok(Some(rows))
+    }
+}
+
+impl Drop for Subscription {
+    fn drop(&mut self) {
+        let number = self.number;
+        self.views.run_detached(move |engine| {
+            engine.unsubscribe(number);
+        });
+    }
+}
+
+fn columns<'a>(engine: &'a Engine, read: &Read) -> &'a [String] {
+    engine.view(&read.view).map_or(&[], everview_core::View::columns)
+}
+
+/// Returns changes as a server-sent event. With `columns`, they are all rows.
+fn event(batch: &Batch, columns: Option<&[String]>) -> String {
+    let (position, digest) = (batch.as_of.position.get(), batch.as_of.digest);
+    let mut out = format!(
+        "event: changes\nid: {position}\ndata: {{\"position\":{position},\"digest\":\"{digest}\","
+    );
+    if let Some(columns) = columns {
+        // Writing to a String cannot fail.
+        let _ = write!(out, "\"reset\":true,\"columns\":{},", json!(columns));
+    }
+    out.push_str("\"changes\":[");
+    for (index, delta) in batch.deltas.iter().enumerate() {
+        out.push_str(if index == 0 { "{\"key\":" } else { ",{\"key\":" });
+        push_list(&delta.key, &mut out);
+        for (name, row) in [(",\"before\":", &delta.before), (",\"after\":", &delta.after)] {
+            out.push_str(name);
+            match row {
+                Some(row) => push_list(row, &mut out),
+                None => out.push_str("null"),
+            }
+        }
+        out.push('}');
+    }
+    out.push_str("]}\n\n");
+    out
+}
+
+fn push_list(values: &[Value], out: &mut String) {
+    out.push('[');
+    for (index, value) in values.iter().enumerate() {
+        if index > 0 {
+            out.push(',');
+        }
+        push_value(value, out);
+    }
+    out.push(']');
+}
