@@ -180,7 +180,7 @@ pub(super) fn check_sizes(report: &Report) -> Result<()> {
         ensure!(
             (found / written - 1.0).abs() <= 0.03,
             "{name}: expected the {written} KB of {FILE}, found {found:.0} KB. If that is intended, \
-             run `cargo xtask bench --only package,dashboard --document`"
+             run `cargo xtask bench --only package --only dashboard --document`"
         );
     }
     Ok(())
