@@ -37,7 +37,7 @@ pub enum OverBudget {
     Source,
 }
 
-/// What the budget of a view depends on.
+/// The inputs from which the budget of a view is computed.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct ViewBudget {
     /// The bytes that a program has set.

@@ -1,4 +1,4 @@
-//! What a client of a server does: it finds the nodes, follows one, backs off, and sends commands in
+//! The client of a server: it finds the nodes, follows one, backs off, and sends commands in
 //! order. [`Predictions`] shows them meanwhile.
 //!
 //! A [`Client`] has no network and no clock. Its driver makes the requests that it asks for, passes

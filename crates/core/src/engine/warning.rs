@@ -15,7 +15,7 @@ use crate::{OverBudget, Position, Timestamp};
 pub struct Warning {
     /// The name of the view.
     pub view: String,
-    /// What is wrong, or may be.
+    /// The fault, or the suspicion of one.
     pub concern: Concern,
 }
 

@@ -21,7 +21,7 @@ const REMEMBERED: usize = 500;
 /// The least time between two reloads, in milliseconds. A difference may have a lasting cause.
 const RELOAD_MS: i64 = 600_000;
 
-/// What a client knows about the views of its server.
+/// A client's knowledge of the views of its server.
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub(super) struct Agreement {

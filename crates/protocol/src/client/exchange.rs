@@ -236,7 +236,7 @@ impl Client {
             let exchange = self.take_away(at);
             let reason = if is_sent { "it has been silent for too long" } else { NO_TOKEN };
             self.conclude(&exchange, Some(reason));
-            // That may have aborted others.
+            // Concluding it may have aborted other requests.
             at = 0;
         }
     }

@@ -8,7 +8,7 @@ const MOST_DOUBLED_MS: i64 = 20_000;
 /// The time for which a quick node may be silent between two heartbeats, in milliseconds.
 const HEARTBEAT_MS: i64 = 500;
 
-/// What is known about the network.
+/// The delays and silences that the network has shown.
 #[derive(Debug)]
 pub(super) struct Line {
     /// The longest recent time until an answer began, in milliseconds.

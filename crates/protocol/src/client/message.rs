@@ -1,11 +1,11 @@
-//! What a client and its driver tell each other.
+//! The messages between a client and its driver.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use everview_core::{Command, Outcome};
 
-/// What a client follows.
+/// The nodes or the other server that a client follows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Target {
@@ -126,7 +126,7 @@ pub enum ClientOutput {
         is_first: bool,
     },
     /// Another server has answered, or the engine has every event that a node had at the start.
-    /// What seemed to be another server may turn out to be a node, so this can come twice.
+    /// This can come twice, since another server may turn out to be a node.
     Ready {
         /// True for a node.
         is_node: bool,

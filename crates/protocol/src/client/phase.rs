@@ -1,6 +1,6 @@
 //! The phases of a client, and what moves it from one to the next.
 
-/// What a client is doing.
+/// The phase of a client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Phase {

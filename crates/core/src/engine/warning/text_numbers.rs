@@ -15,7 +15,7 @@ use crate::{Value, ViewDefinition};
 /// The number of rows that are looked at.
 const SAMPLE: usize = 1_000;
 
-/// What a view does with a column.
+/// The way in which a view uses a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ColumnUse {
     /// Its values are ordered among other texts.
