@@ -1,5 +1,18 @@
 // Clients of the npm package on bad networks, while the leader is killed. Each seed has a network of its own before
-// each node, and three clients that write to one stream. EVERVIEW_SEEDS names other seeds, such as `7,12`.
+// each node, three clients that write to one stream, and three that read. EVERVIEW_SEEDS names other seeds, such as
+// `7,12`.
+//
+// | the fault                                           | the check that fails                                  |
+// | a slow line is taken for a dead one                 | "sends", "equals the server"                          |
+// | a wait has no cause, or `Retry-After` is ignored    | "names a problem", "obeys Retry-After"                |
+// | commands overtake each other, or are told too early | "is done once, in order", "sends"                     |
+// | a prediction shows twice, or goes too early         | "shows a prefix"                                      |
+// | a filter is widened, or a late node is not known    | "stream shows a prefix", "stream equals the server"   |
+// | new definitions do not reach a client               | "equals the server", "is told of the new definitions" |
+// | `/changes` lacks a reset, columns or comments       | "changes shows a prefix", "changes equals the server" |
+// | a path prefix is lost, or a standby redirects a key | "connects", "a standby takes a write with a key"      |
+//
+// The events of other servers are tested in `crates/wasm/npm/test/sources.test.mjs`.
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -8,8 +21,9 @@ import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 
-import { Network, until } from "../../crates/wasm/npm/test/network.mjs";
+import { until } from "../../crates/wasm/npm/test/network.mjs";
 import { Cluster } from "./cluster.mjs";
+import { disturb, interrupt, LARGE, openNetworks, random, refuse } from "./faults.mjs";
 import { JetStream } from "./stores.mjs";
 
 const { Everview, connect, init } = await import(pathToFileURL(join(process.env.PACKAGE, "everview.js")).href);
@@ -22,23 +36,18 @@ const TOGETHER = 25;
 const COMMANDS = 4;
 const PATIENCE = Number(process.env.EVERVIEW_PATIENCE ?? 120_000);
 
-/** What a seed's line is like from the start to the end. The large event takes two seconds on the thin one. */
-const LINES = [{}, { latency: 1_100 }, { rate: 20_000 }, { buffering: 600 }];
-const LARGE = "x".repeat(40_000);
-
 const VIEWS = `[views.totals]
 key = "subject"
 on.ItemAdded = { add = { n = "data.quantity" }, set = { last = "data.sku" } }
-`;
 
-function random(seed) {
-  let state = seed + 1;
-  return (below) => {
-    state = (state + 0x9e3779b9) | 0;
-    const mixed = Math.imul(state ^ (state >>> 15), 0x85ebca6b);
-    return Math.floor(((Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35) >>> 0) / 2 ** 32) * below);
-  };
-}
+[views.sums]
+key = "subject"
+on.ItemAdded.add = { n = "data.quantity" }
+`;
+/** The definitions from the middle of a run on. */
+const NEW_VIEWS = VIEWS.replace('add = { n = "data.quantity" }\n', 'add = { n = "data.quantity", items = "1" }\n');
+
+const named = (columns, row) => Object.fromEntries(columns.map((name, at) => [name, row[at]]));
 
 /** Each returns how to send a command, how to read the state, and how to end. `see` is called at each change. */
 const CLIENTS = {
@@ -51,7 +60,11 @@ const CLIENTS = {
       send: (stream, data) => live.send({ type: "AddItem", stream, data: JSON.stringify(data), key: data.sku }),
       look: (stream) => ({ head: live.head, row: live.row("totals", [stream])?.slice(1) }),
       confirmed: () => live.state.position,
-      rows: () => live.rows("totals").rows,
+      rows(view) {
+        const { columns, rows } = live.rows(view);
+        return rows.map((row) => named(columns, row));
+      },
+      problem: () => live.state.problem,
       end: () => live.free(),
     };
   },
@@ -95,15 +108,60 @@ async function page(urls, see, stream, post) {
         .find(([subject]) => subject === stream)
         ?.slice(1),
     }),
-    rows,
+    rows: (view) => shop.query({ view }),
+    problem: () => shop.connection.problem,
     end: () => shop.close(),
   };
 }
 
+/** Each follows the view `sums` for one stream. `see` gets its rows, with a function that picks their events from the log. */
+const READERS = {
+  async stream(url, see, stream, signal) {
+    const shop = await Everview.open();
+    signal.addEventListener("abort", () => shop.close());
+    await shop.follow(`${url}/streams/${stream}/events`);
+    const live = shop.live({ view: "sums" });
+    await until(() => live.isReady, PATIENCE);
+    const look = ({ head }) => see(live.rows, (log) => log.filter(({ subject }) => subject === stream).slice(0, head));
+    shop.subscribe(() => look(shop));
+    return () => live.rows;
+  },
+  /** Reads as an `EventSource` does, and has rows only once a comment has kept it alive. */
+  changes(url, see, stream, signal) {
+    const address = `${url}/views/sums/changes?heartbeat=200&where=${encodeURIComponent(`subject = '${stream}'`)}`;
+    const headers = { accept: "text/event-stream" };
+    let [rows, columns, isAlive] = [[], [], false];
+    const take = (message) => {
+      isAlive ||= message.startsWith(":");
+      const [, id, data] = message.match(/^event: changes\nid: (.*)\ndata: (.*)/m) ?? [];
+      if (!data) return;
+      const batch = JSON.parse(data);
+      if (batch.reset) [rows, columns] = [[], batch.columns];
+      for (const { after } of batch.changes) rows = after ? [named(columns, after)] : [];
+      headers["last-event-id"] = id;
+      see(rows, (log) => log.slice(0, batch.position).filter(({ subject }) => subject === stream));
+    };
+    const read = async () => {
+      let rest = "";
+      for await (const text of (await fetch(address, { headers, signal })).body.pipeThrough(new TextDecoderStream())) {
+        const messages = (rest + text).split("\n\n");
+        rest = messages.pop();
+        messages.forEach(take);
+      }
+    };
+    void (async () => {
+      while (!signal.aborted) await Promise.allSettled([read(), pause(200)]);
+    })();
+    return () => isAlive && rows;
+  },
+};
+
 /** The networks and clients of a seed, and what they have seen. */
 class Run {
   clients = [];
+  readers = [];
   violations = [];
+  #ended = new AbortController();
 
   constructor(seed) {
     Object.assign(this, { seed, stream: `order-${seed}-of-the-test`, random: random(seed) });
@@ -116,9 +174,8 @@ class Run {
     if (problem) this.violations.push(`${what}: ${problem}`);
   }
 
-  async start(nodes) {
-    const open = async ({ url }) => Object.assign(await new Network().open(url), LINES[this.seed % LINES.length]);
-    this.networks = await Promise.all(nodes.map(open));
+  async start(nodes, leader) {
+    this.networks = await openNetworks(this.seed, nodes);
     const urls = this.networks.map(({ url }) => url);
     const start = async (name, make) => {
       const client = { name, sent: [], surely: 0, seen: [] };
@@ -127,29 +184,40 @@ class Run {
         client.seen.push({ ...client.look(this.stream), most: client.sent.length, least: client.surely });
       this.clients.push(Object.assign(client, { see }, await make(urls, see, this.stream)));
     };
-    await Promise.all(
-      Object.entries(CLIENTS).map(([name, make]) => this.within(`${name} connects`, start(name, make))),
-    );
+    const read = async (name, make) => {
+      const seen = [];
+      const see = (rows, pick) => seen.push({ rows, pick });
+      const rows = await make(urls[this.random(urls.length)], see, this.stream, this.#ended.signal);
+      this.readers.push({ name, seen, rows });
+    };
+    const keep = async () => {
+      this.own = await connect(urls, { views: VIEWS });
+    };
+    await Promise.all([
+      this.within("a standby takes a write with a key", this.#place(urls[nodes.findIndex((node) => node !== leader)])),
+      ...Object.entries(CLIENTS).map(([name, make]) => this.within(`${name} connects`, start(name, make))),
+      ...Object.entries(READERS).map(([name, make]) => this.within(`${name} connects`, read(name, make))),
+      this.within("a client with its own views connects", keep()),
+    ]);
     this.clients.sort((one, other) => one.name.localeCompare(other.name));
+  }
+
+  /** Places the order. A redirect would lose the key. */
+  async #place(url) {
+    const headers = { authorization: "Bearer key", "idempotency-key": this.stream };
+    const request = { method: "POST", headers, body: '{"customer":"ann","region":"north"}', redirect: "error" };
+    const answer = await fetch(`${url}/commands/PlaceOrder?stream=${this.stream}`, request);
+    assert.equal((await answer.json()).outcome, "accepted");
   }
 
   async play() {
     const fork = () => random(this.random(2 ** 30));
-    const faults = this.#disturb(fork());
+    this.refusals = this.networks.map((network) => refuse(network, `${this.seed}-decider-0`));
+    const complain = ({ name, problem }) => this.within(`${name} names a problem`, until(problem, PATIENCE));
+    const faults = disturb(this.networks, fork()).then(() =>
+      interrupt(this.networks, this.seed % 3 === 0, () => Promise.all(this.clients.map(complain))),
+    );
     await Promise.all([faults, ...this.clients.map((client) => this.#write(client, fork()))]);
-  }
-
-  async #disturb(random) {
-    for (let turn = 0; turn < 3; turn += 1) {
-      await pause(random(300));
-      const [kind, some] = [random(3), this.networks.slice(random(2))];
-      for (const network of some) {
-        if (kind === 0) network.leave();
-        else network.cuts = (line) => line.startsWith(kind === 1 ? "GET /events" : "POST");
-      }
-      await pause(200 + random(600));
-      for (const network of some) Object.assign(network, { isAway: false, cuts: () => false });
-    }
   }
 
   async #write(client, random) {
@@ -171,13 +239,30 @@ class Run {
     await Promise.all(waits);
   }
 
-  /** Waits until each client equals the server, whose position and rows `served` returns. */
+  /** Waits until each client equals the server, whose position and views `served` returns. */
   agree(served) {
-    const agree = ({ name, look, rows }) => {
-      const isEqual = async () => isDeepStrictEqual(await served(), [look(this.stream).head, rows()]);
-      return this.within(`${name} equals the server`, until(isEqual, PATIENCE));
-    };
-    return Promise.all(this.clients.map(agree));
+    const equal = (name, isEqual) =>
+      this.within(
+        `${name} equals the server`,
+        until(async () => isEqual(await served()), PATIENCE),
+      );
+    const write = ({ name, look, rows }) =>
+      equal(name, async (theirs) =>
+        isDeepStrictEqual(theirs, [look(this.stream).head, await rows("totals"), await rows("sums")]),
+      );
+    const read = ({ name, rows }) =>
+      equal(name, ([, , sums]) =>
+        isDeepStrictEqual(
+          rows(),
+          sums.filter(({ subject }) => subject === this.stream),
+        ),
+      );
+    const told = until(() => /new definitions/.test(this.own?.state.problem), PATIENCE);
+    return Promise.all([
+      ...this.clients.map(write),
+      ...this.readers.map(read),
+      this.within("a client with its own views is told of the new definitions", told),
+    ]);
   }
 
   check(log) {
@@ -196,11 +281,20 @@ class Run {
       const wrong = seen.find((one) => !isFold(one, own, sent));
       if (wrong) this.violations.push(`${name} shows a prefix and its pending commands: ${JSON.stringify(wrong)}`);
     }
+    for (const { name, seen } of this.readers) {
+      const wrong = seen.find(({ rows, pick }) => !isSum(rows, pick(log)));
+      if (wrong) this.violations.push(`${name} shows a prefix: ${JSON.stringify(wrong.rows)}`);
+    }
+    // One attempt more is allowed, since a busy client may give up the first before it has read the answer.
+    for (const times of this.refusals)
+      if (times.length > 2) this.violations.push(`decider obeys Retry-After: ${times}`);
     return this.violations.map((violation) => `seed ${this.seed}: ${violation}`);
   }
 
   end() {
     for (const client of this.clients) client.end();
+    this.own?.free();
+    this.#ended.abort();
     for (const network of this.networks ?? []) network.close();
   }
 }
@@ -220,6 +314,16 @@ function isFold({ head, row, least, most }, events, sent) {
   return false;
 }
 
+/** Returns true if rows of `sums` are the fold of the events of one stream. */
+function isSum(rows, events) {
+  const added = events.filter(({ type }) => type === "ItemAdded");
+  const sum = added.reduce((sum, { data }) => sum + data.quantity, 0);
+  return isDeepStrictEqual(
+    rows.map(({ n }) => n),
+    added.length === 0 ? [] : [sum],
+  );
+}
+
 for (let first = 0; first < SEEDS.length; first += TOGETHER) {
   const seeds = SEEDS.slice(first, first + TOGETHER);
   test(`seeds ${seeds[0]} to ${seeds.at(-1)}: rows are right at every moment, and commands are done once, in order`, async (context) => {
@@ -230,16 +334,17 @@ for (let first = 0; first < SEEDS.length; first += TOGETHER) {
     await cluster.start(new JetStream({ servers: 1 }), { count: 2, options, rate: 0.01 });
     const leader = await cluster.leader();
     await leader.ask("/definitions", { method: "PUT", body: VIEWS });
-    for (const { stream } of runs)
-      await leader.ask(`/commands/PlaceOrder?stream=${stream}`, { body: { customer: "ann", region: "north" } });
     await cluster.agree();
-    await Promise.all(runs.map((run) => run.start(cluster.nodes)));
+    await Promise.all(runs.map((run) => run.start(cluster.nodes, leader)));
 
     const kill = async () => {
       await leader.append("large", "large", { text: LARGE });
       await pause(random(seeds[0])(1_500));
       await leader.kill();
       await cluster.mend();
+      const isDefined = async () =>
+        (await (await cluster.leader()).ask("/definitions", { method: "PUT", body: NEW_VIEWS })).status < 300;
+      await until(isDefined);
     };
     await Promise.all([kill(), ...runs.map((run) => run.play())]);
 
@@ -247,11 +352,11 @@ for (let first = 0; first < SEEDS.length; first += TOGETHER) {
     let asking;
     const served = () => {
       asking ??= pause(100)
-        .then(() => leader.ask("/views/totals"))
+        .then(() => Promise.all([leader.ask("/views/totals"), leader.ask("/views/sums")]))
         .finally(() => {
           asking = undefined;
         });
-      return asking.then(({ position, rows }) => [position, rows.map(({ subject, n, last }) => [subject, last, n])]);
+      return asking.then(([totals, sums]) => [totals.position, totals.rows, sums.rows]);
     };
     await Promise.all(runs.map((run) => run.agree(served)));
     const log = (await leader.ask("/events")).text.trim().split("\n").map(JSON.parse);
