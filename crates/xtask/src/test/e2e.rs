@@ -23,7 +23,7 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
         .env("DASHBOARD", gate.dashboard()?)
         .env("EVERVIEW", rust::server()?);
     if gate.is_full {
-        playwright.env("NGINX", nginx()?);
+        playwright.env("NGINX", nginx()?).env("PACKAGE", gate.package()?);
     }
     gate.run(Runner::Playwright, &mut playwright)
 }
