@@ -2,7 +2,7 @@
 //!
 //! An access file lists API keys, the issuer of signed tokens, and the rates. A node with such a
 //! file refuses every request that nothing in it allows. The file and the issuer's keys are read
-//! again when they change.
+//! again when they change; keys at an address are fetched.
 
 mod key;
 mod permission;
@@ -17,10 +17,11 @@ use crate::watched::Watched;
 pub(crate) use key::NewKey;
 pub(crate) use permission::Need;
 use permission::Permission;
-use policy::Policy;
 pub(crate) use policy::{Identity, Refusal};
+use policy::{Policy, Proof};
 use rate::Buckets;
 pub(crate) use rate::Taken;
+use token::TokenRules;
 
 /// How often the file and the running responses are checked.
 pub(crate) const CHECK_PAUSE: Duration = Duration::from_secs(2);
@@ -43,6 +44,25 @@ pub enum AccessError {
         /// The problem.
         problem: String,
     },
+}
+
+/// The moment at which an identity ends by itself, since 1970.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Expiry(Duration);
+
+impl Expiry {
+    /// Returns the end of a token. An API key has none.
+    pub(crate) const fn of(identity: &Identity) -> Option<Self> {
+        match identity.proof {
+            Proof::Key(_) => None,
+            Proof::Token { expires, .. } => Some(Self(expires)),
+        }
+    }
+
+    /// Returns the time until then, which is zero afterwards.
+    pub(crate) fn left(self) -> Duration {
+        self.0.saturating_sub(policy::now())
+    }
 }
 
 /// The rules of a node.
@@ -73,8 +93,22 @@ impl Access {
         self.policy.get().digest.clone()
     }
 
-    /// Returns the identity that an API key or token proves.
-    pub(crate) fn identify(&self, credential: &str) -> Result<Identity, Refusal> {
+    /// Returns the identity that an API key or token proves. If the key of a token is not known, this
+    /// waits for the issuer's current ones.
+    pub(crate) async fn authenticate(&self, credential: &str) -> Result<Identity, Refusal> {
+        let identity = self.identify(credential);
+        if let Err(Refusal::UnknownSigner | Refusal::IssuerAway) = identity {
+            let policy = self.policy.get();
+            if let Some(issuer) = policy.tokens.as_ref().and_then(TokenRules::issuer) {
+                issuer.renew().await;
+                return self.identify(credential);
+            }
+        }
+        identity
+    }
+
+    /// Returns the identity that an API key or token proves with the keys at hand.
+    fn identify(&self, credential: &str) -> Result<Identity, Refusal> {
         self.policy.get().identify(credential)
     }
 

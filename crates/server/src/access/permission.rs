@@ -8,6 +8,8 @@ use serde::Deserialize;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Role {
+    /// An end user of an application.
+    User,
     /// Reads events and views.
     Viewer,
     /// Also sends events and commands.
@@ -42,6 +44,7 @@ impl Permission {
 impl Role {
     pub(super) const fn may(self, permission: Permission) -> bool {
         match permission {
+            _ if matches!(self, Self::User) => false,
             Permission::Read => true,
             Permission::Write => !matches!(self, Self::Viewer),
             Permission::Operate => matches!(self, Self::Operator | Self::Admin),
@@ -51,6 +54,7 @@ impl Role {
 
     pub(super) const fn name(self) -> &'static str {
         match self {
+            Self::User => "user",
             Self::Viewer => "viewer",
             Self::Writer => "writer",
             Self::Operator => "operator",

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::num::NonZeroU32;
 use std::path::Path;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use serde::Deserialize;
 
@@ -56,6 +56,8 @@ pub(super) struct Grant {
     /// Names, or beginnings of names before a `*`.
     pub(super) streams: Option<Vec<String>>,
     pub(super) views: Option<Vec<String>>,
+    /// The groups that a token names.
+    pub(super) groups: Vec<String>,
 }
 
 impl Grant {
@@ -79,8 +81,8 @@ pub(crate) struct Identity {
 pub(super) enum Proof {
     /// The digest of an API key.
     Key(String),
-    /// The digest of the key that signed a token, and the second at which the token expires.
-    Token { signer: blake3::Hash, expires: u64 },
+    /// The digests of the key that signed a token and of the rules for it, and its end since 1970.
+    Token { signer: blake3::Hash, rules: blake3::Hash, expires: Duration },
 }
 
 /// Why a request is refused.
@@ -92,6 +94,10 @@ pub(crate) enum Refusal {
     UnknownKey,
     #[error("the token is not valid: {0}")]
     Token(String),
+    #[error("the token is not valid: no key of the issuer fits its `kid` and its signature")]
+    UnknownSigner,
+    #[error("the token cannot be checked, since the keys of its issuer cannot be fetched")]
+    IssuerAway,
     #[error("the role `{role}` of `{name}` may not do this")]
     Role { name: String, role: &'static str },
     #[error("`{name}` may use only {allowed}")]
@@ -106,7 +112,7 @@ pub(crate) enum Refusal {
 pub(super) struct Policy {
     /// The keys by their digests.
     keys: BTreeMap<String, (String, Grant)>,
-    tokens: Option<TokenRules>,
+    pub(super) tokens: Option<TokenRules>,
     rates: Rates,
     #[cfg(feature = "redis")]
     pub(super) shared: Option<SharedBuckets>,
@@ -134,7 +140,7 @@ impl Policy {
                 let problem = "expected a line that `everview key` wrote".to_owned();
                 return Err(AccessError::Setting { place, problem });
             }
-            let grant = Grant { role, streams, views };
+            let grant = Grant { role, streams, views, groups: Vec::new() };
             if by_digest.insert(digest, (name, grant)).is_some() {
                 let problem = "another key has the same digest".to_owned();
                 return Err(AccessError::Setting { place, problem });
@@ -169,7 +175,9 @@ impl Policy {
             format!("the key of {name} has the role {}{limits}", grant.role.name())
         });
         let mut changes: Vec<String> = deleted.chain(new).collect();
-        if !self.signers().eq(earlier.signers()) {
+        if self.token_rules() != earlier.token_rules() {
+            changes.push("the rules for tokens changed".into());
+        } else if self.has_other_signers(earlier) {
             let count = self.signers().count();
             changes.push(format!("the keys that sign tokens changed, and are {count} now"));
         }
@@ -177,6 +185,18 @@ impl Policy {
             changes.push("the access file changed, but no key in it".into());
         }
         changes
+    }
+
+    /// Returns true if a file has other keys than before, or the issuer since the last call.
+    fn has_other_signers(&self, earlier: &Self) -> bool {
+        match self.tokens.as_ref().and_then(TokenRules::issuer) {
+            Some(issuer) => issuer.take_change(),
+            None => !self.signers().eq(earlier.signers()),
+        }
+    }
+
+    fn token_rules(&self) -> Option<blake3::Hash> {
+        self.tokens.as_ref().map(|tokens| tokens.digest)
     }
 
     fn signers(&self) -> impl Iterator<Item = blake3::Hash> {
@@ -203,8 +223,10 @@ impl Policy {
                 .keys
                 .get(digest)
                 .is_some_and(|(name, grant)| *name == identity.name && *grant == identity.grant),
-            Proof::Token { signer, expires } => {
-                now() < *expires && self.signers().any(|known| known == *signer)
+            Proof::Token { signer, rules, expires } => {
+                now() < *expires
+                    && self.token_rules() == Some(*rules)
+                    && self.signers().any(|known| known == *signer)
             }
         }
     }
@@ -266,7 +288,7 @@ fn matches(pattern: &str, name: &str) -> bool {
     }
 }
 
-/// Returns the seconds since 1970.
-pub(super) fn now() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
+/// Returns the time since 1970.
+pub(super) fn now() -> Duration {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }

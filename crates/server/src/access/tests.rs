@@ -6,10 +6,13 @@ use axum::http::Method;
 use jsonwebtoken::{EncodingKey, Header, encode};
 use serde_json::json;
 
-use super::policy::now;
 use super::*;
 
 const SECRET: &[u8] = b"a secret of the issuer and of the node";
+
+fn now() -> u64 {
+    policy::now().as_secs()
+}
 
 fn open(text: &str) -> (tempfile::TempDir, Result<Access, AccessError>) {
     let folder = tempfile::tempdir().unwrap();
@@ -48,17 +51,18 @@ fn a_token_must_be_signed_for_this_node_and_not_expired() {
     assert!(access.knows(&ann));
     assert_eq!(reads(&ann, "order-1"), Ok(()));
     assert!(matches!(reads(&ann, "stock"), Err(Refusal::Elsewhere { .. })));
-    for (change, secret) in [
-        (("jti", json!(1)), &b"another secret, as long as it has to be"[..]),
-        (("iss", json!("https://other.example")), SECRET),
-        (("aud", json!("stock")), SECRET),
-        (("exp", json!(now() - 1)), SECRET),
-        (("role", json!("god")), SECRET),
-        (("sub", json!(null)), SECRET),
+    for change in [
+        ("iss", json!("https://other.example")),
+        ("aud", json!("stock")),
+        ("exp", json!(now() - 1)),
+        ("role", json!("god")),
+        ("sub", json!(null)),
     ] {
-        let refused = access.identify(&sign(change.clone(), secret));
+        let refused = access.identify(&sign(change.clone(), SECRET));
         assert!(matches!(refused, Err(Refusal::Token(_))), "{change:?}: {refused:?}");
     }
+    let forged = sign(("jti", 1.into()), b"another secret, as long as it has to be");
+    assert_eq!(access.identify(&forged).unwrap_err(), Refusal::UnknownSigner);
     let other = Header::new(jsonwebtoken::Algorithm::HS512);
     let other = encode(&other, &claims, &EncodingKey::from_secret(SECRET).unwrap()).unwrap();
     assert!(access.identify(&other).is_err(), "another algorithm");
@@ -116,6 +120,19 @@ fn only_a_key_or_token_without_lists_is_not_limited() {
             assert_eq!(reads(&ann, "o-1").is_ok(), may_read, "{lists}");
             assert_eq!(ann.is_limited(), lists != json!({}), "{lists}");
         }
+    }
+}
+
+#[test]
+fn groups_count_only_if_the_file_names_their_claim() {
+    for (line, claims, expected) in [
+        ("", json!({ "groups": ["a"] }), &[][..]),
+        ("claims.groups = 'groups'", json!({ "groups": ["a", 7, ""] }), &["a", "7"]),
+        ("claims.groups = 'o.id'", json!({ "o": { "id": "a b" } }), &["a b"]),
+        ("claims.groups = 'o.id'", json!({ "o": null, "groups": ["a"] }), &[]),
+    ] {
+        let access = open(&format!("{TOKENS}keys = 'secret'\n{line}")).1.unwrap();
+        assert_eq!(access.identify(&token(&claims, "", SECRET)).unwrap().grant.groups, expected);
     }
 }
 

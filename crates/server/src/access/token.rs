@@ -1,181 +1,137 @@
 //! Signed tokens (JSON Web Tokens) of another service.
 
-use std::error::Error;
-use std::path::Path;
+mod claims;
+mod issuer;
+mod keys;
+mod settings;
 
-use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey, Validation, decode, decode_header};
-use serde::{Deserialize, Deserializer};
-use serde_json::{Value, json};
+use std::path::Path;
+use std::sync::Arc;
+
+use jsonwebtoken::errors::ErrorKind;
+use jsonwebtoken::{Validation, decode, decode_header};
+use serde_json::Value;
 
 use super::AccessError;
-use super::permission::Role;
-use super::policy::{Grant, Identity, Proof, Refusal};
+use super::policy::{Identity, Proof, Refusal};
 use crate::command_line::eprint_line;
 use crate::watched::Files;
+use claims::Claims;
+use issuer::Issuer;
+use keys::SigningKey;
+pub(super) use settings::TokenSettings;
 
-/// The part `[tokens]` of an access file.
-#[derive(Debug, PartialEq, Eq, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct TokenSettings {
-    issuer: String,
-    audience: String,
-    /// The only algorithm that is accepted. Otherwise a token could choose a weaker one.
-    algorithm: Algorithm,
-    /// A file with the issuer's keys: a JWKS, a public key in PEM, or a shared secret.
-    keys: String,
-}
+/// The most keys with which a token is tried, since anybody can send one without a `kid`.
+const MOST_TRIED: usize = 32;
 
 /// Which tokens are accepted.
 #[derive(Debug)]
 pub(super) struct TokenRules {
     settings: TokenSettings,
+    /// The digest of the settings. With other ones, a token may have other rights.
+    pub(super) digest: blake3::Hash,
+    /// Checks only the algorithm and the signature, since its errors name no claim.
     validation: Validation,
-    keys: Vec<SigningKey>,
+    keys: Keys,
 }
 
-/// A key of the issuer.
+/// The source of the keys that sign tokens.
 #[derive(Debug, Clone)]
-struct SigningKey {
-    /// The name by which tokens choose it from a JWKS. A single key has none.
-    id: Option<String>,
-    key: DecodingKey,
-    /// The digest of the key, the issuer, the audience and the algorithm.
-    digest: blake3::Hash,
-}
-
-#[derive(Debug, Deserialize)]
-struct Claims {
-    sub: String,
-    exp: u64,
-    role: Role,
-    #[serde(default, deserialize_with = "list")]
-    streams: Option<Vec<String>>,
-    #[serde(default, deserialize_with = "list")]
-    views: Option<Vec<String>>,
-}
-
-/// Reads a list that is present. Some languages write an empty one as `null`.
-fn list<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Vec<String>>, D::Error> {
-    Ok(Some(Option::deserialize(from)?.unwrap_or_default()))
-}
-
-#[derive(Deserialize)]
-struct KeySet {
-    keys: Vec<Value>,
+enum Keys {
+    File(Arc<[SigningKey]>),
+    Fetched(Arc<Issuer>),
 }
 
 impl TokenRules {
-    /// Reads the keys of the issuer. Their file is relative to `folder`. While it cannot be used,
-    /// the `earlier` keys stay, so that it holds up no other change of the access file.
+    /// Reads the keys of the issuer, or begins to fetch them. Files are relative to `folder`. While
+    /// the keys cannot be had, the `earlier` ones stay, so that they hold up no other change of the
+    /// access file.
     pub(super) fn new(
         settings: TokenSettings,
         (folder, files): (&Path, &mut Files),
         earlier: Option<&Self>,
     ) -> Result<Self, AccessError> {
-        let TokenSettings { issuer, audience, algorithm, keys: file } = &settings;
-        let mut validation = Validation::new(*algorithm);
-        validation.set_issuer(&[issuer]);
-        validation.set_audience(&[audience]);
-        validation.set_required_spec_claims(&["exp", "iss", "aud", "sub"]);
-        validation.leeway = 0;
-        validation.validate_nbf = true;
-        let keys = settings.read_keys(folder, files).or_else(|error| {
-            let problem = format!("{file} has no key for {algorithm:?}: {error}");
-            let Some(earlier) = earlier.filter(|earlier| earlier.settings == settings) else {
-                return Err(AccessError::Setting { place: "tokens.keys".into(), problem });
-            };
-            eprint_line(&format!("everview: {problem}. The earlier keys still hold"));
-            Ok(earlier.keys.clone())
-        })?;
-        Ok(Self { settings, validation, keys })
+        settings.check()?;
+        let algorithm = settings.algorithm;
+        let mut validation = Validation::new(algorithm);
+        validation.required_spec_claims.clear();
+        (validation.validate_exp, validation.validate_aud) = (false, false);
+        let earlier = earlier.filter(|earlier| earlier.settings.has_keys_of(&settings));
+        let earlier = earlier.map(|earlier| earlier.keys.clone());
+        let keys = match (settings.file(), earlier) {
+            (None, Some(earlier)) => earlier,
+            (None, None) => Keys::Fetched(Arc::new(Issuer::start(&settings, folder)?)),
+            (Some(file), earlier) => match keys::read(&folder.join(file), files, algorithm) {
+                Ok(keys) => Keys::File(keys.into()),
+                Err(error) => {
+                    let problem = format!("{file} has no key for {algorithm:?}: {error}");
+                    let earlier = earlier.ok_or_else(|| settings::invalid("keys", &problem))?;
+                    eprint_line(&format!("everview: {problem}. The earlier keys still hold"));
+                    earlier
+                }
+            },
+        };
+        let digest = blake3::hash(format!("{settings:?}").as_bytes());
+        Ok(Self { settings, digest, validation, keys })
+    }
+
+    /// Returns the issuer, if the keys are fetched from it.
+    pub(super) fn issuer(&self) -> Option<&Issuer> {
+        match &self.keys {
+            Keys::File(_) => None,
+            Keys::Fetched(issuer) => Some(issuer),
+        }
+    }
+
+    fn keys(&self) -> Arc<[SigningKey]> {
+        match &self.keys {
+            Keys::File(keys) => Arc::clone(keys),
+            Keys::Fetched(issuer) => issuer.keys(),
+        }
     }
 
     /// Returns the digests of the keys.
     pub(super) fn signers(&self) -> impl Iterator<Item = blake3::Hash> {
-        self.keys.iter().map(|key| key.digest)
+        let keys = self.keys();
+        (0..keys.len()).map(move |at| keys[at].digest)
     }
 
     pub(super) fn identify(&self, token: &str) -> Result<Identity, Refusal> {
-        let invalid = |error: jsonwebtoken::errors::Error| Refusal::Token(error.to_string());
-        let id = decode_header(token).map_err(invalid)?.kid;
-        let signer = self.keys.iter().find(|key| key.id.is_none() || key.id == id);
-        let signer = signer.ok_or_else(|| Refusal::Token("its key is not known".into()))?;
-        let Claims { sub: name, exp, role, streams, views } =
-            decode(token, &signer.key, &self.validation).map_err(invalid)?.claims;
-        let proof = Proof::Token { signer: signer.digest, expires: exp };
-        Ok(Identity { name, grant: Grant { role, streams, views }, proof })
+        let (signer, claims) = self.verify(token)?;
+        let claims = Claims::new(&claims, &self.settings);
+        let identity = || {
+            let expires = claims.check()?;
+            let proof = Proof::Token { signer, rules: self.digest, expires };
+            Ok(Identity { name: claims.user()?, grant: claims.grant()?, proof })
+        };
+        identity().map_err(Refusal::Token)
     }
-}
 
-impl TokenSettings {
-    fn read_keys(
-        &self,
-        folder: &Path,
-        files: &mut Files,
-    ) -> Result<Vec<SigningKey>, Box<dyn Error>> {
-        let bytes = files.read(&folder.join(&self.keys))?;
-        let bytes = bytes.trim_ascii();
-        if bytes.is_empty() && files.is_change() {
-            return Ok(Vec::new());
+    /// Returns the digest of the key that signed a token, and its claims.
+    fn verify(&self, token: &str) -> Result<(blake3::Hash, Value), Refusal> {
+        let malformed = |error| Refusal::Token(format!("expected a signed JWT: {error}"));
+        let header = decode_header(token).map_err(malformed)?;
+        let (expected, found) = (self.settings.algorithm, header.alg);
+        if found != expected {
+            let problem = format!("expected {expected:?} in its header `alg`, found {found:?}");
+            return Err(Refusal::Token(problem));
         }
-        if bytes.starts_with(b"{") {
-            let KeySet { keys } = serde_json::from_slice(bytes)?;
-            let usable = keys.iter().filter_map(|jwk| {
-                let (id, key) = (jwk["kid"].as_str()?, self.key_for_signatures(jwk)?);
-                Some(self.signing_key(Some(id), key, jwk.to_string().as_bytes()))
-            });
-            return usable.collect();
-        }
-        let key = match self.algorithm.family() {
-            AlgorithmFamily::Hmac if bytes.starts_with(b"-----BEGIN PUBLIC") => {
-                return Err("expected a secret, found a public key, which anybody may know".into());
+        // It is read before the keys, so that a fetch in between cannot turn 503 into 401.
+        let is_away = self.issuer().is_some_and(Issuer::is_away);
+        let mut refusal = if is_away { Refusal::IssuerAway } else { Refusal::UnknownSigner };
+        let may_fit =
+            |key: &&SigningKey| key.id.is_none() || header.kid.is_none() || key.id == header.kid;
+        for key in self.keys().iter().filter(may_fit).take(MOST_TRIED) {
+            let is_named = key.id.is_some() && key.id == header.kid;
+            match decode(token, &key.key, &self.validation) {
+                Ok(token) => return Ok((key.digest, token.claims)),
+                Err(error) if matches!(error.kind(), ErrorKind::Json(_) | ErrorKind::Base64(_)) => {
+                    return Err(malformed(error));
+                }
+                Err(_) if is_named => refusal = Refusal::Token("its signature is wrong".into()),
+                Err(_) => {}
             }
-            AlgorithmFamily::Hmac => DecodingKey::from_secret(bytes),
-            AlgorithmFamily::Rsa => DecodingKey::from_rsa_pem(bytes),
-            AlgorithmFamily::Ec => DecodingKey::from_ec_pem(bytes),
-            AlgorithmFamily::Ed => DecodingKey::from_ed_pem(bytes),
-        };
-        Ok(vec![self.signing_key(None, key?, bytes)?])
-    }
-
-    /// Returns the key in a JWK, unless it is for encryption or for another algorithm.
-    fn key_for_signatures(&self, jwk: &Value) -> Option<DecodingKey> {
-        let is_ours = |name: &Value| {
-            *name == json!(self.algorithm)
-                || self.algorithm == Algorithm::EdDSA && name == "Ed25519"
-        };
-        let signs = |operation: &Value| operation == "verify" || operation == "sign";
-        let is_meant = jwk.get("use").is_none_or(|purpose| purpose == "sig")
-            && jwk["key_ops"].as_array().is_none_or(|operations| operations.iter().any(signs))
-            && jwk.get("alg").is_none_or(is_ours);
-        let key = DecodingKey::from_jwk(&Deserialize::deserialize(jwk).ok()?).ok()?;
-        (is_meant && key.family() == self.algorithm.family()).then_some(key)
-    }
-
-    /// Refuses a secret that is shorter than its hash (RFC 7518, 3.2): one token is enough to try
-    /// out short ones. `text` is the key as its file has it.
-    fn signing_key(
-        &self,
-        id: Option<&str>,
-        key: DecodingKey,
-        text: &[u8],
-    ) -> Result<SigningKey, Box<dyn Error>> {
-        let least = match self.algorithm {
-            Algorithm::HS256 => 32,
-            Algorithm::HS384 => 48,
-            Algorithm::HS512 => 64,
-            _ => 0,
-        };
-        let found = key.try_get_as_bytes().map_or(0, <[u8]>::len);
-        if found < least {
-            let problem = format!(
-                "expected a secret of at least {least} bytes, found {found}: make one with \
-                 `openssl rand -hex {least}`"
-            );
-            return Err(problem.into());
         }
-        let purpose = json!([self.issuer, self.audience, self.algorithm]).to_string();
-        let digest = blake3::hash(&[purpose.as_bytes(), text].concat());
-        Ok(SigningKey { id: id.map(str::to_owned), key, digest })
+        Err(refusal)
     }
 }

@@ -1,6 +1,7 @@
 //! Refuses requests that the access file does not allow.
 
 use std::convert::Infallible;
+use std::future::ready;
 use std::sync::Arc;
 
 use axum::body::{Body, HttpBody as _};
@@ -13,9 +14,9 @@ use axum::{Extension, Form};
 use futures_util::StreamExt as _;
 use serde::Deserialize;
 
-use super::Problem;
 use super::problem::DiscreetBody;
-use crate::access::{Access, CHECK_PAUSE, Identity, Need, Refusal, Taken};
+use super::{Problem, event_stream};
+use crate::access::{Access, CHECK_PAUSE, Expiry, Identity, Need, Refusal, Taken};
 use crate::node::{Node, RefusedRequest};
 
 /// The cookie with the API key of a browser. Scripts cannot read it.
@@ -73,7 +74,10 @@ pub(super) async fn check(
 ) -> Response {
     let Some(access) = access else { return next.run(request).await };
     let has_body = !request.body().is_end_stream();
-    let identity = identify(&access, request.headers());
+    let identity = match credential(request.headers()) {
+        Some(credential) => access.authenticate(credential).await,
+        None => Err(Refusal::Missing),
+    };
     let by = identity.as_ref().ok().map(|identity| identity.name.clone());
     let method =
         ["GET", "POST", "PUT", "DELETE"].into_iter().find(|name| request.method() == *name);
@@ -106,7 +110,12 @@ async fn check_with(
     let Some(route) = route else {
         // The files of the dashboard are no secret, but its start page would find nothing.
         let is_start = matches!(path, "/" | "/index.html");
+        // A client asks it first for what is there, and needs the reason and the pause.
+        let is_client = event_stream::is_accepted(request.headers());
         return match identity {
+            Err(refusal) if is_start && is_client && refusal != Refusal::Missing => {
+                refuse(&refusal)
+            }
             Err(refusal) if is_start => login_page(&refusal),
             _ => next.run(request).await,
         };
@@ -135,7 +144,7 @@ async fn check_with(
     }
 }
 
-fn identify(access: &Access, headers: &HeaderMap) -> Result<Identity, Refusal> {
+fn credential(headers: &HeaderMap) -> Option<&str> {
     let texts = |name| headers.get_all(name).into_iter().filter_map(|value| value.to_str().ok());
     let bearer = texts(header::AUTHORIZATION).next().and_then(|value| value.split_once(' '));
     let bearer = bearer.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
@@ -143,29 +152,35 @@ fn identify(access: &Access, headers: &HeaderMap) -> Result<Identity, Refusal> {
     let cookies = texts(header::COOKIE).flat_map(|cookies| cookies.split(';'));
     let mut cookies = cookies.filter_map(|cookie| cookie.trim().split_once('='));
     let cookie = || cookies.find(|(name, _)| *name == COOKIE).map(|(_, value)| value);
-    let credential = bearer.map(|(_, value)| value.trim()).or_else(cookie);
-    access.identify(credential.ok_or(Refusal::Missing)?)
+    bearer.map(|(_, value)| value.trim()).or_else(cookie)
 }
 
-/// Ends a stream of events soon after its reader lost the right to it.
+/// Ends a stream of events when its token expires, and soon after its reader lost the right to it in
+/// another way.
 fn while_allowed(response: Response, access: Arc<Access>, identity: Identity) -> Response {
     let kind = response.headers().get(header::CONTENT_TYPE);
     if kind.is_none_or(|kind| kind != "text/event-stream") {
         return response;
     }
     response.map(|body| {
+        let expiry = Expiry::of(&identity);
         let ended = async move {
             while access.knows(&identity) {
-                tokio::time::sleep(CHECK_PAUSE).await;
+                let pause = expiry.map_or(CHECK_PAUSE, |expiry| expiry.left().min(CHECK_PAUSE));
+                tokio::time::sleep(pause).await;
             }
         };
-        Body::from_stream(body.into_data_stream().take_until(Box::pin(ended)))
+        // A timer may be late, so each part also asks the clock.
+        let is_in_time = move || expiry.is_none_or(|expiry| !expiry.left().is_zero());
+        let parts = body.into_data_stream().take_while(move |_| ready(is_in_time()));
+        Body::from_stream(parts.take_until(Box::pin(ended)))
     })
 }
 
 fn refuse(refusal: &Refusal) -> Response {
     let (status, code) = match refusal {
-        Refusal::Missing | Refusal::UnknownKey | Refusal::Token(_) => {
+        Refusal::IssuerAway => (StatusCode::SERVICE_UNAVAILABLE, "issuer-unreachable"),
+        Refusal::Missing | Refusal::UnknownKey | Refusal::Token(_) | Refusal::UnknownSigner => {
             (StatusCode::UNAUTHORIZED, "identity-unknown")
         }
         Refusal::Role { .. }
@@ -173,7 +188,8 @@ fn refuse(refusal: &Refusal) -> Response {
         | Refusal::EmptyLists { .. }
         | Refusal::Closed => (StatusCode::FORBIDDEN, "not-allowed"),
     };
-    let mut response = Problem::new(status, code, refusal.to_string()).into_response();
+    let mut response =
+        Problem::new(status, code, refusal.to_string()).for_limited(None).into_response();
     if status == StatusCode::UNAUTHORIZED {
         let scheme = HeaderValue::from_static("Bearer");
         response.headers_mut().insert(header::WWW_AUTHENTICATE, scheme);
@@ -211,6 +227,7 @@ fn login_page(refusal: &Refusal) -> Response {
     let (status, problem) = match refusal {
         Refusal::Missing => (StatusCode::OK, ""),
         Refusal::UnknownKey => (StatusCode::UNAUTHORIZED, "This node does not know the key."),
+        Refusal::IssuerAway => (StatusCode::SERVICE_UNAVAILABLE, "The login service is away."),
         _ => (StatusCode::UNAUTHORIZED, "The token is not valid, or has expired."),
     };
     let about = [
@@ -238,7 +255,7 @@ pub(super) async fn login(
         return Problem::not_found("this node needs no login").into_response();
     };
     let key = key.trim();
-    if let Err(refusal) = access.identify(key) {
+    if let Err(refusal) = access.authenticate(key).await {
         return login_page(&refusal);
     }
     let secure = if is_encrypted || came_by_tls(&headers) { "; Secure" } else { "" };

@@ -13,6 +13,7 @@ mod guard;
 mod http2;
 mod interface;
 mod limited;
+mod logins;
 mod odd_events;
 mod origins;
 mod slow;
