@@ -191,11 +191,19 @@ class Connection {
     this.#requests.set(number, request);
     let reason;
     try {
-      const token = await this.#token();
-      if (token) sent.push(["authorization", `Bearer ${token}`]);
-      const options = { headers: Object.fromEntries(sent), ...(data !== undefined && { method: "POST", body: data, redirect: "manual" }) };
-      this.#step("sent", number);
-      const { status, headers, body } = await fetch(address, { ...options, cache: "no-store", signal: request.signal });
+      const attempt = async () => {
+        const token = await this.#token();
+        const all = token ? [...sent, ["authorization", `Bearer ${token}`]] : sent;
+        const options = { headers: Object.fromEntries(all), ...(data !== undefined && { method: "POST", body: data, redirect: "manual" }) };
+        this.#step("sent", number);
+        return fetch(address, { ...options, cache: "no-store", signal: request.signal });
+      };
+      const mayBeOld = ({ status }) => status === 401 && typeof this.#options.token === "function";
+      let answer = await attempt();
+      if (mayBeOld(answer)) answer = await answer.arrayBuffer().then(attempt);
+      const { headers, body } = answer;
+      // Once the function has given a good token, it may do so again. So the follower gets a status that is not final.
+      const status = mayBeOld(answer) && !this.#waits.has(0) ? 503 : answer.status;
       const seconds = (value) => (/^\d+$/.test(value) ? value : Math.ceil((Date.parse(value) - Date.now()) / 1000));
       const lines = Array.from(headers, ([name, value]) => `${name}: ${name === "retry-after" ? seconds(value) : value}`);
       this.#step("head", number, lines.join("\n"), status);

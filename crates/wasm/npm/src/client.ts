@@ -56,13 +56,16 @@ export interface SendOptions {
   signal?: Signal | undefined;
 }
 
+/** An API key or a signed token, or a function that returns the current one. */
+type Token = string | (() => string | null | undefined | Promise<string | null | undefined>);
+
 /** The events of a page after which the network may be back. A worker does not get them. */
 const WAKING = ["online", "visibilitychange"];
 
 /** Live tables over events, at any position of them. */
 export class Everview {
   #engine!: Running;
-  #state: Omit<News, "queries"> = { position: 0, head: 0, connection: undefined };
+  #state: Omit<News, "queries" | "tokens"> = { position: 0, head: 0, connection: undefined };
   #listeners = new Listeners();
   #queries = new Map<number, LiveRows<any>>();
   /** The last number of a query, an input or a wait. */
@@ -72,6 +75,7 @@ export class Everview {
   /** The position that is sought at the moment. */
   #target: number | undefined;
   #seeking: Promise<void> | undefined;
+  #token: Token | undefined;
   #warnings = new Warnings(() => this.ignored());
   #wake = () => void this.#engine.call("wake").catch(() => undefined);
 
@@ -194,18 +198,21 @@ export class Everview {
   /**
    * Adds the events of a server as they happen, and reconnects by itself: the address of server-sent events, or of
    * an Everview server. The log of an Everview server replaces events that were added before. `token` is an API key
-   * or a signed token. A list names nodes of a cluster. `signal` ends the wait for the first events, and
-   * `connection` has its cause.
+   * or a signed token; a function is called before each request, so it can renew one. A list names nodes of a
+   * cluster. `signal` ends the wait for the first events, and `connection` has its cause.
    *
    * Throws `server-unreachable`, `server-refused`, `argument-invalid` and `aborted`.
    */
   follow(url: string | URL | readonly (string | URL)[], options?: { token?: string | undefined }): Promise<void>;
-  follow(url: string | URL | readonly (string | URL)[], options: { token?: string | undefined; signal?: Signal | undefined }): Promise<void>;
-  follow(url: string | URL | readonly (string | URL)[], { token, signal }: { token?: string | undefined; signal?: Signal | undefined } = {}): Promise<void> {
+  follow(url: string | URL | readonly (string | URL)[], options: { token?: Token | undefined; signal?: Signal | undefined }): Promise<void>;
+  follow(url: string | URL | readonly (string | URL)[], { token, signal }: { token?: Token | undefined; signal?: Signal | undefined } = {}): Promise<void> {
     const whole = (one: string | URL) => new URL(one, globalThis.location?.href).href;
     const address = Array.isArray(url) ? url.map(whole) : whole(url as string | URL);
     for (const name of WAKING) globalThis.addEventListener?.(name, this.#wake);
-    return this.#during(signal, (wait) => this.#engine.call("follow", wait, address, token));
+    return this.#during(signal, (wait) => {
+      this.#token = token;
+      return this.#engine.call("follow", wait, address, typeof token === "function" || token);
+    });
   }
 
   /**
@@ -299,7 +306,15 @@ export class Everview {
     }
   }
 
-  #take({ queries, ...state }: News): void {
+  async #giveToken(number: number): Promise<void> {
+    const token = this.#token;
+    const current = async () => String((typeof token === "function" ? await token() : token) ?? "");
+    const answer = await current().catch((error) => ({ code: String(error?.code ?? "failed"), message: String(error?.message ?? error) }));
+    await this.#engine.call("giveToken", number, answer).catch(() => undefined);
+  }
+
+  #take({ queries, tokens, ...state }: News): void {
+    for (const number of tokens) void this.#giveToken(number);
     const before = this.#state;
     const [one, other] = [before.connection, state.connection];
     if (one?.status === other?.status && one?.problem === other?.problem && one?.node === other?.node) state.connection = one;

@@ -31,6 +31,8 @@ export interface News {
   connection: Connection | undefined;
   /** Changes by the numbers of queries. */
   queries: (readonly [number, Watch])[];
+  /** The numbers of new requests for a token, which `giveToken` answers. A function cannot be passed to a worker. */
+  tokens: number[];
 }
 
 /** The result of adding events. */
@@ -65,6 +67,10 @@ export class Host {
   #early: (() => void)[] | undefined;
   /** What aborts the waits, by their numbers. */
   #waits = new Map<number, AbortController>();
+  /** The requests that wait for a token, by their numbers. */
+  #tokens = new Map<number, { resolve(token: string): void; reject(error: Error): void }>();
+  #untoldTokens: number[] = [];
+  #lastToken = 0;
   #isClosed = false;
 
   get #node(): Following | undefined {
@@ -83,7 +89,8 @@ export class Host {
     });
     const state = this.#following?.state;
     const node = this.#node && { node: this.#node.state.node };
-    return { position, head, connection: state && { status: state.status, problem: state.problem, ...node }, queries };
+    const tokens = this.#untoldTokens.splice(0);
+    return { position, head, connection: state && { status: state.status, problem: state.problem, ...node }, queries, tokens };
   }
 
   open(definitions: Definitions, deciders: readonly Decider[]): void {
@@ -141,9 +148,10 @@ export class Host {
     return [...refused, ...unread, ...this.#engine.notices()];
   }
 
-  /** Follows the server-sent events at an address, or the Everview server that is there. */
-  async follow(wait: number, url: string | string[], token: string | undefined): Promise<void> {
+  /** Follows the server-sent events at an address, or the Everview server that is there. With `true` as the token, `news` asks for each. */
+  async follow(wait: number, url: string | string[], given: string | true | undefined): Promise<void> {
     this.#unfollow();
+    const token = given === true ? () => this.#askForToken() : given;
     const engine = new Engine() as Following;
     this.#prepare(engine);
     let messages: Messages;
@@ -168,6 +176,14 @@ export class Host {
       this.#early?.forEach((send) => send());
       this.#early = undefined;
     });
+  }
+
+  /** Answers a request for a token, with one or with the reason why there is none. */
+  giveToken(number: number, answer: string | { code: string; message: string }): void {
+    const waiting = this.#tokens.get(number);
+    this.#tokens.delete(number);
+    if (typeof answer === "string") waiting?.resolve(answer);
+    else waiting?.reject(coded(answer.code, answer.message));
   }
 
   /** Lets the followed server decide a command. */
@@ -220,6 +236,15 @@ export class Host {
     this.#deciders.forEach((decider) => engine.registerDecider(decider));
   }
 
+  #askForToken(): Promise<string> {
+    return new Promise((resolve, reject) => {
+      this.#lastToken += 1;
+      this.#tokens.set(this.#lastToken, { resolve, reject });
+      this.#untoldTokens.push(this.#lastToken);
+      this.#changed();
+    });
+  }
+
   #note(key: string, stage: number): boolean {
     this.#changed();
     return !this.#isClosed && notePosted(this.#engine, key, stage);
@@ -233,6 +258,8 @@ export class Host {
   }
 
   #unfollow(): void {
+    // Late answers may have tokens for the next server.
+    this.#tokens.clear();
     if (this.#node) this.#node.close();
     else this.#following?.free();
     this.#following = undefined;

@@ -18,7 +18,8 @@ const TESTS: [&str; 4] =
 pub(super) fn run(gate: &mut Gate) -> Result<()> {
     api::check_package(&gate.package()?)?;
     let mut test = in_consumer(gate, npm::SOURCES)?;
-    let names = ["package", "border", "live", "everview", "network", "sources", "predictions"];
+    let names =
+        ["package", "border", "live", "everview", "network", "sources", "predictions", "tokens"];
     test.args(names.map(|name| format!("test/{name}.test.mjs")));
     gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
 }
