@@ -385,12 +385,12 @@ fn an_invalid_definition_is_refused_with_its_view_clause_column_and_byte() {
     assert_eq!(
         on("max = { a = 'item.x' }"),
         "view `v`, on.A.max.a: no column `item.x`; there are id, source, subject, type, time, \
-         position, epoch, stream_version, data.…, extension.…, previous.…, subject, a at byte 0"
+         position, epoch, stream_version, data.…, extension.…, caused_by, previous.…, subject, a at byte 0"
     );
     assert_eq!(
         view("[[views.v.on.A]]\ndelete = true\n[[views.v.on.A]]\nwhen = 'b'\n"),
         "view `v`, on.A[1].when: no column `b`; there are id, source, subject, type, time, \
-         position, epoch, stream_version, data.…, extension.…, previous.…, subject at byte 0"
+         position, epoch, stream_version, data.…, extension.…, caused_by, previous.…, subject at byte 0"
     );
     assert_eq!(
         view("on.'A, , B' = {}\n"),
@@ -405,7 +405,7 @@ fn an_invalid_definition_is_refused_with_its_view_clause_column_and_byte() {
     assert_eq!(
         refusal("[views.v]\nkey = 'previous.a'\non.A.set.a = '1'\n"),
         "view `v`, key: no column `previous.a`; there are id, source, subject, type, time, \
-         position, epoch, stream_version, data.…, extension.… at byte 0"
+         position, epoch, stream_version, data.…, extension.…, caused_by at byte 0"
     );
 }
 
@@ -424,7 +424,7 @@ fn an_invalid_column_is_refused_by_its_name() {
     assert_eq!(
         columns("a = { default = 'new' }"),
         "view `v`, columns.a.default: no column `new`; there are id, source, subject, type, time, \
-         position, epoch, stream_version, data.…, extension.… at byte 0"
+         position, epoch, stream_version, data.…, extension.…, caused_by at byte 0"
     );
     assert_eq!(
         columns("a = { default = 'position + 1' }"),

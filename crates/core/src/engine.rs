@@ -1,5 +1,6 @@
 //! The engine: the event log, its views and the playhead.
 
+mod basis;
 mod build;
 mod capsule;
 mod checkpoint;
@@ -7,6 +8,7 @@ mod chronology;
 mod define;
 mod deriving;
 mod diff;
+mod doubt;
 mod excursion;
 mod failing;
 mod fold;
@@ -49,11 +51,13 @@ use crate::{
     IndexDefinition, Key, Limits, Log, NewEvent, Notice, OverBudget, Position, Projector, Row,
     Value,
 };
+pub use basis::Basis;
 use build::Build;
 pub use build::{Progress, Rehearsal};
 pub use capsule::{Capsule, CapsuleError, Divergence};
 use checkpoint::Checkpoints;
 pub use diff::Diff;
+pub use doubt::Doubt;
 pub use fork::{CompareError, Edit, ForkError};
 pub use forks::{Fork, ForkPlan, Forks};
 pub use halves::{LogEnd, LogHalf, ViewsHalf};
@@ -156,6 +160,8 @@ struct Program {
 /// The views of one set of definitions.
 #[derive(Debug, Clone, Default)]
 struct Views {
+    /// Tells these views from others, whose cells and slots mean something else.
+    identity: Rc<()>,
     all: Vec<ViewState>,
     /// The indexes of the derived views, each after those of its sources.
     derived: Vec<usize>,
@@ -287,8 +293,18 @@ impl Engine {
     ///
     /// Returns an error if the log does not accept the event. Nothing is changed then.
     pub fn append(&mut self, epoch: Epoch, event: &NewEvent) -> Result<Position, AppendError> {
+        self.append_by(epoch, event, None)
+    }
+
+    /// Appends an event with the name of the user who caused it.
+    pub(crate) fn append_by(
+        &mut self,
+        epoch: Epoch,
+        event: &NewEvent,
+        user: Option<&str>,
+    ) -> Result<Position, AppendError> {
         let follows = self.follows();
-        let position = self.log.append(epoch, event)?;
+        let position = self.log.append_by(epoch, event, user)?;
         if follows {
             self.seek(position);
         }

@@ -10,6 +10,9 @@ use crate::input::cloud_event;
 use crate::json::{Json, quote};
 use crate::{ColumnType, Epoch, Position, RefuseReason, Timestamp};
 
+/// The `CloudEvents` attribute with the name of the key or token whose request caused an event.
+pub const USER_ATTRIBUTE: &str = "everviewuser";
+
 /// An event that is not in a log yet.
 ///
 /// `source` and `id` together identify it. A log adds it only once.
@@ -125,6 +128,11 @@ pub struct Event<'a> {
 }
 
 impl Event<'_> {
+    /// Returns the name of the key or token whose request caused the event, if a node has noted it.
+    pub fn caused_by(&self) -> Option<Cow<'_, str>> {
+        Json::from_checked(&self.raw).get(USER_ATTRIBUTE)?.as_str()
+    }
+
     /// Returns the event without its position, to be appended to another log.
     pub fn to_new(&self) -> NewEvent {
         NewEvent {

@@ -52,12 +52,12 @@ pub use definition::{
 };
 pub use digest::Digest;
 pub use engine::{
-    Capsule, CapsuleError, Cause, Checkpointed, CompareError, Concern, Contribution, Diff,
-    Divergence, Edit, Engine, Fork, ForkError, ForkPlan, Forks, InsertError, Inserted, Intake,
-    LogEnd, LogHalf, Memory, Progress, Quarantined, Rehearsal, RestoreError, RowHistory, SourceRow,
-    Unmatched, View, ViewsHalf, Warning, Why, WhyError, Written,
+    Basis, Capsule, CapsuleError, Cause, Checkpointed, CompareError, Concern, Contribution, Diff,
+    Divergence, Doubt, Edit, Engine, Fork, ForkError, ForkPlan, Forks, InsertError, Inserted,
+    Intake, LogEnd, LogHalf, Memory, Progress, Quarantined, Rehearsal, RestoreError, RowHistory,
+    SourceRow, Unmatched, View, ViewsHalf, Warning, Why, WhyError, Written,
 };
-pub use event::{Event, NewEvent};
+pub use event::{Event, NewEvent, USER_ATTRIBUTE};
 pub use input::{
     Format, Mapping, MappingError, Notice, Reader, RefuseReason, Refused, Remark, sample, text_of,
 };

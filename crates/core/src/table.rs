@@ -134,7 +134,7 @@ impl FrozenRows {
         self.slots
     }
 
-    fn row(&self, slot: Slot) -> Option<&[Cell]> {
+    pub(crate) fn row(&self, slot: Slot) -> Option<&[Cell]> {
         present(self.cells.get(slot as usize)?)
     }
 

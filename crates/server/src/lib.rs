@@ -18,6 +18,7 @@ mod metrics;
 mod node;
 mod region;
 mod server;
+mod slices;
 mod tls;
 mod traces;
 mod views;

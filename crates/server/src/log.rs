@@ -11,7 +11,7 @@ use std::fmt;
 use std::path::Path;
 
 use everview_cluster::{History, Lineage, Term};
-use everview_core::{Epoch, NewEvent, Position, RefuseReason};
+use everview_core::{Epoch, NewEvent, Position, RefuseReason, Timestamp};
 
 pub(crate) use memory::MemoryLog;
 pub(crate) use private::{close_to_others, create_folder_for_owner, for_owner, write_for_owner};
@@ -26,6 +26,25 @@ pub(crate) const OWN_SOURCE: &str = "$everview";
 
 /// The beginning of the name that an erased stream gets. A number follows.
 pub(crate) const ERASED_STREAM: &str = "$erased-";
+
+/// Returns the JSON that stands for an event of an erased subject. Its id and source go too, since
+/// they often contain the subject.
+pub(crate) fn erased_json(
+    position: u64,
+    slot: u32,
+    event_type: &str,
+    time: Option<Timestamp>,
+) -> String {
+    let event = NewEvent {
+        id: format!("erased/{position}"),
+        source: OWN_SOURCE.into(),
+        event_type: event_type.into(),
+        subject: format!("{ERASED_STREAM}{slot}"),
+        time,
+        data: "null".into(),
+    };
+    event.to_json()
+}
 
 /// An erased stream.
 #[derive(Debug, Clone, PartialEq, Eq)]

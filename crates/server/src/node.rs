@@ -3,6 +3,7 @@
 mod ahead;
 mod audit;
 mod definitions;
+mod erasure;
 mod membership;
 mod readers;
 
@@ -19,14 +20,15 @@ use tokio::sync::watch;
 
 use crate::cluster::Cluster;
 use crate::feed::Feed;
-use crate::log::{Erasure, EventLog, LogKeys};
+use crate::log::{EventLog, LogKeys};
 use crate::metrics::Metrics;
 use crate::server::{NodeSetup, ServeError};
 use crate::views::{SnapshotFile, Views, ViewsState};
-use crate::writer::{LogChange, NodeLog, WriteError, Writer};
+use crate::writer::{LogChange, NodeLog, Writer};
 pub use ahead::TimeAhead;
 pub(crate) use audit::{Action, Audit, RefusedRequest};
 pub(crate) use definitions::{CHOSEN, DefinitionsText, ReplaceError};
+pub(crate) use erasure::ErasureError;
 pub(crate) use readers::Readers;
 
 /// The file in the data folder with a snapshot of the views.
@@ -202,21 +204,6 @@ impl Node {
         let mut heartbeat = self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner);
         *heartbeat = (views, lineage, text.into());
         heartbeat.2.clone()
-    }
-
-    /// Erases a stream, and returns when no view has its data. Returns none if there is no such
-    /// stream.
-    pub(crate) async fn erase(
-        &self,
-        stream: String,
-        by: Option<String>,
-    ) -> Result<Option<Erasure>, WriteError> {
-        let erased = self.writer.erase(stream).await?;
-        if let Some(Erasure { events, stream }) = erased.clone() {
-            self.audit.record(&Action::SubjectErased { by, stream, events }).await;
-            self.refresh_heartbeat().await;
-        }
-        Ok(erased)
     }
 
     /// Records that the node has taken over the log, and with which settings: they may have changed

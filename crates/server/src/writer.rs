@@ -10,13 +10,14 @@ mod group;
 mod own;
 mod precondition;
 mod shared;
+mod user;
 
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Instant;
 
-use everview_cluster::History;
+use everview_cluster::{History, Lineage};
 use everview_core::command::{CommandBus, DispatchError, Envelope, Need, Outcome};
 use everview_core::json::Json;
 use everview_core::{Limits, NewEvent, Position, RefuseReason};
@@ -33,6 +34,7 @@ use group::Group;
 use own::OwnLog;
 pub(crate) use precondition::{Precondition, Versions};
 pub(crate) use shared::ClusterJob;
+pub(crate) use user::with_user;
 
 /// The most events in a group. Only a single request may have more.
 const MAX_GROUP_EVENTS: usize = 4_096;
@@ -55,6 +57,27 @@ pub(crate) struct Dispatch {
     /// True if the sender may use only some streams. Its idempotency key then counts only within
     /// the stream, so that it cannot take the key from others.
     pub(crate) is_limited: bool,
+}
+
+/// A request to erase a stream.
+#[derive(Debug)]
+pub(crate) struct Erase {
+    pub(crate) stream: String,
+    /// The version of the stream and the lineage of the log for which the erasure was checked. Any
+    /// other erasure changes the lineage.
+    pub(crate) checked: Option<(u64, Lineage)>,
+}
+
+impl Erase {
+    /// Returns [`WriteError::Precondition`] if the check is outdated.
+    fn check(&self, log: &mut dyn EventLog) -> Result<(), WriteError> {
+        let Some(checked) = self.checked else { return Ok(()) };
+        let found = log.version(&self.stream)?;
+        if checked == (found, log.history().lineage()) {
+            return Ok(());
+        }
+        Err(WriteError::Precondition { stream: self.stream.clone(), found })
+    }
 }
 
 /// The answer to an [`Append`].
@@ -136,7 +159,7 @@ enum Job {
     Append(Append, Answer<Appended>),
     Command(Dispatch, Answer<Outcome>),
     Bus(Box<dyn FnOnce(&mut CommandBus) + Send>),
-    Erase(String, Answer<Option<Erasure>>),
+    Erase(Erase, Answer<Option<Erasure>>),
     Cluster(ClusterJob, Answer<()>),
 }
 
@@ -169,12 +192,14 @@ pub(crate) fn as_line(event: &NewEvent) -> Result<(NewEvent, String), RefuseReas
 
 /// Returns a line of JSON with its event. An event that engines refuse would stop all views.
 pub(crate) fn with_event(json: String) -> Result<(NewEvent, String), RefuseReason> {
+    check_length(&json)?;
+    Ok((NewEvent::from_json(&json)?, json))
+}
+
+fn check_length(json: &str) -> Result<(), RefuseReason> {
     // Engines read it with a line end, and maybe a stamp and its id and time written out.
     let limit = Limits::default().record_bytes - 1 - EventStamp::BYTES - 32;
-    if limit < json.len() {
-        return Err(RefuseReason::TooLong { limit });
-    }
-    Ok((NewEvent::from_json(&json)?, json))
+    if limit < json.len() { Err(RefuseReason::TooLong { limit }) } else { Ok(()) }
 }
 
 /// Returns an error for the streams and the source that only a node itself writes.
@@ -275,9 +300,9 @@ impl Writer {
     }
 
     /// Erases a stream. Returns none if there is no such stream.
-    pub(crate) async fn erase(&self, stream: String) -> Result<Option<Erasure>, WriteError> {
-        check_unreserved(&stream)?;
-        self.send(|answer| Job::Erase(stream, answer)).await
+    pub(crate) async fn erase(&self, erase: Erase) -> Result<Option<Erasure>, WriteError> {
+        check_unreserved(&erase.stream)?;
+        self.send(|answer| Job::Erase(erase, answer)).await
     }
 
     /// Decides a command, and returns when its events and its receipt are on disk.

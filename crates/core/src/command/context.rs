@@ -43,7 +43,8 @@ impl<'a> Context<'a> {
     }
 }
 
-/// A command with metadata, such as who sent it. Its decider sees the metadata; the log does not.
+/// A command with metadata, such as who sent it. Its decider sees the metadata. A node stores only
+/// `identity`, with the events.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Envelope {
     /// The command.
@@ -56,6 +57,11 @@ impl Envelope {
     pub fn metadata(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
         self.metadata.push((name.into(), value.into()));
         self
+    }
+
+    /// Returns the metadata `identity`: the name of the sender's key or token.
+    pub fn identity(&self) -> Option<&str> {
+        self.metadata.iter().rfind(|(name, _)| name == "identity").map(|(_, value)| value.as_str())
     }
 }
 

@@ -1,7 +1,9 @@
 //! Commands that are shown before the server has decided them.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::store::UserStore;
 use super::{Command, CommandBus, DispatchError, Outcome};
 use crate::{Engine, Position, Timestamp};
 
@@ -88,6 +90,7 @@ use crate::{Engine, Position, Timestamp};
 pub struct Outbox {
     position: Position,
     pending: Vec<Pending>,
+    user: Option<String>,
 }
 
 /// A command that the server has not decided yet.
@@ -115,7 +118,13 @@ impl Pending {
 impl Outbox {
     /// Creates an empty outbox for an engine whose log is as the server has it.
     pub fn new(engine: &Engine) -> Self {
-        Self { position: engine.head(), pending: Vec::new() }
+        Self { position: engine.head(), pending: Vec::new(), user: None }
+    }
+
+    /// Sets the name that predicted events get as [`Event::caused_by`](crate::Event::caused_by).
+    /// Those of pending commands get it at the next [`Outbox::confirmed`].
+    pub fn set_user(&mut self, user: Option<String>) {
+        self.user = user;
     }
 
     /// Returns the last confirmed position.
@@ -150,7 +159,8 @@ impl Outbox {
             return if is_same { pending.prediction.clone() } else { reused };
         }
         let epoch = engine.log().epoch();
-        let (decided, outcome) = bus.predict(engine, epoch, now, command);
+        let mut store = UserStore { engine, user: self.user.as_deref() };
+        let (decided, outcome) = bus.predict(&mut store, epoch, now, command);
         let outcome = outcome?;
         if let Outcome::Accepted { positions, .. } = &outcome
             && !self.are_confirmed(positions)
@@ -192,7 +202,8 @@ impl Outbox {
                 continue;
             }
             let epoch = engine.log().epoch();
-            pending.prediction = bus.decide_again(engine, epoch, pending.now, &pending.decided);
+            let mut store = UserStore { engine, user: self.user.as_deref() };
+            pending.prediction = bus.decide_again(&mut store, epoch, pending.now, &pending.decided);
             match &pending.prediction {
                 Ok(Outcome::Accepted { positions, .. }) if self.are_confirmed(positions) => {
                     confirmed.push(pending);

@@ -130,13 +130,7 @@ impl EventStore for Engine {
         expected_version: u64,
         events: &[NewEvent],
     ) -> Result<Vec<Position>, StoreError> {
-        self.check_version(expected_version, events)?;
-        let head = self.head();
-        let appended: Result<_, _> = events.iter().map(|event| self.append(epoch, event)).collect();
-        appended.map_err(|error| {
-            self.rewind(head);
-            StoreError::Append(error)
-        })
+        UserStore { engine: self, user: None }.append_all(epoch, expected_version, events)
     }
 
     fn has_event(&mut self, source: &str, id: &str) -> bool {
@@ -149,5 +143,49 @@ impl EventStore for Engine {
 
     fn keep_receipt(&mut self, receipt: Receipt) -> Option<Receipt> {
         EventStore::keep_receipt(self.log_mut(), receipt)
+    }
+}
+
+/// An engine whose new events get the name of a user.
+pub(super) struct UserStore<'a> {
+    pub(super) engine: &'a mut Engine,
+    pub(super) user: Option<&'a str>,
+}
+
+impl EventStore for UserStore<'_> {
+    fn version(&self, stream: &str) -> u64 {
+        self.engine.version(stream)
+    }
+
+    fn stream(&self, stream: &str) -> Vec<Event<'_>> {
+        self.engine.stream(stream)
+    }
+
+    fn append_all(
+        &mut self,
+        epoch: Epoch,
+        expected_version: u64,
+        events: &[NewEvent],
+    ) -> Result<Vec<Position>, StoreError> {
+        self.check_version(expected_version, events)?;
+        let head = self.engine.head();
+        let appended: Result<_, _> =
+            events.iter().map(|event| self.engine.append_by(epoch, event, self.user)).collect();
+        appended.map_err(|error| {
+            self.engine.rewind(head);
+            StoreError::Append(error)
+        })
+    }
+
+    fn has_event(&mut self, source: &str, id: &str) -> bool {
+        self.engine.has_event(source, id)
+    }
+
+    fn receipt(&self, key: &str) -> Option<Receipt> {
+        self.engine.receipt(key)
+    }
+
+    fn keep_receipt(&mut self, receipt: Receipt) -> Option<Receipt> {
+        self.engine.keep_receipt(receipt)
     }
 }

@@ -1,4 +1,5 @@
 mod keys;
+mod user;
 
 use alloc::borrow::ToOwned as _;
 use alloc::rc::Rc;

@@ -20,6 +20,11 @@ impl Engine {
             views.budget.chosen = Some(bytes);
         }
     }
+
+    /// Returns the bytes that one view may take with the present number of events.
+    pub fn view_budget(&self) -> u64 {
+        self.views.budget.bytes()
+    }
 }
 
 impl Views {

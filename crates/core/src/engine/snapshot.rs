@@ -342,7 +342,7 @@ impl Engine {
     }
 
     /// Returns an engine with the same views and no events.
-    fn emptied(&self) -> Result<Self, DefineError> {
+    pub(super) fn emptied(&self) -> Result<Self, DefineError> {
         let mut engine = Self {
             definitions: self.definitions.clone(),
             program: self.program.clone(),

@@ -216,7 +216,7 @@ fn an_error_in_a_definition_names_its_place() {
     assert_eq!(
         on(&["set total = data.a + totl"]),
         "view `v`, on.A.set.total: no column `totl`; there are id, source, subject, type, time, \
-         position, epoch, stream_version, data.…, extension.…, previous.…, subject, total at byte 9"
+         position, epoch, stream_version, data.…, extension.…, caused_by, previous.…, subject, total at byte 9"
     );
     assert_eq!(
         on(&["set a = 1 +"]),

@@ -13,10 +13,10 @@ use super::{
     AppendError, EventIndex, EventKey, Gap, Log, MOST_EVENTS, NameTable, Recognition, Record, Seen,
     index_of, sequence_after, version_bits,
 };
-use crate::json::Json;
+use crate::json::{Json, quote};
 use crate::pages::List;
 use crate::text::hash;
-use crate::{Epoch, NewEvent, Position};
+use crate::{Epoch, NewEvent, Position, USER_ATTRIBUTE};
 
 /// The parts of an event that decide whether it is accepted.
 struct Claim<'a> {
@@ -49,9 +49,25 @@ impl Log {
     ///
     /// Returns an error if the event is not accepted. The log is then unchanged.
     pub fn append(&mut self, epoch: Epoch, event: &NewEvent) -> Result<Position, AppendError> {
+        self.append_by(epoch, event, None)
+    }
+
+    /// Appends an event with the name of the user who caused it.
+    pub(crate) fn append_by(
+        &mut self,
+        epoch: Epoch,
+        event: &NewEvent,
+        user: Option<&str>,
+    ) -> Result<Position, AppendError> {
         let data = Json::parse(&event.data)
             .map_err(|error| AppendError::InvalidData { id: event.id.clone(), error })?;
-        let raw = event.to_json();
+        let mut raw = event.to_json();
+        if let Some(user) = user {
+            let mut start = format!("{{\"{USER_ATTRIBUTE}\":");
+            quote(user, &mut start);
+            start.push(',');
+            raw.replace_range(..1, &start);
+        }
         let kind = self.shapes.own_kind();
         self.ahead.clear();
         if let Some(found) = self.find(kind, raw.as_bytes())

@@ -211,6 +211,13 @@ impl Declared {
         Ok(())
     }
 
+    /// Returns a new row with this key.
+    pub(crate) fn new_row(&self, key: &[Cell]) -> Vec<Cell> {
+        let mut row = self.defaults.clone();
+        self.begin_row(key, &mut row);
+        row
+    }
+
     /// Resets `row` to a new row with this key.
     fn begin_row(&self, key: &[Cell], row: &mut [Cell]) {
         row.copy_from_slice(&self.defaults);

@@ -19,7 +19,7 @@ use utoipa::IntoParams;
 
 use super::conditions::precondition;
 use super::following::FollowerStream;
-use super::guard::Limited;
+use super::guard::{Caller, Limited};
 use super::{Problem, event_stream, intake};
 use crate::feed::{EventFilter, cursor_at};
 use crate::log::LogError;
@@ -256,10 +256,10 @@ fn listing(
 )]
 pub(super) async fn append(
     State(node): State<Arc<Node>>,
-    headers: HeaderMap,
+    (headers, Caller(user)): (HeaderMap, Caller),
     body: Bytes,
 ) -> Result<Response, Problem> {
-    let events = intake::events(&headers, &body, None)?;
+    let events = intake::events(&headers, &body, None, user.as_deref())?;
     if events.is_empty() {
         // There is no stream whose version could be told.
         return Ok(axum::Json(json!({ "positions": [] })).into_response());
@@ -303,11 +303,11 @@ pub(super) async fn append(
 pub(super) async fn append_to(
     State(node): State<Arc<Node>>,
     Path(stream): Path<String>,
-    (headers, Limited(is_limited)): (HeaderMap, Limited),
+    (headers, Caller(user), Limited(is_limited)): (HeaderMap, Caller, Limited),
     body: Bytes,
 ) -> Result<Response, Problem> {
     let precondition = precondition(&headers)?;
-    let events = intake::events(&headers, &body, Some(&stream))?;
+    let events = intake::events(&headers, &body, Some(&stream), user.as_deref())?;
     if is_limited {
         check_ids(&node, &events).await?;
     }

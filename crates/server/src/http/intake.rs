@@ -9,14 +9,26 @@ use everview_core::json::{Json, quote};
 use everview_core::{NewEvent, RefuseReason};
 
 use super::Problem;
-use crate::writer::with_event;
+use crate::writer::{with_event, with_user};
 
 /// The attributes that say which event it is, and where it belongs. The stream is the last one.
 const NAMES: [&str; 4] = ["id", "source", "type", "subject"];
 
 /// Returns the events of a request, each with its JSON as one line. Events without a `subject`
-/// belong to `stream`.
+/// belong to `stream`. All are caused by `user`, whatever they say.
 pub(super) fn events(
+    headers: &HeaderMap,
+    body: &[u8],
+    stream: Option<&str>,
+    user: Option<&str>,
+) -> Result<Vec<(NewEvent, String)>, Problem> {
+    let caused = |(number, (event, json))| {
+        Ok((event, with_user(json, user).map_err(|reason| Problem::event(number, &reason))?))
+    };
+    (1..).zip(as_sent(headers, body, stream)?).map(caused).collect()
+}
+
+fn as_sent(
     headers: &HeaderMap,
     body: &[u8],
     stream: Option<&str>,

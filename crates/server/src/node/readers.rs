@@ -1,15 +1,17 @@
 //! The readers of the log that requests share.
 
+use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use everview_core::Position;
+use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 use crate::log::{LogError, LogReader, Record};
 
 /// A fixed number of readers. Each is lent to one request at a time, so many slow followers open few
 /// files and hold few events in memory.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Readers {
     free: Arc<Mutex<Vec<Box<dyn LogReader>>>>,
     /// One permit for each free reader.
@@ -87,9 +89,37 @@ impl Readers {
     }
 }
 
+/// A reader for a thread that may block. It borrows one of the shared readers for each call.
+#[derive(Debug)]
+pub(super) struct BlockingReader(pub(super) Readers, pub(super) Handle);
+
+impl LogReader for BlockingReader {
+    fn read(&mut self, after: Position, most: usize) -> Result<Vec<Record>, LogError> {
+        self.1.block_on(self.0.read(after, most))
+    }
+
+    fn stream(
+        &mut self,
+        stream: &str,
+        after: Position,
+        most: usize,
+    ) -> Result<Vec<Record>, LogError> {
+        let stream = stream.to_owned();
+        self.1.block_on(self.0.lend(move |reader| reader.stream(&stream, after, most)))
+    }
+
+    fn verify(&mut self) -> Result<(), LogError> {
+        self.1.block_on(self.0.lend(|reader| reader.verify()))
+    }
+
+    fn back_up(&mut self, file: &Path) -> Result<(), LogError> {
+        let file = file.to_owned();
+        self.1.block_on(self.0.lend(move |reader| reader.back_up(&file)))
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
     use std::sync::mpsc::{Receiver, Sender, channel};
 
     use everview_core::Epoch;

@@ -16,7 +16,7 @@ use everview_protocol::wire::EventStamp;
 use serde::{Deserialize, Serialize};
 
 use super::group::Group;
-use super::{Dispatch, WriteError, WriterThread, as_line, check_unreserved};
+use super::{Dispatch, WriteError, WriterThread, as_line, check_unreserved, with_user};
 use crate::clock;
 use crate::log::{EventLog, LogError, LogReader, Record};
 
@@ -46,6 +46,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         let mut store = DecisionLog {
             log_and_group: log_and_group.into(),
             command,
+            user: envelope.identity(),
             is_limited: *is_limited,
             streams: ReadStreams::default(),
             failure: RefCell::default(),
@@ -149,6 +150,7 @@ impl ReadStreams {
 struct DecisionLog<'a> {
     log_and_group: RefCell<LogAndGroup<'a>>,
     command: &'a Command,
+    user: Option<&'a str>,
     is_limited: bool,
     streams: ReadStreams,
     /// An error that the bus is not told. Nothing that was decided after it may be written.
@@ -225,7 +227,8 @@ impl EventStore for DecisionLog<'_> {
                 group.roll_back(start);
                 return Err(AppendError::InvalidData { id: event.id.clone(), error }.into());
             }
-            match as_line(&event) {
+            match as_line(&event).and_then(|(event, json)| Ok((event, with_user(json, self.user)?)))
+            {
                 Ok((event, json)) => positions.push(group.add(event, json, version)),
                 Err(reason) => *self.failure.get_mut() = Some(reason.into()),
             }

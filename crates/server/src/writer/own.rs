@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use everview_core::Position;
 
 use super::group::{Group, GroupParts};
-use super::{Job, LogChange, MAX_GROUP_EVENTS, Publish, Request, WriteError, WriterThread};
+use super::{Job, LogChange, MAX_GROUP_EVENTS, Publish, Request, WriterThread};
 use crate::feed::Commit;
 use crate::log::EventLog;
 
@@ -72,17 +72,18 @@ impl WriterThread<OwnLog> {
                 let result = self.decide(group, &command);
                 group.answer_later(result, answer);
             }
-            Job::Erase(stream, answer) => {
+            Job::Erase(erase, answer) => {
                 // The group may have events of the stream, which need its key to be written.
                 self.commit(std::mem::replace(group, Group::new(Position::START)));
                 *group = Group::new(self.log.as_mut().head());
-                let erased = self.log.as_mut().erase(&stream);
+                let log = self.log.as_mut();
+                let erased = erase.check(log).and_then(|()| Ok(log.erase(&erase.stream)?));
                 if let Ok(Some(_)) = erased {
                     let OwnLog { log, publish } = &mut self.log;
                     publish(LogChange::Rewritten(log.history().clone(), log.head()));
                 }
                 // The client may have hung up.
-                let _ = answer.send(erased.map_err(WriteError::from));
+                let _ = answer.send(erased);
             }
             // A node on its own leads, has every event, and has nobody to tell.
             Job::Cluster(_, answer) => drop(answer.send(Ok(()))),

@@ -127,8 +127,12 @@ impl WriterThread<Replica> {
 
     fn attempt(&mut self, jobs: &[Pending]) -> Attempt {
         let (change, done) = match &jobs[0].job {
-            Job::Erase(stream, _) => {
-                match self.log.catch_up().map(|()| self.log.copy.slot(stream))? {
+            Job::Erase(erase, _) => {
+                self.log.catch_up()?;
+                if let Err(outdated) = erase.check(&mut self.log.copy) {
+                    return Ok(vec![Err(outdated)]);
+                }
+                match self.log.copy.slot(&erase.stream) {
                     Ok(Some((slot, events))) => {
                         let stream = format!("{ERASED_STREAM}{slot}");
                         (Change::Erasure(slot), Done::Erase(Some(Erasure { events, stream })))

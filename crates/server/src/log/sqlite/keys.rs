@@ -22,7 +22,7 @@ use everview_core::{NewEvent, Timestamp};
 
 use super::fingerprint::{Fingerprint, Kind};
 use super::subjects::SubjectSecrets;
-use crate::log::{ERASED_STREAM, LogError, OWN_SOURCE, for_owner};
+use crate::log::{LogError, erased_json, for_owner};
 
 /// The purposes of derived keys.
 const NAMES: &str = "everview 2026 names in a log";
@@ -230,20 +230,12 @@ impl LogKeys {
     }
 }
 
-/// Returns the JSON that stands for an event of an erased subject. Its id and source go too, since
-/// they often contain the subject.
+/// Returns the JSON of an erased event, from its outline.
 fn erased_event(position: u64, slot: u32, outline: &[u8]) -> Option<String> {
     let (time, event_type) = outline.strip_prefix(&slot.to_le_bytes())?.split_first_chunk()?;
     let time = i64::from_le_bytes(*time);
-    let event = NewEvent {
-        id: format!("erased/{position}"),
-        source: OWN_SOURCE.into(),
-        event_type: str::from_utf8(event_type).ok()?.into(),
-        subject: format!("{ERASED_STREAM}{slot}"),
-        time: (time != i64::MIN).then(|| Timestamp::from_micros(time)),
-        data: "null".into(),
-    };
-    Some(event.to_json())
+    let time = (time != i64::MIN).then(|| Timestamp::from_micros(time));
+    Some(erased_json(position, slot, str::from_utf8(event_type).ok()?, time))
 }
 
 fn not_encrypted() -> LogError {

@@ -1,6 +1,8 @@
 //! Keys and tokens that open only some streams and views.
 
+mod caused;
 mod leaks;
+mod widening;
 
 use std::fs;
 use std::io::{Read as _, Write as _};

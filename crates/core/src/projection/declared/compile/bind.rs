@@ -9,7 +9,7 @@ use crate::cell::{Cell, Dictionary};
 use crate::event::EventField;
 use crate::projection::declared::plan::ClauseOperand;
 use crate::sql::{EvaluateError, Expr, Function, Leaf, Name, Operator, PathStep, Scope, SqlError};
-use crate::{ColumnType, DefineError};
+use crate::{ColumnType, DefineError, USER_ATTRIBUTE};
 
 /// Returns true if a name is a path into an event's data.
 pub(super) fn is_data(name: &Name) -> bool {
@@ -103,6 +103,9 @@ impl Compiler<'_> {
 
     /// Binds a name to an attribute that not all events have.
     fn attribute(&mut self, name: &str) -> Option<ClauseOperand> {
+        if name.eq_ignore_ascii_case("caused_by") {
+            return Some(ClauseOperand::Attribute(self.paths.attribute(USER_ATTRIBUTE)));
+        }
         let is_one = |known: &Vec<String>| known.iter().any(|known| known == name);
         let is_known = self.paths.known_attributes.as_ref().is_none_or(is_one);
         is_known.then(|| ClauseOperand::Attribute(self.paths.attribute(name)))
@@ -110,7 +113,7 @@ impl Compiler<'_> {
 
     fn unknown(&self, name: &Name, columns: Option<&[String]>) -> SqlError {
         let mut known = EventField::names();
-        known.push("extension.…".into());
+        known.extend(["extension.…".into(), "caused_by".into()]);
         if self.item_paths.is_some() {
             known.extend(["item.…".into(), "item_index".into()]);
         }
