@@ -21,6 +21,7 @@ use alloc::vec::Vec;
 use crate::cold::ColdError;
 use crate::{Digest, Epoch, EvaluateError, Key, OverBudget, Position, Row, SqlError, Timestamp};
 pub(crate) use aggregate::aggregate;
+use cursor::Cursor;
 pub use cursor::CursorError;
 pub(crate) use index::Index;
 pub use index::Violation;
@@ -98,6 +99,16 @@ pub struct Answer {
     pub errors: Vec<(Key, EvaluateError)>,
     /// The way in which the rows were found.
     pub explain: Explain,
+}
+
+impl Answer {
+    /// Sets the view's digest to zero, also in the cursor. A reader who may see only some rows could
+    /// try guesses about the others against it.
+    pub fn conceal_digest(&mut self) {
+        self.as_of.digest = Digest::default();
+        let next = self.next.take().and_then(|next| Cursor::decode(&next).ok());
+        self.next = next.map(|next| Cursor { digest: Digest::default(), ..next }.encode());
+    }
 }
 
 /// The position that an answer reflects, and its age.

@@ -14,6 +14,7 @@ mod opening;
 mod phase;
 mod predictions;
 mod queue;
+mod slice;
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -21,7 +22,7 @@ use alloc::vec::Vec;
 
 use everview_core::{Engine, Position, Timestamp};
 
-use crate::wire::{Link, Mirror, MirrorError, Mirrored};
+use crate::wire::{Link, Mirror, MirrorError, Mirrored, Proof};
 use agreement::Agreement;
 use exchange::{Exchange, Purpose};
 use following::Feed;
@@ -31,6 +32,7 @@ use opening::Opening;
 pub use phase::{Phase, Signal, TRANSITIONS};
 pub use predictions::{Ahead, CommandStage, Predictions};
 use queue::Queue;
+pub use slice::Identity;
 
 /// The longest time between two steps, in milliseconds.
 const STEP_MS: i64 = 500;
@@ -43,7 +45,7 @@ const STALE_MS: i64 = 2_000;
 
 /// A client of a cluster, of a single node, or of any source of server-sent events.
 ///
-/// After each [`Client::step`], the driver calls [`Client::apply`] if there is news, then
+/// After each [`Client::step`], the driver calls [`Client::apply`] while there is news, then
 /// [`Client::compare`], and carries out every [`Client::next_output`].
 ///
 /// ```
@@ -70,6 +72,10 @@ pub struct Client {
     nodes: Vec<String>,
     /// The path of the events that pass a filter; none for the whole log.
     filter: Option<String>,
+    /// The owner of the key or token, as the nodes have last told it.
+    identity: Identity,
+    /// The number of times that the log was loaded anew, and the earliest time of the next one.
+    reloads: (u32, i64),
     exchanges: Vec<Exchange>,
     /// The number of the last request.
     requests: u64,
@@ -97,6 +103,8 @@ impl Client {
             heard: now,
             nodes: Vec::new(),
             filter: None,
+            identity: Identity::default(),
+            reloads: (0, now),
             exchanges: Vec::new(),
             requests: 0,
             line: Line::new(seed),
@@ -137,6 +145,7 @@ impl Client {
         self.expire();
         self.open();
         if self.mirror.is_some() && self.phase != Phase::Closed {
+            self.repair_slice();
             self.follow();
             self.ask_for_definitions();
             self.send();
@@ -179,7 +188,9 @@ impl Client {
 
     /// Returns how current the events are.
     pub fn status(&self) -> Status {
-        let is_followed = self.link().is_some_and(|link| link.address().is_some());
+        let is_followed = self.link().is_some_and(|link| {
+            link.address().is_some() && link.proof().is_none_or(|proof| proof == Proof::Equal)
+        });
         match self.phase {
             Phase::Closed => Status::Closed,
             // Other servers need not send heartbeats.
@@ -212,6 +223,12 @@ impl Client {
     /// Returns the position, in the server's log, of the last event that has arrived.
     pub fn position(&self) -> Position {
         self.link().map_or(Position::START, Link::position)
+    }
+
+    /// Returns the number of times that it has loaded the events anew, because they or their rows
+    /// differed from the server's.
+    pub const fn reloads(&self) -> u32 {
+        self.reloads.0
     }
 
     /// Returns the address of the node that is followed, or was followed last.

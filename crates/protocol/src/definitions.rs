@@ -23,6 +23,7 @@ use alloc::string::String;
 use everview_core::Definitions;
 
 mod shape;
+pub mod slices;
 pub mod span;
 #[cfg(test)]
 mod tests;
@@ -63,6 +64,7 @@ pub enum DefinitionsError {
 /// TOML.
 ///
 /// Only the structure is checked. The engine checks the expressions when it defines the views.
+/// `[slices]` and the `group` of a view become [further views](slices).
 ///
 /// # Errors
 ///

@@ -11,6 +11,7 @@ mod link;
 mod merge;
 mod mirror;
 mod resume;
+mod slice;
 
 use alloc::string::String;
 use core::fmt::Write as _;
@@ -21,11 +22,12 @@ use everview_core::{Digest, Epoch, Position};
 
 pub use cluster::{ClusterReport, IncidentReport, MemberReport, MemberRole, RegionReport};
 pub use decode::{Decoder, FrameError};
-pub(crate) use link::{LONE_SUSPICION_MS, SUSPICION_MS};
+pub(crate) use link::{LONE_SUSPICION_MS, Proof, SUSPICION_MS};
 pub use link::{Link, LinkInput, LinkOutput};
 pub use merge::{EventStamp, Merger};
 pub use mirror::{Mirror, MirrorError, Mirrored, Request, Wanted};
 pub use resume::{Resume, ResumeError};
+pub use slice::{COMPARE, NO_TAG, SLICE_HEADER, SliceSum, USER_HEADER, own_key, write_left};
 
 /// The stream in which a guarded node records changes of its settings, erasures and refusals.
 pub const AUDIT_STREAM: &str = "$audit";
@@ -96,6 +98,8 @@ pub struct PulseNotes {
     pub followers: Option<u64>,
     /// For a follower with a filter, the position up to which it was sent all that passes.
     pub sent: Option<Position>,
+    /// For a follower of a slice, the sum over its events up to there.
+    pub sum: Option<SliceSum>,
 }
 
 impl PulseNotes {
@@ -114,6 +118,9 @@ impl PulseNotes {
         }
         if let Some(sent) = self.sent {
             let _ = write!(out, ",\"sent\":{}", sent.get());
+        }
+        if let Some(sum) = self.sum {
+            let _ = write!(out, ",\"sum\":\"{sum}\"");
         }
         out.push_str("}\n\n");
     }

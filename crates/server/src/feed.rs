@@ -19,8 +19,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::log::{Draft, Record};
 use crate::traces::Spans;
-use uniform::for_followers;
-pub(crate) use uniform::uniform;
+pub(crate) use uniform::{for_followers, uniform};
 
 /// The most text that is kept, in bytes.
 const MAX_RECENT_BYTES: usize = 16 << 20;
@@ -182,6 +181,11 @@ impl Feed {
         self.history.borrow().clone()
     }
 
+    /// Returns the latest lineage of that history.
+    pub(crate) fn lineage(&self) -> Lineage {
+        self.history.borrow().lineage()
+    }
+
     /// Waits until the log has another history than this one.
     pub(crate) fn until_other_than(&self, history: &History) -> impl Future<Output = ()> + use<> {
         let (mut histories, lineage) = (self.history.subscribe(), history.lineage());
@@ -250,6 +254,15 @@ impl Feed {
         Arc::clone(streams.entry(stream.to_owned()).or_default())
     }
 
+    /// Returns the JSON of the event of a stream at a position, if it is still in memory.
+    pub(crate) fn json_at(&self, position: Position, stream: &str) -> Option<Bytes> {
+        let recent = self.recent.read().unwrap_or_else(PoisonError::into_inner);
+        let at = recent.commits.partition_point(|commit| commit.last() < position);
+        let commit = recent.commits.get(at).filter(|commit| commit.after < position)?;
+        let event = commit.events.get(commit.known(position.previous()))?;
+        (event.stream == stream).then(|| commit.frames.slice(event.json.clone()))
+    }
+
     /// Returns the next events after a position that the filter lets through.
     pub(crate) fn after(&self, position: Position, wanted: &EventFilter) -> Next {
         if self.head() <= position {
@@ -295,7 +308,7 @@ pub(crate) fn cursor_at(history: &History, position: Position) -> String {
 }
 
 /// Returns the lineage of the term in which an event was accepted.
-fn lineage_at(history: &History, position: Position) -> Lineage {
+pub(crate) fn lineage_at(history: &History, position: Position) -> Lineage {
     let terms = history.terms();
     let begun = terms.partition_point(|term| term.first <= position);
     begun.checked_sub(1).map_or_else(Lineage::default, |at| terms[at].lineage)

@@ -10,6 +10,7 @@ mod event_stream;
 mod events;
 mod following;
 mod forward;
+mod group_rows;
 mod guard;
 mod gzip;
 mod intake;
@@ -18,6 +19,7 @@ mod openapi;
 mod origin;
 mod page;
 mod problem;
+mod slice;
 mod state;
 mod views;
 
@@ -44,6 +46,7 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
     OpenApiRouter::with_openapi(openapi::begin())
         .routes(routes!(events::follow, events::append))
         .routes(routes!(events::follow_stream, events::append_to))
+        .routes(routes!(slice::follow, slice::compare))
         .routes(routes!(erasure::erase))
         .routes(routes!(commands::known))
         .routes(routes!(commands::dispatch))

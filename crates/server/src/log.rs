@@ -320,6 +320,25 @@ pub trait LogReader: Send + fmt::Debug {
         most: usize,
     ) -> Result<Vec<Record>, LogError>;
 
+    /// Returns the positions of a stream's events after the first position, up to the second.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogReader::read`].
+    fn positions(
+        &mut self,
+        stream: &str,
+        (mut after, until): (Position, Position),
+    ) -> Result<Vec<Position>, LogError> {
+        let mut positions = Vec::new();
+        while after < until {
+            let records = self.stream(stream, after, 1_000)?;
+            after = records.last().map_or(until, |record| record.position);
+            positions.extend(records.iter().map(|it| it.position).filter(|it| *it <= until));
+        }
+        Ok(positions)
+    }
+
     /// Checks the whole log. Damage makes the log read-only.
     ///
     /// # Errors

@@ -109,6 +109,11 @@ pub(crate) async fn text(node: &Arc<Node>) -> String {
             node.exchange_problem.borrow().is_some().into(),
         ),
         ("quarantined_events", "Events in quarantine", quarantined),
+        (
+            "slices_closed",
+            "1 while errors close streams or groups",
+            u64::from(!node.views.slices.notices().is_empty()),
+        ),
         ("failed_views", "Views that have outgrown their budget", failed),
         ("ready", "1 if the log accepts events and the views are current", is_ready),
     ] {

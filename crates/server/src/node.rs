@@ -19,15 +19,15 @@ use everview_protocol::wire::{MemberRole, Pulse, PulseNotes};
 use tokio::sync::watch;
 
 use crate::cluster::Cluster;
-use crate::feed::Feed;
-use crate::log::{EventLog, LogKeys};
+use crate::feed::{EventFilter, Feed};
+use crate::log::{ERASED_STREAM, EventLog, LogError, LogKeys, Record};
 use crate::metrics::Metrics;
 use crate::server::{NodeSetup, ServeError};
 use crate::views::{SnapshotFile, Views, ViewsState};
 use crate::writer::{LogChange, NodeLog, Writer};
 pub use ahead::TimeAhead;
 pub(crate) use audit::{Action, Audit, RefusedRequest};
-pub(crate) use definitions::{CHOSEN, DefinitionsText, ReplaceError};
+pub(crate) use definitions::{CHOSEN, DefinitionsText, ReplaceError, check_for_regions};
 pub(crate) use erasure::ErasureError;
 pub(crate) use readers::Readers;
 
@@ -166,11 +166,11 @@ impl Node {
         }
     }
 
-    /// Returns what a heartbeat says besides the state.
-    pub(crate) fn pulse_notes(&self) -> PulseNotes {
+    /// Returns what a heartbeat says besides the state, for a follower that is limited or not.
+    pub(crate) fn pulse_notes(&self, is_limited: bool) -> PulseNotes {
         let mut notes = PulseNotes::default();
         // While they are replaced, a later heartbeat tells.
-        notes.definitions = self.definitions.try_lock().ok().map(|current| current.digest());
+        notes.definitions = self.definitions.try_lock().ok().map(|it| it.told(is_limited).1);
         notes.followers = Some(self.metrics.followers.get().unsigned_abs());
         notes
     }
@@ -200,7 +200,7 @@ impl Node {
     fn keep_heartbeat(&self, pulse: &Pulse) -> Bytes {
         let (views, lineage) = ((pulse.position, pulse.digest), pulse.lineage);
         let mut text = String::new();
-        self.pulse_notes().write(pulse, &mut text);
+        self.pulse_notes(false).write(pulse, &mut text);
         let mut heartbeat = self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner);
         *heartbeat = (views, lineage, text.into());
         heartbeat.2.clone()
@@ -215,6 +215,19 @@ impl Node {
         self.audit
             .record(&Action::LogTakenOver { epoch, log_keys, erased, definitions, access })
             .await;
+    }
+
+    /// Returns the next events of a range, among them all that a filter lets through, and the position
+    /// to go on after.
+    pub(crate) async fn page(
+        &self,
+        wanted: &EventFilter,
+        range: (Position, Position),
+    ) -> Result<(Vec<Record>, Position), LogError> {
+        // The log's index has an erased stream by its earlier name, and may lack damaged events.
+        let is_indexed =
+            |stream: &String| !stream.starts_with(ERASED_STREAM) && self.writer.trouble().is_none();
+        self.readers.page(wanted.stream.clone().filter(is_indexed), range).await
     }
 
     /// Returns why the node is not ready, or None if it is.

@@ -341,6 +341,10 @@ impl Server {
         let given = file.as_ref().map(|file| file.path.clone());
         let (text, definitions) =
             DefinitionsText::read(&self.folder, given.as_deref(), first, keys.as_deref())?;
+        if self.region.is_some() {
+            let refused = |error| ServeError::Definitions { file: "the definitions".into(), error };
+            crate::node::check_for_regions(&definitions).map_err(refused)?;
+        }
         let are_proposed = text.are_proposed();
         let setup = NodeSetup {
             register_commands: self.register_commands,

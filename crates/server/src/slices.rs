@@ -1,4 +1,175 @@
-//! Slices: the parts of the log that users may follow.
+//! Decides which streams a key or token may read, and tells their followers what has changed.
+//!
+//! The thread of the views brings an [`Index`] up to date after each commit and before each task.
+//! Followers, readers and the writer ask that index, so no event leaves a node before the relations
+//! of its definitions have folded it. A node has no index until it has slices.
 
 pub(crate) mod closing;
+mod index;
+mod lists;
+mod relations;
 pub(crate) mod widening;
+
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use everview_core::Position;
+use tokio::sync::Notify;
+
+pub(crate) use closing::name_of;
+use index::Index;
+pub(crate) use index::{Held, Missing, SliceChange};
+pub(crate) use relations::Relations;
+
+/// How long the writer waits for the index. It also renews the lease, so it cannot wait long.
+const WRITER_PATIENCE: Duration = Duration::from_millis(100);
+
+/// The sources of a slice, as a key or token has them.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Reach {
+    /// The name of an end user. Other roles have no groups.
+    pub(crate) user: Option<String>,
+    /// The groups in the token.
+    pub(crate) groups: Vec<String>,
+    /// Names, or beginnings of names before a `*`.
+    pub(crate) streams: Vec<String>,
+    pub(crate) views: Vec<String>,
+}
+
+/// Returns true if a name equals a pattern, or begins with the part before its `*`.
+pub(crate) fn matches(patterns: &[String], name: &str) -> bool {
+    patterns.iter().any(|pattern| match pattern.strip_suffix('*') {
+        Some(start) => name.starts_with(start),
+        None => pattern == name,
+    })
+}
+
+/// The slices of a node.
+#[derive(Debug, Default)]
+pub(crate) struct Slices {
+    state: Mutex<State>,
+    /// Notified when the index has moved on.
+    moved: Condvar,
+    /// True once somebody has asked for a slice.
+    is_wanted: AtomicBool,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    index: Option<Index>,
+    /// The number of the latest follower. Those of an earlier index never return.
+    followers: usize,
+    /// The position that the writer has last waited for in vain.
+    missed: Option<Position>,
+}
+
+impl Slices {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the slice of a key or token. The views have an index for it from their next task on.
+    pub(crate) fn of(self: &Arc<Self>, reach: Reach) -> Slice {
+        self.is_wanted.store(true, Ordering::Release);
+        Slice { slices: Arc::clone(self), reach: Arc::new(reach) }
+    }
+
+    /// Returns a sentence for each thing that closes streams or groups, after a name for it.
+    pub(crate) fn notices(&self) -> Vec<(String, String)> {
+        self.state().index.as_ref().map(Index::notices).unwrap_or_default()
+    }
+}
+
+/// The streams that one key or token may read. Without an index, these are none.
+#[derive(Debug, Clone)]
+pub(crate) struct Slice {
+    slices: Arc<Slices>,
+    pub(crate) reach: Arc<Reach>,
+}
+
+impl Slice {
+    /// Returns true if the rights are known up to a position.
+    pub(crate) fn is_at(&self, head: Position) -> bool {
+        self.slices.state().index.as_ref().is_some_and(|index| head <= index.position)
+    }
+
+    /// Returns true if a stream is in the slice.
+    pub(crate) fn has(&self, stream: &str) -> bool {
+        self.slices.state().index.as_ref().is_some_and(|index| index.has(&self.reach, stream))
+    }
+
+    /// Returns the groups of its user.
+    pub(crate) fn groups(&self) -> BTreeSet<String> {
+        let state = self.slices.state();
+        state.index.as_ref().map(|index| index.groups_of(&self.reach)).unwrap_or_default()
+    }
+
+    /// Returns true if its user may send a command to a stream, with the rights at `head`. Returns
+    /// none if the views do not get there soon.
+    pub(crate) fn may_send(&self, stream: &str, is_new: bool, head: Position) -> Option<bool> {
+        let is_behind = |state: &State| state.index.as_ref().is_none_or(|it| it.position < head);
+        let waits = |state: &mut State| is_behind(state) && state.missed != Some(head);
+        let waited =
+            self.slices.moved.wait_timeout_while(self.slices.state(), WRITER_PATIENCE, waits);
+        let (mut state, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        if is_behind(&state) {
+            state.missed = Some(head);
+            return None;
+        }
+        let index = state.index.as_ref()?;
+        Some(index.has(&self.reach, stream) || is_new && index.may_begin(&self.reach, stream))
+    }
+
+    /// Begins to follow the slice. Returns the first change, or none without an index.
+    pub(crate) fn follow(&self, held: &Held) -> Option<(Following, SliceChange)> {
+        let (mut state, signal) = (self.slices.state(), Arc::<Signal>::default());
+        state.followers += 1;
+        let number = state.followers;
+        let follower = (number, Arc::clone(&self.reach), Arc::clone(&signal));
+        let change = state.index.as_mut()?.follow(follower, held);
+        Some((Following { slices: Arc::clone(&self.slices), number, signal }, change))
+    }
+}
+
+/// The way by which the index wakes a follower.
+#[derive(Debug, Default)]
+struct Signal {
+    news: Notify,
+    /// True if a stream may have left the slice since the last change was taken.
+    has_lost: AtomicBool,
+}
+
+/// A follower that the index knows until this is dropped.
+#[derive(Debug)]
+pub(crate) struct Following {
+    slices: Arc<Slices>,
+    number: usize,
+    signal: Arc<Signal>,
+}
+
+impl Following {
+    /// Waits until the slice may have changed.
+    pub(crate) async fn news(&self) {
+        self.signal.news.notified().await;
+    }
+
+    /// Returns the change since the last one, or none if the index was dropped.
+    pub(crate) fn next(&self) -> Option<SliceChange> {
+        self.slices.state().index.as_mut()?.take_change(self.number)
+    }
+
+    /// Returns true if the last change may have streams that are no longer in the slice.
+    pub(crate) fn has_lost(&self) -> bool {
+        self.signal.has_lost.load(Ordering::Acquire)
+    }
+}
+
+impl Drop for Following {
+    fn drop(&mut self) {
+        if let Some(index) = &mut self.slices.state().index {
+            index.unfollow(self.number);
+        }
+    }
+}

@@ -20,6 +20,7 @@ use tokio::sync::{oneshot, watch};
 use crate::feed::Commit;
 use crate::log::{LogError, LogReader};
 use crate::server::ServeError;
+use crate::slices::{Relations, Slices};
 use folding::Folding;
 pub(crate) use log_engine::LogEngine;
 pub(crate) use notices::notices;
@@ -77,6 +78,7 @@ pub(crate) struct Stopped;
 pub(crate) struct Views {
     messages: mpsc::Sender<Message>,
     state: watch::Receiver<ViewsState>,
+    pub(crate) slices: Arc<Slices>,
 }
 
 impl Views {
@@ -90,6 +92,8 @@ impl Views {
         let (sender, state) = watch::channel(ViewsState::default());
         let (alive, begun) = mpsc::channel::<()>();
         let (refused, refusal) = mpsc::channel();
+        let slices = Arc::<Slices>::default();
+        let shared = Arc::clone(&slices);
         let run = move || {
             let engine = match make() {
                 Ok(engine) => engine,
@@ -99,7 +103,7 @@ impl Views {
                 }
             };
             drop(refused);
-            let folding = Folding::start(engine, (log, kept), sender);
+            let folding = Folding::start(engine, (log, kept), (sender, Relations::new(shared)));
             drop(alive);
             folding.run(&received);
         };
@@ -110,7 +114,7 @@ impl Views {
         }
         // Nothing is sent here. The channel closes when the views are current.
         let _ = begun.recv_timeout(START_TIMEOUT);
-        Ok((Self { messages, state }, thread))
+        Ok((Self { messages, state, slices }, thread))
     }
 
     /// Runs a closure on the engine, which must end with its playhead at the head. After a restart,

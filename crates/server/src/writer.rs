@@ -30,6 +30,7 @@ use crate::feed::Commit;
 use crate::log::{ERASED_STREAM, Erasure, EventLog, LogError, LogReader, OWN_SOURCE};
 use crate::metrics::Metrics;
 use crate::region::RegionClock;
+use crate::slices::Slice;
 use group::Group;
 use own::OwnLog;
 pub(crate) use precondition::{Precondition, Versions};
@@ -57,6 +58,8 @@ pub(crate) struct Dispatch {
     /// True if the sender may use only some streams. Its idempotency key then counts only within
     /// the stream, so that it cannot take the key from others.
     pub(crate) is_limited: bool,
+    /// The slice of an end user, whose rights change with the log.
+    pub(crate) slice: Option<Slice>,
 }
 
 /// A request to erase a stream.
@@ -130,6 +133,12 @@ pub enum WriteError {
     /// The name of a stream or source is the node's own.
     #[error("only the node itself writes events of `{0}`: choose another name")]
     Reserved(String),
+    /// The stream is not among those of an end user.
+    #[error("the stream `{0}` is not in this user's slice")]
+    OutsideSlice(String),
+    /// The views have not folded the latest events, which may change the rights of an end user.
+    #[error("the views do not know the latest rights yet: send the same again")]
+    RightsUnknown,
     /// Views and followers could not read an event, as when it is too long.
     #[error("an event cannot be stored: {0}")]
     Event(#[from] RefuseReason),
@@ -311,7 +320,7 @@ impl Writer {
         command: impl Into<Envelope>,
     ) -> Result<Outcome, WriteError> {
         let (envelope, precondition) = (command.into(), Precondition::default());
-        self.decide(Dispatch { envelope, precondition, is_limited: false }).await
+        self.decide(Dispatch { envelope, precondition, is_limited: false, slice: None }).await
     }
 
     /// Decides the command of a client like [`Writer::dispatch`].

@@ -1,8 +1,10 @@
 //! The client that `live.js` drives.
 
-use everview_core::Timestamp;
+use std::mem::take;
+
+use everview_core::{Position, Timestamp};
 use everview_protocol::client::{
-    AnswerHead, Client, ClientInput, ClientOutput, CommandStage, Status, Target,
+    AnswerHead, Client, ClientInput, ClientOutput, CommandStage, Identity, Status, Target,
 };
 use everview_protocol::definitions;
 use everview_protocol::javascript::{Command, Outcome, moment};
@@ -24,6 +26,8 @@ const BUILT: usize = 5_000;
 pub struct Follower {
     client: Client,
     has_views: bool,
+    /// The owner of the commands, as the engine was last told.
+    identity: Identity,
     /// The tickets that are queued, each with the key of its command and the stage after it.
     keys: Vec<(u64, String, CommandStage)>,
     rewinds: u32,
@@ -95,27 +99,48 @@ impl Follower {
         Ok(report)
     }
 
-    /// Returns a sentence if the server defines a view otherwise.
-    pub fn notice(&self, engine: &Engine) -> Option<String> {
-        self.client.notice(&engine.inner)
+    /// Returns sentences about views whose rows differ from the server's.
+    pub fn notices(&self, engine: &Engine) -> Vec<String> {
+        self.client.notices(&engine.inner)
+    }
+
+    /// Returns the position in the server's log of the event at a position of the engine.
+    #[wasm_bindgen(js_name = serverPosition)]
+    pub fn server_position(&self, position: f64) -> Option<f64> {
+        let position = Position::new(argument::count(position) as u64);
+        self.client.link()?.server_position(position).map(number)
     }
 }
 
 impl Follower {
     pub(crate) fn new() -> Self {
         let (client, keys) = (Client::new(Target::default(), 0, moment(0.0)), Vec::new());
-        Self { client, has_views: false, keys, rewinds: 0, changes: 0, is_building: false }
+        let identity = Identity::default();
+        Self {
+            client,
+            has_views: false,
+            identity,
+            keys,
+            rewinds: 0,
+            changes: 0,
+            is_building: false,
+        }
     }
 
     /// Brings the engine up to date.
-    fn receive(&mut self, engine: &mut Engine, read: usize) -> Result<(), JsValue> {
-        if self.client.has_news() {
-            let mirrored = engine.receive(read, |engine| self.client.apply(engine))?;
-            let mirrored = mirrored.map_err(with_code(Code::FollowFailed))?;
-            self.rewinds += u32::from(mirrored.rewound.is_some());
-        } else if self.client.status() == Status::Live {
+    fn receive(&mut self, engine: &mut Engine, mut read: usize) -> Result<(), JsValue> {
+        if self.identity != *self.client.identity() {
+            self.identity = self.client.identity().clone();
+            engine.predict(|all, ahead| all.set_identity(ahead, &self.identity));
+        }
+        if !self.client.has_news() && self.client.status() == Status::Live {
             // Rows can be compared only when they are folded.
             engine.follow();
+        }
+        while self.client.has_news() {
+            let mirrored = engine.receive(take(&mut read), |engine| self.client.apply(engine))?;
+            let mirrored = mirrored.map_err(with_code(Code::FollowFailed))?;
+            self.rewinds += u32::from(mirrored.rewound.is_some());
         }
         if self.is_building {
             engine.ask(|engine| engine.build_step(BUILT))?;
@@ -189,6 +214,7 @@ impl Follower {
             (*rewinds).into(),
             client.node().into(),
             client.problem().into(),
+            client.reloads().into(),
             (*changes).into(),
         ])
     }

@@ -47,7 +47,8 @@ export async function follow(engine, follower, options) {
     state: { get: () => connection.state },
     watch: { value: (listener) => connection.watch(listener) },
     send: { value: (command, options) => connection.send(command, options) },
-    notices: { value: () => [...notices.call(engine), ...connection.notice()] },
+    notices: { value: () => [...notices.call(engine), ...connection.notices()] },
+    serverPosition: { value: (position) => connection.serverPosition(position) },
     close: { value: () => connection.close() },
     free: { value: end },
     __connection: { value: connection },
@@ -95,8 +96,13 @@ class Connection {
     return () => void this.#listeners.delete(own);
   }
 
-  notice() {
-    return [this.#follower?.notice(this.#engine) ?? []].flat();
+  notices() {
+    return this.#follower?.notices(this.#engine) ?? [];
+  }
+
+  serverPosition(position) {
+    if (!Number.isInteger(position)) throw invalid("a whole number", "position", position);
+    return this.#follower?.serverPosition(position);
   }
 
   begin() {
@@ -233,9 +239,9 @@ class Connection {
   #update(parts) {
     const before = this.#parts;
     if (parts.every((part, at) => part === before[at])) return;
-    const [status, heard, position, rewinds, node, problem] = (this.#parts = parts);
+    const [status, heard, position, rewinds, node, problem, reloads] = (this.#parts = parts);
     const since = heard === before[1] ? this.state?.since : Math.round(Date.now() - performance.now() + heard) || undefined;
-    const state = (this.state = Object.freeze({ status, since, position, rewinds, node, problem }));
+    const state = (this.state = Object.freeze({ status, since, position, rewinds, reloads, node, problem }));
     for (const listener of this.#listeners) {
       try {
         if (state === this.state) listener(state);

@@ -48,10 +48,12 @@ export interface LiveState {
     readonly position: number;
     /**
      * The number of times that events were removed because the server's log no longer has them, as
-     * after a restored backup, or were moved behind earlier ones of another region.
-     * Rows that were read before may have changed then.
+     * after a restored backup, or were moved behind earlier ones of another region, or because
+     * streams have entered or left the slice. Rows that were read before may have changed then.
      */
     readonly rewinds: number;
+    /** The number of times that all events were loaded anew, because they or their rows differed from the server's. */
+    readonly reloads: number;
     /** The address of the node that is followed, or was followed last. */
     readonly node: string;
     /** The cause of a wait for events or for a command, or what else is wrong. */
@@ -78,6 +80,11 @@ export interface Live extends Engine {
     send(command: Command): Promise<Outcome>;
     /** The same until `signal` makes it throw `aborted`. A command that was sent may still be done. */
     send(command: Command, options: { signal?: Signal | undefined }): Promise<Outcome>;
+    /**
+     * Returns the position in the server's log of the event at a position of this engine. The two
+     * differ in a slice and with a filter. Undefined without such an event, and after `close`.
+     */
+    serverPosition(position: number): number | undefined;
     /**
      * Ends the connection. The engine stays usable until `free` is called, which also ends the
      * connection.

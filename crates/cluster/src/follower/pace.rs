@@ -1,8 +1,10 @@
 //! For callers that know more about the connection than the follower does.
 
+use alloc::vec::Vec;
+
 use everview_core::{Position, Timestamp};
 
-use super::{Follower, Link};
+use super::{Context, Follower, FollowerOutput, GiveUpReason, Link};
 
 impl Follower {
     /// Returns true during the pause before it asks a node again.
@@ -22,6 +24,12 @@ impl Follower {
         if let Link::Asking { until, .. } | Link::Following { until, .. } = &mut self.link {
             *until = time.max(*until);
         }
+    }
+
+    /// Gives the connection up and asks the same node again at once, as that node has told it to.
+    pub fn ask_again(&mut self, now: Timestamp, out: &mut Vec<FollowerOutput>) {
+        self.give_up(&mut Context { now, out }, GiveUpReason::Connection);
+        out.push(FollowerOutput::WaitUntil(self.deadline()));
     }
 
     /// Moves the cursor over events that the followed node leaves out, as a filter has asked it to.

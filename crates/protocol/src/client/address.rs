@@ -2,6 +2,7 @@
 
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 /// Returns the address of a node, and the path of its events if the address filters them. That path
 /// ends in `?` or `&`. `is_events` says that the address is known to be that of events.
@@ -31,6 +32,17 @@ pub(super) fn split(address: &str, is_events: bool) -> Result<(String, Option<St
     };
     let is_whole = events == "/events" && filter.is_empty();
     Ok((node.into(), (!is_whole).then(|| format!("{events}?{filter}"))))
+}
+
+/// Returns the text that is percent-encoded in a header.
+pub(super) fn decoded(text: &str) -> String {
+    let mut parts = text.split('%');
+    let mut bytes = Vec::from(parts.next().unwrap_or_default());
+    for (digits, rest) in parts.filter_map(|part| part.split_at_checked(2)) {
+        bytes.extend(u8::from_str_radix(digits, 16).ok());
+        bytes.extend_from_slice(rest.as_bytes());
+    }
+    String::from_utf8_lossy(&bytes).into()
 }
 
 /// Returns a text as a part of an address.

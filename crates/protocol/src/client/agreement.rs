@@ -7,6 +7,7 @@ use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::rc::Rc;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use everview_core::json::Json;
 use everview_core::{Definitions, Digest, Engine, Position};
@@ -14,6 +15,7 @@ use everview_core::{Definitions, Digest, Engine, Position};
 use super::exchange::Purpose;
 use super::{Client, ClientOutput, Phase, STALE_MS, Status};
 use crate::definitions;
+use crate::wire::{Link, Proof};
 
 /// The most positions whose digests are remembered.
 const REMEMBERED: usize = 500;
@@ -103,7 +105,7 @@ impl Client {
             .take(engine.definitions().views.len())
             .all(|view| view.failure().is_none())
             && views.next().is_none();
-        if !is_same || !is_whole || self.filter.is_some() {
+        if !is_same || !is_whole || self.filter.is_some() || link.proof().is_some() {
             return agreement.forget_digests();
         }
         let (here, digests) = (link.position(), &mut agreement.digests);
@@ -129,15 +131,23 @@ impl Client {
         self.agreement.check
     }
 
-    /// Returns a sentence if the server defines a view of an engine otherwise.
-    pub fn notice(&self, engine: &Engine) -> Option<String> {
-        let name = self.agreement.differing(engine)?;
-        Some(format!("the view `{name}` differs from the server's view of that name"))
+    /// Returns a sentence for a view of an engine that the server defines otherwise, and for each
+    /// one whose rows differ in a slice.
+    pub fn notices(&self, engine: &Engine) -> Vec<String> {
+        let differs =
+            |name| format!("the view `{name}` differs from the server's view of that name");
+        let mut notices = Vec::from_iter(self.agreement.differing(engine).map(differs));
+        if self.needs_slice() {
+            notices.append(&mut definitions::slices::notices(engine.definitions()));
+        }
+        notices
     }
 
     pub(super) fn disagreement(&self) -> Option<&'static str> {
         if self.phase == Phase::Reloading {
             Some("the rows differed from the server's, so its log is loaded anew")
+        } else if self.link().and_then(Link::proof) == Some(Proof::Different) {
+            Some("the events differ from the server's slice, and will be loaded anew")
         } else if self.agreement.is_behind {
             Some("the server has new definitions, from which the views here differ")
         } else {

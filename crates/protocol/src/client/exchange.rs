@@ -155,6 +155,7 @@ impl Client {
 
     pub(super) fn hear_head(&mut self, request: u64, head: AnswerHead<'_>) {
         let Some(at) = self.place_of(request) else { return };
+        self.hear_identity(head);
         let exchange = &mut self.exchanges[at];
         let purpose = exchange.purpose;
         // Other answers may wait for the log or the views.

@@ -8,7 +8,7 @@ use everview_core::Timestamp;
 
 use super::exchange::{ANSWER_MS, Exchange, Purpose, Setback};
 use super::{Client, ClientOutput, Phase, STALE_MS, Signal};
-use crate::wire::{Link, LinkInput, Mirror, Request};
+use crate::wire::{Link, LinkInput, Mirror, Proof, Request};
 
 /// The time over which the followers of a lost node spread their next requests, in milliseconds: so
 /// much for each of them, at most so much, and so much if the node has not said how many they are.
@@ -37,6 +37,8 @@ impl Client {
         let mut link = Link::new(self.nodes.clone(), seed, now);
         if let Some(path) = &self.filter {
             link.narrow(path.clone());
+        } else if self.needs_slice() {
+            link.narrow_to_slice();
         }
         link
     }
@@ -49,6 +51,7 @@ impl Client {
 
     /// Removes all events, and asks for them again.
     pub(super) fn reload(&mut self) {
+        self.reloads.0 += 1;
         self.abort(&is_events);
         (self.feed.next, self.opening.goal) = (None, Some(self.position()));
         let link = self.new_link();
@@ -66,10 +69,13 @@ impl Client {
         let next = self.feed.next.take_if(|_| is_due);
         let Some(link) = self.link() else { return };
         let (node, reached, is_followed) = (link.asked, link.reached(), link.address().is_some());
+        let is_followed = is_followed && link.proof().is_none_or(|proof| proof == Proof::Equal);
         let head = link.pulse().map(|pulse| pulse.head);
         if let Some((Request { number, address }, _)) = next {
-            let headers = vec![("accept", "text/event-stream".into())];
-            self.fetch((Purpose::Events(number), node), address, headers, None);
+            let mut headers = vec![("accept", "text/event-stream".into())];
+            let body = self.mirror.as_mut().and_then(|mirror| mirror.link_mut().body.take());
+            headers.extend(body.as_ref().map(|_| ("content-type", "application/json".into())));
+            self.fetch((Purpose::Events(number), node), address, headers, body);
         }
         self.opening.goal = self.opening.goal.or(head);
         // The log may have lost events since the goal was told. But a first heartbeat may be old.
@@ -112,6 +118,10 @@ impl Client {
         if let Some(pause) = setback.retry_ms {
             self.feed.barred[node] = self.now + pause + self.line.jitter_ms(pause / 4);
         }
+        // The list of a slice's streams may be too long for the node, or for a proxy.
+        if setback.status == Some(413) && self.needs_slice() && self.position().get() > 0 {
+            return self.reload();
+        }
         if self.bear(setback) {
             self.step_link(LinkInput::Closed { request });
         }
@@ -137,9 +147,16 @@ impl Client {
             let was_followed = mirror.link().address().is_some();
             let wanted = mirror.step(now, input);
             let (node, is_pausing) = (mirror.link().asked, mirror.link().follower.is_pausing());
+            let is_listing = wanted.open.is_some() && mirror.link().body.is_some();
             if is_pausing {
                 self.is_due(wanted.until.millis());
             } else if wanted.open.is_none() {
+                return;
+            }
+            // The node has asked for the streams of the slice, which is no setback.
+            if is_listing {
+                self.abort(&is_events);
+                self.feed.next = wanted.open.map(|request| (request, self.now));
                 return;
             }
             self.leave_node();

@@ -129,7 +129,9 @@ impl Client {
             }
             self.signal(Signal::NoContent);
             self.end(None);
-        } else if is_stream && head.get("everview-cursor").is_some() {
+        } else if is_stream && head.get("everview-cursor").is_some()
+            || head.status == 403 && self.identity.has_slice
+        {
             self.recognise(true);
         } else if is_stream {
             if is_probing {

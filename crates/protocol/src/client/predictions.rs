@@ -17,6 +17,9 @@ use everview_core::{
     Command, CommandBus, DispatchError, Engine, Event, Outcome, Position, Timestamp, Value,
 };
 
+use super::Identity;
+use crate::wire::own_key;
+
 /// The type of the commands whose data is the events that are expected.
 const EXPECTED: &str = "everview.expected";
 
@@ -55,6 +58,8 @@ pub struct Predictions {
     shown: Vec<Shown>,
     /// The last confirmed event that was compared with them.
     seen: Position,
+    /// The tag in the ids of the user's events, if their keys are their own.
+    tag: Option<String>,
 }
 
 #[derive(Debug)]
@@ -75,6 +80,17 @@ struct Shown {
 }
 
 impl Predictions {
+    /// Sets the owner of the commands, as a node has told it.
+    pub fn set_identity(&mut self, ahead: &mut Ahead<'_>, identity: &Identity) {
+        ahead.outbox.set_user(identity.name.clone());
+        self.tag.clone_from(&identity.tag);
+    }
+
+    /// Returns the key after which the server names the events of a command.
+    fn named(&self, key: &str) -> String {
+        self.tag.as_deref().map_or_else(|| key.into(), |tag| own_key(tag, key))
+    }
+
     /// Shows a command with an idempotency key: the `expected` events, a JSON list of objects with
     /// `type` and `data`, or else those of its decider. Returns the reason if that rejects it.
     pub fn show(
@@ -88,10 +104,13 @@ impl Predictions {
         if self.shown.iter().any(|shown| shown.key == key) {
             return None;
         }
+        let named = self.named(&key);
+        if ahead.engine.log().stream(&command.stream).any(|event| is_named(&event.id, &named))
+            && (expected.is_some() || named != key)
+        {
+            return None;
+        }
         if let Some(events) = expected {
-            if ahead.engine.log().stream(&command.stream).any(|event| is_named(&event.id, &key)) {
-                return None;
-            }
             (command.command_type, command.data) = (EXPECTED.into(), events);
         }
         // This fails from the second time on.
@@ -188,7 +207,7 @@ impl Predictions {
         let tests: [&dyn Fn(&Shown) -> bool; 3] = [
             &|shown| {
                 (is_near(shown) || has_key && shown.stage != CommandStage::Queued)
-                    && is_named(&event.id, &shown.key)
+                    && is_named(&event.id, &self.named(&shown.key))
             },
             &|shown| !has_key && is_open(shown) && shown.events.iter().any(is_equal),
             &|shown| {

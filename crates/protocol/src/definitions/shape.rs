@@ -11,9 +11,10 @@ use everview_core::{
 };
 
 use super::tree::{Fields, Node, Wrong};
-use super::{span, upcaster};
+use super::{slices, span, upcaster};
 
-const VIEW: [&str; 8] = ["key", "each", "columns", "on", "retain", "sql", "indexes", "unique"];
+const VIEW: [&str; 9] =
+    ["key", "each", "columns", "on", "retain", "sql", "indexes", "unique", "group"];
 const CLAUSE: [&str; 7] = ["when", "set", "add", "max", "min", "append", "delete"];
 
 /// The newest version of definitions files. Each version up to it keeps its own reader, so that
@@ -34,11 +35,14 @@ pub(super) fn definitions(file: &Node<'_>) -> Result<Definitions, Wrong> {
 }
 
 fn version_1(file: &Node<'_>) -> Result<Definitions, Wrong> {
-    let file = file.fields(&["views", "upcasters", "version"])?;
-    let mut definitions = Definitions::default();
+    let file = file.fields(&["views", "upcasters", "version", "slices"])?;
+    let (mut definitions, mut groups) = (Definitions::default(), Vec::new());
     for (name, node) in file.need("views")?.entries()? {
         let fields = node.fields(&VIEW)?;
         definitions.views.push((name.to_owned(), view(&format!("views.{name}"), fields)?));
+        if let Some(column) = fields.text("group")? {
+            groups.push(slices::group((name, column), &mut definitions));
+        }
         for (field, is_unique) in [("indexes", false), ("unique", true)] {
             for columns in fields.get(field).map_or(Ok(&[][..]), Node::list)? {
                 let (view, columns) = (name.to_owned(), columns.one_or_list()?);
@@ -46,11 +50,15 @@ fn version_1(file: &Node<'_>) -> Result<Definitions, Wrong> {
             }
         }
     }
+    definitions.views.append(&mut groups);
     if let Some(upcasters) = file.get("upcasters") {
         for (from, node) in upcasters.entries()? {
             let upcaster = upcaster::read(&format!("upcasters.{from}"), node)?;
             definitions.upcasters.push((from.to_owned(), upcaster));
         }
+    }
+    if let Some(node) = file.get("slices") {
+        slices::read(node, &mut definitions)?;
     }
     Ok(definitions)
 }

@@ -7,7 +7,7 @@ use everview_cluster::{History, Lineage, Role, Term};
 use everview_core::json::Json;
 use everview_core::{Digest, Epoch, Position};
 
-use super::{Frame, Pulse, PulseNotes};
+use super::{Frame, Pulse, PulseNotes, SliceSum};
 
 /// The longest line that is accepted. A record of a log has at most 16 MiB.
 const LONGEST_LINE: usize = 17 << 20;
@@ -31,6 +31,17 @@ pub enum FrameError {
         /// The beginning of the frame.
         found: String,
     },
+}
+
+/// A message of a node.
+#[derive(Debug)]
+pub(super) enum Heard {
+    /// A frame, with the notes of the latest heartbeat up to it.
+    Frame(Frame, PulseNotes),
+    /// These streams have left the slice.
+    Left(Vec<String>),
+    /// The follower of a slice has to list its streams.
+    Compare,
 }
 
 /// Reads server-sent events from chunks of any size.
@@ -70,6 +81,19 @@ impl Decoder {
     ///
     /// Returns [`FrameError`] if a server does not send such bytes.
     pub fn feed(&mut self, chunk: &[u8], take: &mut impl FnMut(Frame)) -> Result<(), FrameError> {
+        self.hear(chunk, &mut |heard| {
+            if let Heard::Frame(frame, _) = heard {
+                take(frame);
+            }
+        })
+    }
+
+    /// Reads a chunk like [`Decoder::feed`], and also passes on the messages about a slice.
+    pub(super) fn hear(
+        &mut self,
+        chunk: &[u8],
+        take: &mut dyn FnMut(Heard),
+    ) -> Result<(), FrameError> {
         let mut rest = chunk;
         while let Some(end) = rest.iter().position(|byte| *byte == b'\n') {
             let (line, behind) = (&rest[..end], &rest[end + 1..]);
@@ -91,15 +115,21 @@ impl Decoder {
         Ok(())
     }
 
-    fn take_line(&mut self, line: &[u8], take: &mut impl FnMut(Frame)) -> Result<(), FrameError> {
+    fn take_line(&mut self, line: &[u8], take: &mut dyn FnMut(Heard)) -> Result<(), FrameError> {
         let line = core::str::from_utf8(line).map_err(|_| FrameError::Utf8)?;
         let line = line.strip_suffix('\r').unwrap_or(line);
         if line.is_empty() {
-            let frame = self.frame()?;
+            let heard = match self.event.as_str() {
+                "left" => Some(Heard::Left(names(&self.data).ok_or_else(|| self.wrong("names"))?)),
+                "compare" => Some(Heard::Compare),
+                _ => self.frame()?.map(|frame| Heard::Frame(frame, self.notes)),
+            };
+            // No node begins with a message about a slice.
+            self.has_ignored |= matches!(heard, Some(Heard::Left(_) | Heard::Compare));
             self.event.clear();
             self.data.clear();
-            if let Some(frame) = frame {
-                take(frame);
+            if let Some(heard) = heard {
+                take(heard);
             }
             return Ok(());
         }
@@ -145,6 +175,7 @@ impl Decoder {
                 definitions: definitions.map(Digest::from_u128),
                 followers: number(data, "followers"),
                 sent: number(data, "sent").map(Position::new),
+                sum: data.get("sum").and_then(|text| SliceSum::parse(&text.as_str()?)),
             };
         }
         let needed = |found: Option<u64>, expected| found.ok_or_else(|| self.wrong(expected));
@@ -174,6 +205,10 @@ impl Decoder {
             found: found.chars().take(80).collect(),
         }
     }
+}
+
+fn names(list: &str) -> Option<Vec<String>> {
+    Json::parse(list).ok()?.elements().map(|name| name.as_str().map(Into::into)).collect()
 }
 
 fn cursor(text: &str) -> Option<(Lineage, Position)> {

@@ -3,19 +3,25 @@
 //! The link decides which address to request, and what to do with the answer. It has no network,
 //! clock or views.
 
+mod part;
+
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use everview_cluster::{
-    Answer, Detection, Entry, Follower, FollowerConfig, FollowerInput, FollowerOutput, Health,
-    Heartbeat, History, NodeId, Phi, Role, Session, Timing,
+    Answer, Cursor, Detection, Entry, Follower, FollowerConfig, FollowerInput, FollowerOutput,
+    Health, Heartbeat, History, Lineage, NodeId, Phi, Role, Session, Timing,
 };
 use everview_core::json::Json;
 use everview_core::{Epoch, NewEvent, Position, Timestamp};
 
-use super::{Decoder, Frame, Pulse, Resume};
+use super::decode::Heard;
+use super::{Decoder, Frame, Pulse, PulseNotes, Resume};
+pub(crate) use part::Proof;
+use part::{Part, Slice};
+pub(super) use part::{Splice, Spliced};
 
 /// The longest pause before a server that is down is asked again, in milliseconds.
 const LONGEST_PAUSE_MS: u64 = 1_000;
@@ -101,21 +107,17 @@ pub struct Link {
     problem: Option<String>,
     /// The index of the node that was asked last.
     pub(crate) asked: usize,
+    /// The body of the latest request, if it is a `POST`.
+    pub(crate) body: Option<String>,
     /// None if the whole log is followed.
     part: Option<Part>,
 }
 
-/// The events that pass a filter. Their positions in the engine have no gaps.
-#[derive(Debug, Default)]
-struct Part {
-    /// The address of the events below that of a node, up to the cursor.
-    path: String,
-    /// The position of each event in the node's log.
-    positions: Vec<Position>,
-    /// The head of the last heartbeat, if no event came after it.
-    quiet: Option<Position>,
-    /// The position up to which a node that does not say so has presumably sent all.
-    presumed: Position,
+/// An output of a link, with those that only a slice has.
+#[derive(Debug)]
+pub(super) enum Action {
+    Link(LinkOutput),
+    Splice(Splice),
 }
 
 impl Link {
@@ -149,6 +151,7 @@ impl Link {
             until: now,
             problem: None,
             asked: 0,
+            body: None,
             part: None,
         }
     }
@@ -156,6 +159,26 @@ impl Link {
     /// Follows only the events at a path that ends in `?` or `&`, such as `/events?type=Paid&`.
     pub(crate) fn narrow(&mut self, path: String) {
         self.part = Some(Part { path, ..Part::default() });
+    }
+
+    /// Follows only the streams that the key or token may read.
+    pub(crate) fn narrow_to_slice(&mut self) {
+        let slice = Some(Slice::default());
+        self.part = Some(Part { path: "/slice?".into(), slice, ..Part::default() });
+    }
+
+    /// Returns whether the slice equals the node's, or none if no slice is followed.
+    pub(crate) fn proof(&self) -> Option<Proof> {
+        self.slice().map(|slice| slice.proof)
+    }
+
+    /// Returns the position in the node's log of the event at a position of the engine. The two
+    /// differ if only a part of the log is followed.
+    pub fn server_position(&self, position: Position) -> Option<Position> {
+        let Some(part) = &self.part else {
+            return Some(position).filter(|it| (Position::new(1)..=self.position()).contains(it));
+        };
+        part.positions.get(usize::try_from(position.get().checked_sub(1)?).ok()?).copied()
     }
 
     /// Returns the position in the node's log up to which all wanted events have arrived.
@@ -210,140 +233,200 @@ impl Link {
 
     /// Handles an input at the time `now`, and adds the resulting actions to `out`.
     pub fn step(&mut self, now: Timestamp, input: LinkInput<'_>, out: &mut Vec<LinkOutput>) {
+        for action in self.act(now, input) {
+            if let Action::Link(output) = action {
+                out.push(output);
+            }
+        }
+    }
+
+    pub(super) fn act(&mut self, now: Timestamp, input: LinkInput<'_>) -> Vec<Action> {
+        let mut out = Vec::new();
         match input {
             LinkInput::Closed { request } => {
-                self.step_follower(now, FollowerInput::Closed { session: Session(request) }, out);
+                let session = Session(request);
+                self.step_follower(now, FollowerInput::Closed { session }, &mut out);
             }
             LinkInput::Bytes { request, bytes } if request == self.request => {
-                self.read(now, request, bytes, out);
+                self.read(now, request, bytes, &mut out);
             }
             // Bytes of a cancelled request are ignored.
             LinkInput::Tick | LinkInput::Bytes { .. } => {
-                self.step_follower(now, FollowerInput::Tick, out);
+                self.step_follower(now, FollowerInput::Tick, &mut out);
             }
         }
-        out.push(LinkOutput::WaitUntil(self.until));
+        out.push(Action::Link(LinkOutput::WaitUntil(self.until)));
+        out
     }
 
-    fn read(&mut self, now: Timestamp, request: u64, bytes: &[u8], out: &mut Vec<LinkOutput>) {
+    fn read(&mut self, now: Timestamp, request: u64, bytes: &[u8], out: &mut Vec<Action>) {
         // A large event may take long, but its bytes show that the node is alive.
         self.follower.keep_until(now.plus_millis(SUSPICION_MS));
-        let mut frames = Vec::new();
-        let mut decoder = core::mem::take(&mut self.decoder);
-        let fed = decoder.feed(bytes, &mut |frame| frames.push(frame));
-        self.decoder = decoder;
-        let session = Session(request);
+        let mut messages = Vec::new();
+        let fed = self.decoder.hear(bytes, &mut |heard| messages.push(heard));
         let mut problem = fed.err().map(|error| error.to_string());
-        for frame in frames {
+        for heard in messages {
             // An earlier frame may have made the follower choose another node.
             if self.request != request {
                 return;
             }
-            match self.input(session, frame) {
-                Ok(input) => self.step_follower(now, input, out),
-                Err(error) => {
-                    problem = Some(error);
-                    break;
-                }
+            if let Err(error) = self.hear(now, heard, out) {
+                problem = Some(error);
+                break;
             }
         }
         if problem.is_some() {
             self.problem = problem;
-            self.step_follower(now, FollowerInput::Closed { session }, out);
+            self.step_follower(now, FollowerInput::Closed { session: Session(request) }, out);
         } else {
-            let is_current = self.pulse().is_some_and(|it| it.lineage == self.history.lineage());
-            if let Some(sent) =
-                self.decoder.notes.sent.filter(|_| is_current && self.part.is_some())
-            {
-                self.follower.pass_over(sent);
-            }
             self.step_follower(now, FollowerInput::Tick, out);
         }
     }
 
-    /// Converts a frame to an input of the follower.
-    fn input(&mut self, session: Session, frame: Frame) -> Result<FollowerInput, String> {
-        Ok(match frame {
-            Frame::Continue { epoch, history, event_id } => {
-                self.history = history.clone();
-                let answer = Answer::Continue { epoch, history, event_id };
-                FollowerInput::Answer { session, answer }
-            }
-            Frame::Rewind { epoch, history, position } => {
-                self.history = history.clone();
-                let answer = Answer::RewindTo { epoch, history, position };
-                FollowerInput::Answer { session, answer }
-            }
-            Frame::Event { lineage, position, json } => {
-                let term = self.history.terms().iter().rfind(|term| term.lineage == lineage);
-                let epoch = term.map(|term| term.epoch).ok_or_else(|| {
-                    format!("expected event {position} in a known term, found {lineage}")
-                })?;
-                let event = event_from(json).ok_or_else(|| {
-                    format!("expected a CloudEvent as event {position}, found no JSON with an id")
-                })?;
-                if let Some(part) = &mut self.part {
-                    part.quiet = None;
-                    self.follower.pass_over(position.previous());
+    fn hear(&mut self, now: Timestamp, heard: Heard, out: &mut Vec<Action>) -> Result<(), String> {
+        let session = Session(self.request);
+        let answer = match heard {
+            Heard::Frame(Frame::Continue { epoch, history, mut event_id }, _) => {
+                // The event at the cursor may have left the slice, so the node does not name it.
+                if self.slice().is_some() {
+                    event_id = self.follower.cursor().event_id;
                 }
-                let entry = Entry { position, epoch, event: Arc::new(event) };
-                FollowerInput::Event { session, epoch: self.history.epoch(), entry }
+                self.history = history.clone();
+                Answer::Continue { epoch, history, event_id }
             }
-            Frame::Heartbeat(pulse) => {
-                if let Some(part) = self.part.as_mut().filter(|_| self.decoder.notes.sent.is_none())
-                {
-                    part.presumed = part.quiet.replace(pulse.head).unwrap_or(part.presumed);
-                }
-                let heartbeat = Heartbeat {
-                    node: self.follower.node().unwrap_or_default(),
-                    // A standby has the same log as its leader, so it can be followed too.
-                    role: Role::Leader,
-                    epoch: pulse.epoch,
-                    lineage: pulse.lineage,
-                    // With a filter, the events up to the head need not come.
-                    head: if self.part.is_some() { Position::START } else { pulse.head },
+            Heard::Frame(Frame::Rewind { epoch, history, position }, _) => {
+                self.history = history.clone();
+                Answer::RewindTo { epoch, history, position }
+            }
+            Heard::Frame(Frame::Event { lineage, position, json }, _) => {
+                let entry = self.entry(lineage, position, json)?;
+                let cursor = self.follower.position();
+                let entry = match self.followed_slice() {
+                    Some(slice) => slice.hear(entry, cursor),
+                    None => Some(entry),
                 };
-                (self.pulse, self.problem) = (Some(pulse), None);
-                FollowerInput::Heartbeat { session, heartbeat }
+                if let Some(entry) = entry {
+                    self.pass_on(now, entry, out);
+                }
+                return Ok(());
             }
-        })
+            Heard::Frame(Frame::Heartbeat(pulse), notes) => {
+                self.hear_heartbeat(now, (pulse, notes), out);
+                return Ok(());
+            }
+            Heard::Left(streams) => {
+                let part = self.part.as_mut().filter(|_| self.follower.node().is_some());
+                out.extend(part.and_then(|part| part.leave(&streams)).map(Action::Splice));
+                return Ok(());
+            }
+            Heard::Compare => {
+                if let Some(slice) = self.followed_slice() {
+                    slice.must_list = true;
+                    let mut outputs = Vec::new();
+                    self.follower.ask_again(now, &mut outputs);
+                    self.carry_out(outputs, out);
+                }
+                return Ok(());
+            }
+        };
+        self.step_follower(now, FollowerInput::Answer { session, answer }, out);
+        Ok(())
     }
 
-    fn step_follower(&mut self, now: Timestamp, input: FollowerInput, out: &mut Vec<LinkOutput>) {
+    fn slice(&self) -> Option<&Slice> {
+        self.part.as_ref()?.slice.as_ref()
+    }
+
+    fn followed_slice(&mut self) -> Option<&mut Slice> {
+        self.follower.node()?;
+        self.part.as_mut()?.slice.as_mut()
+    }
+
+    fn entry(&self, lineage: Lineage, position: Position, json: String) -> Result<Entry, String> {
+        let term = self.history.terms().iter().rfind(|term| term.lineage == lineage);
+        let epoch = term
+            .map(|term| term.epoch)
+            .ok_or_else(|| format!("expected event {position} in a known term, found {lineage}"))?;
+        let event = event_from(json, self.slice().is_some()).ok_or_else(|| {
+            format!("expected a CloudEvent as event {position}, found no JSON with an id")
+        })?;
+        Ok(Entry { position, epoch, event: Arc::new(event) })
+    }
+
+    /// Gives the follower an event after its cursor.
+    fn pass_on(&mut self, now: Timestamp, entry: Entry, out: &mut Vec<Action>) {
+        if let Some(part) = &mut self.part {
+            part.quiet = None;
+            self.follower.pass_over(entry.position.previous());
+        }
+        let (session, epoch) = (Session(self.request), self.history.epoch());
+        self.step_follower(now, FollowerInput::Event { session, epoch, entry }, out);
+    }
+
+    fn hear_heartbeat(
+        &mut self,
+        now: Timestamp,
+        (pulse, notes): (Pulse, PulseNotes),
+        out: &mut Vec<Action>,
+    ) {
+        if let Some(part) = &mut self.part
+            && notes.sent.is_none()
+            && part.slice.is_none()
+        {
+            part.presumed = part.quiet.replace(pulse.head).unwrap_or(part.presumed);
+        }
+        let heartbeat = Heartbeat {
+            node: self.follower.node().unwrap_or_default(),
+            // A standby has the same log as its leader, so it can be followed too.
+            role: Role::Leader,
+            epoch: pulse.epoch,
+            lineage: pulse.lineage,
+            // With a filter, the events up to the head need not come.
+            head: if self.part.is_some() { Position::START } else { pulse.head },
+        };
+        (self.pulse, self.problem) = (Some(pulse), None);
+        let session = Session(self.request);
+        self.step_follower(now, FollowerInput::Heartbeat { session, heartbeat }, out);
+        let is_followed = self.follower.node().is_some();
+        let (Some(part), Some(sent), true) = (&mut self.part, notes.sent, is_followed) else {
+            return;
+        };
+        if part.slice.is_some() {
+            let proven = notes.sum.and_then(|sum| part.prove(sum, self.follower.position()));
+            let Some((splice, later)) = proven else { return };
+            out.extend(splice.map(Action::Splice));
+            for entry in later {
+                self.pass_on(now, entry, out);
+            }
+        }
+        self.follower.pass_over(sent);
+    }
+
+    fn step_follower(&mut self, now: Timestamp, input: FollowerInput, out: &mut Vec<Action>) {
         let mut outputs = Vec::new();
         self.follower.step(now, input, &mut outputs);
+        self.carry_out(outputs, out);
+    }
+
+    fn carry_out(&mut self, outputs: Vec<FollowerOutput>, out: &mut Vec<Action>) {
         for output in outputs {
-            out.push(match output {
+            out.push(Action::Link(match output {
                 FollowerOutput::Connect { node, session, after, .. } => {
                     self.request = session.0;
                     self.decoder = Decoder::default();
                     self.asked = usize::from(node.get());
-                    let address = self.addresses[self.asked].trim_end_matches('/');
-                    let path = self.part.as_mut().map_or("/events?", |part| {
-                        (part.quiet, part.presumed) = (None, Position::START);
-                        &part.path
-                    });
-                    let after = Resume::from(&after);
-                    let address = format!("{address}{path}after={after}");
-                    LinkOutput::Open { request: self.request, address }
+                    LinkOutput::Open { request: self.request, address: self.ask(&after) }
                 }
                 FollowerOutput::Apply(Entry { mut position, epoch, event }) => {
-                    if let Some(Part { positions, .. }) = &mut self.part {
-                        positions.push(position);
-                        position = Position::new(positions.len() as u64);
+                    if let Some(part) = &mut self.part {
+                        position = part.push(position, &event.subject);
                     }
                     LinkOutput::Apply { epoch, position, json: Arc::unwrap_or_clone(event).data }
                 }
-                FollowerOutput::Rewind(mut position) => {
-                    if let Some(Part { positions, .. }) = &mut self.part {
-                        let kept = positions.partition_point(|one| *one <= position);
-                        if kept == positions.len() {
-                            continue;
-                        }
-                        positions.truncate(kept);
-                        position = Position::new(kept as u64);
-                    }
-                    LinkOutput::Rewind(position)
+                FollowerOutput::Rewind(last) => {
+                    let kept = self.part.as_mut().map_or(Some(last), |part| part.rewind(last));
+                    let Some(kept) = kept else { continue };
+                    LinkOutput::Rewind(kept)
                 }
                 FollowerOutput::Forget => LinkOutput::Forget,
                 FollowerOutput::WaitUntil(time) => {
@@ -352,21 +435,38 @@ impl Link {
                 }
                 // The follower requests every event, so it gets no snapshot.
                 FollowerOutput::Restore(_) | FollowerOutput::Refuse { .. } => continue,
-            });
+            }));
         }
+    }
+
+    /// Returns the address of the next request, and notes its body.
+    fn ask(&mut self, after: &Cursor) -> String {
+        let (mut path, mut end) = ("/events?", String::new());
+        if let Some(part) = &mut self.part {
+            (part.quiet, part.presumed, path) = (None, Position::START, &part.path);
+            if let Some(slice) = &mut part.slice {
+                (end, self.body) = slice.ask(after.position);
+            }
+        }
+        let node = self.addresses[self.asked].trim_end_matches('/');
+        format!("{node}{path}after={}{end}", Resume::from(after))
     }
 }
 
 /// Converts an event for the follower, which reads only the id. The data is the whole event.
-fn event_from(json: String) -> Option<NewEvent> {
-    let usual = Json::parse(&json).ok().and_then(|event| event.get("id")?.as_str());
+fn event_from(json: String, needs_subject: bool) -> Option<NewEvent> {
+    let usual = Json::parse(&json).ok().and_then(|event| {
+        let subject = if needs_subject { event.get("subject")?.as_str()? } else { "".into() };
+        Some((event.get("id")?.as_str()?.into(), subject.into()))
+    });
     // Whatever else a node accepts, such as a number for an id, is read as the node reads it.
-    let id = usual.map(Into::into).or_else(|| Some(NewEvent::from_json(&json).ok()?.id))?;
+    let unusual = || NewEvent::from_json(&json).ok().map(|event| (event.id, event.subject));
+    let (id, subject) = usual.or_else(unusual)?;
     Some(NewEvent {
         id,
         source: String::new(),
         event_type: String::new(),
-        subject: String::new(),
+        subject,
         time: None,
         data: json,
     })

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use everview_core::{Engine, Epoch, Position, Timestamp};
 
+use super::link::{Action, Splice, Spliced};
 use super::{Link, LinkInput, LinkOutput, Merger};
 
 /// Keeps the log of an engine equal to that of a server.
@@ -28,7 +29,7 @@ use super::{Link, LinkInput, LinkOutput, Merger};
 pub struct Mirror {
     link: Link,
     /// The changes that are not applied to the engine yet.
-    changes: Vec<LinkOutput>,
+    changes: Vec<Action>,
     merger: Option<Merger>,
 }
 
@@ -101,20 +102,18 @@ impl Mirror {
 
     /// Removes all events, and goes on with a link that has none.
     pub(crate) fn start_over(&mut self, link: Link) {
-        (self.link, self.changes) = (link, alloc::vec![LinkOutput::Forget]);
+        (self.link, self.changes) = (link, alloc::vec![Action::Link(LinkOutput::Forget)]);
     }
 
     /// Handles an input at the time `now`.
     pub fn step(&mut self, now: Timestamp, input: LinkInput<'_>) -> Wanted {
         let mut wanted = Wanted { open: None, until: now };
-        let mut out = Vec::new();
-        self.link.step(now, input, &mut out);
-        for output in out {
-            match output {
-                LinkOutput::Open { request: number, address } => {
+        for action in self.link.act(now, input) {
+            match action {
+                Action::Link(LinkOutput::Open { request: number, address }) => {
                     wanted.open = Some(Request { number, address });
                 }
-                LinkOutput::WaitUntil(until) => wanted.until = until,
+                Action::Link(LinkOutput::WaitUntil(until)) => wanted.until = until,
                 change => self.changes.push(change),
             }
         }
@@ -137,7 +136,13 @@ impl Mirror {
         let merger = self.merger.get_or_insert_with(|| Merger::new(engine.limits()));
         let mut mirrored = Mirrored::default();
         let mut lines = Lines::default();
-        for change in core::mem::take(&mut self.changes) {
+        // A splice is applied by itself. It moves events, so it would hide which ones are new.
+        let splice = self.changes.iter().position(|it| matches!(it, Action::Splice(_)));
+        for action in self.changes.drain(..splice.map_or(self.changes.len(), |at| at.max(1))) {
+            let change = match action {
+                Action::Link(change) => change,
+                Action::Splice(splice) => return rearrange(engine, merger, splice),
+            };
             match change {
                 LinkOutput::Apply { epoch, position, json } => {
                     if lines.epoch != epoch {
@@ -164,6 +169,44 @@ impl Mirror {
         mirrored.note_rewind(lines.take(engine, merger)?);
         Ok(mirrored)
     }
+}
+
+/// Removes and inserts events before the end of the log. The playhead stays at its event.
+fn rearrange(
+    engine: &mut Engine,
+    merger: &mut Merger,
+    Splice { kept, events }: Splice,
+) -> Result<Mirrored, MirrorError> {
+    let (playhead, was_at_head) = (engine.position(), engine.position() == engine.head());
+    let (mut stretches, mut moved) = (Vec::<Lines>::new(), playhead.min(kept));
+    let mut known = engine.log().after(kept);
+    for (position, event) in (kept.get() + 1..).map(Position::new).zip(events) {
+        let (epoch, json) = match event {
+            Spliced::New(epoch, json) => (epoch, json),
+            Spliced::Known(at) => {
+                moved = if at <= playhead { position } else { moved };
+                // If spilled events cannot be read, the engine has a failure.
+                let Some(event) = known.find(|event| event.position == at) else { break };
+                // JSON that the engine has unpacked from a string may have line ends.
+                (event.epoch, event.raw.replace('\n', " "))
+            }
+        };
+        if stretches.last().is_none_or(|lines| lines.epoch != epoch) {
+            stretches.push(Lines { epoch, ..Lines::default() });
+        }
+        if let Some(lines) = stretches.last_mut() {
+            lines.text.extend([&json, "\n"]);
+            lines.last = position;
+        }
+    }
+    drop(known);
+    merger.rewind(engine, kept);
+    check(engine)?;
+    for mut lines in stretches {
+        lines.take(engine, merger)?;
+    }
+    engine.seek(if was_at_head { engine.head() } else { moved });
+    Ok(Mirrored { has_events: kept < engine.head(), rewound: Some(kept) })
 }
 
 impl Mirrored {

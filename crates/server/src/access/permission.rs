@@ -4,11 +4,12 @@ use axum::extract::Query;
 use axum::http::{Method, Uri};
 use serde::Deserialize;
 
-/// The rights of a person or program. Each role also has the permissions of those before it.
+/// The rights of a person or program. From the viewer on, each role also has the permissions of those
+/// before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Role {
-    /// An end user of an application.
+    /// Reads its slice, and sends commands to streams of it or to new ones.
     User,
     /// Reads events and views.
     Viewer,
@@ -44,7 +45,6 @@ impl Permission {
 impl Role {
     pub(super) const fn may(self, permission: Permission) -> bool {
         match permission {
-            _ if matches!(self, Self::User) => false,
             Permission::Read => true,
             Permission::Write => !matches!(self, Self::Viewer),
             Permission::Operate => matches!(self, Self::Operator | Self::Admin),
@@ -67,7 +67,11 @@ impl Role {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Target {
     Everything,
+    /// The caller's slice, or what a follower of it has to know of the node.
+    Slice,
     Stream(String),
+    /// A command for this stream.
+    Command(String),
     View(String),
 }
 
@@ -101,14 +105,14 @@ impl Need {
             ("GET", "/streams/{stream}/events") => (Read, Target::Stream(name())),
             ("POST", "/streams/{stream}/events") => (Write, Target::Stream(name())),
             ("GET", "/views/{view}" | "/views/{view}/changes") => (Read, Target::View(name())),
-            (
-                "GET",
-                "/events" | "/views" | "/definitions" | "/commands" | "/cluster" | "/conflicts"
-                | "/snapshot" | "/openapi.json",
-            ) => (Read, Target::Everything),
+            ("GET", "/slice" | "/views" | "/definitions" | "/commands" | "/cluster")
+            | ("POST", "/slice") => (Read, Target::Slice),
+            ("GET", "/events" | "/conflicts" | "/snapshot" | "/openapi.json") => {
+                (Read, Target::Everything)
+            }
             ("POST", "/events") => (Write, Target::Everything),
             ("POST", "/commands/{type}") => match Query::try_from_uri(address) {
-                Ok(Query(StreamQuery { stream })) => (Write, Target::Stream(stream)),
+                Ok(Query(StreamQuery { stream })) => (Write, Target::Command(stream)),
                 Err(_) => (Write, Target::Everything),
             },
             ("DELETE", "/streams/{stream}") => (Erase, Target::Stream(name())),

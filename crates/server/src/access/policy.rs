@@ -14,6 +14,7 @@ use super::permission::{Permission, Role, Target};
 use super::rate::SharedBuckets;
 use super::token::{TokenRules, TokenSettings};
 use super::{AccessError, key};
+use crate::slices::{Reach, matches};
 use crate::watched::Files;
 
 /// The content of an access file.
@@ -64,7 +65,8 @@ impl Grant {
     /// Returns the streams and the views that it is limited to, or none if it is not limited.
     fn limits(&self) -> Option<[&[String]; 2]> {
         let lists = [&self.streams, &self.views].map(Option::as_deref);
-        (lists != [None, None]).then(|| lists.map(Option::unwrap_or_default))
+        (lists != [None, None] || self.role == Role::User)
+            .then(|| lists.map(Option::unwrap_or_default))
     }
 }
 
@@ -104,6 +106,8 @@ pub(crate) enum Refusal {
     Elsewhere { name: String, allowed: String },
     #[error("`{name}` may use no stream and no view: its lists are empty")]
     EmptyLists { name: String },
+    #[error("`{name}` may read only their own streams: follow them at /slice")]
+    OnlySlice { name: String },
     #[error("nobody may use this address")]
     Closed,
 }
@@ -255,20 +259,38 @@ impl Identity {
         self.grant.limits().is_some()
     }
 
-    /// Returns an error unless the identity may do this.
-    pub(crate) fn check(&self, permission: Permission, target: &Target) -> Result<(), Refusal> {
+    /// Returns the sources of its slice, or none if it may read the whole log or no stream.
+    pub(crate) fn reach(&self) -> Option<Reach> {
+        let [streams, views] = self.grant.limits()?.map(<[String]>::to_vec);
+        let user = (self.grant.role == Role::User).then(|| self.name.clone());
+        let groups = user.as_ref().map(|_| self.grant.groups.clone()).unwrap_or_default();
+        (user.is_some() || !streams.is_empty()).then_some(Reach { user, groups, streams, views })
+    }
+
+    /// Returns an error unless the identity may do this. Returns the sources of its slice if it may
+    /// do so only within that.
+    pub(crate) fn check(
+        &self,
+        permission: Permission,
+        target: &Target,
+    ) -> Result<Option<Reach>, Refusal> {
         let (name, role) = (self.name.clone(), self.grant.role);
-        if !role.may(permission) {
+        let is_user = role == Role::User;
+        let is_command = matches!(target, Target::Command(_));
+        // Events of their own would let users go around the rules.
+        if !role.may(permission) || is_user && permission == Permission::Write && !is_command {
             return Err(Refusal::Role { name, role: role.name() });
         }
-        let Some([streams, views]) = self.grant.limits() else { return Ok(()) };
-        let is_allowed = match target {
-            Target::Everything => false,
-            Target::Stream(stream) => streams.iter().any(|pattern| matches(pattern, stream)),
-            Target::View(view) => views.iter().any(|pattern| matches(pattern, view)),
-        };
-        if is_allowed {
-            return Ok(());
+        let Some([streams, views]) = self.grant.limits() else { return Ok(None) };
+        match target {
+            Target::View(view) if matches(views, view) => return Ok(None),
+            Target::Everything if is_user => return Err(Refusal::OnlySlice { name }),
+            _ if is_user => return Ok(self.reach()),
+            Target::Slice if !streams.is_empty() => return Ok(self.reach()),
+            Target::Stream(stream) | Target::Command(stream) if matches(streams, stream) => {
+                return Ok(None);
+            }
+            _ => {}
         }
         if streams.is_empty() && views.is_empty() {
             return Err(Refusal::EmptyLists { name });
@@ -277,14 +299,6 @@ impl Identity {
         let views = views.iter().map(|view| format!("/views/{view}"));
         let allowed = streams.chain(views).collect::<Vec<_>>().join(", ");
         Err(Refusal::Elsewhere { name, allowed })
-    }
-}
-
-/// Returns true if a name equals a pattern, or begins with the part before its `*`.
-fn matches(pattern: &str, name: &str) -> bool {
-    match pattern.strip_suffix('*') {
-        Some(start) => name.starts_with(start),
-        None => pattern == name,
     }
 }
 

@@ -28,7 +28,7 @@ fn reads(identity: &Identity, stream: &str) -> Result<(), Refusal> {
     let path = format!("/streams/{stream}/events");
     let need = Need::of(&Method::GET, "/streams/{stream}/events", &path.parse().unwrap());
     let Some(Need::Permission(permission, target)) = need else { panic!("{need:?}") };
-    identity.check(permission, &target)
+    identity.check(permission, &target).map(drop)
 }
 
 #[test]

@@ -35,7 +35,7 @@ pub(crate) fn uniform(json: &str) -> Cow<'_, str> {
 }
 
 /// Returns the event at a position as followers get it.
-pub(super) fn for_followers(position: Position, json: &str) -> Cow<'_, str> {
+pub(crate) fn for_followers(position: Position, json: &str) -> Cow<'_, str> {
     let json = uniform(json);
     // Released clients look for the end of their first line outside of quotes, and count escaped
     // ones too. They wait for more bytes if they find none.

@@ -10,7 +10,7 @@ use axum::body::Body;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
-use everview_core::{Batch, Engine, Position, Read, ReadError, Value};
+use everview_core::{Batch, Digest, Engine, Position, Read, Value};
 use futures_util::{StreamExt as _, stream};
 use serde::Deserialize;
 use serde_json::json;
@@ -18,11 +18,12 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 use utoipa::IntoParams;
 
-use super::guard::Limited;
-use super::{Problem, event_stream};
+use super::guard::{Limited, Within};
+use super::{Problem, event_stream, group_rows};
 use crate::command_line::output::json::push_value;
 use crate::log::LogError;
 use crate::node::Node;
+use crate::slices::Slice;
 use crate::views::{Stopped, Views, ViewsState};
 use crate::writer::ClusterJob;
 
@@ -58,7 +59,7 @@ pub(super) async fn changes(
     State(node): State<Arc<Node>>,
     Path(view): Path<String>,
     Query(ChangesQuery { filter, heartbeat }): Query<ChangesQuery>,
-    (headers, limited): (HeaderMap, Limited),
+    (headers, limited, within): (HeaderMap, Limited, Within),
 ) -> Result<Response, Problem> {
     if let Some(id) = headers.get(event_stream::LAST_EVENT_ID) {
         // The client has rows, maybe from another node. Older ones must not replace them.
@@ -70,7 +71,8 @@ pub(super) async fn changes(
     }
     let states = node.views.states();
     let read = Read { view, filter, ..Read::default() };
-    let (subscription, rows) = Subscription::open(&node.views, Arc::new(read)).await?;
+    let asked = Arc::new(AskedRows { read, slice: within.slice(&node)? });
+    let (subscription, rows) = Subscription::open(&node.views, asked).await?;
     let pause = Duration::from_millis(heartbeat.unwrap_or(15_000).clamp(100, 60_000));
     let (check, heartbeat) = (Instant::now(), Instant::now() + pause);
     let changes = ChangeStream { node, subscription, states, check, heartbeat, pause };
@@ -130,42 +132,68 @@ impl ChangeStream {
     }
 }
 
+/// The rows that a client has asked for, and the slice within which it may read them.
+struct AskedRows {
+    read: Read,
+    slice: Option<Slice>,
+}
+
+impl AskedRows {
+    /// Returns the read that gives these rows now, and their columns.
+    fn shape(&self, engine: &mut Engine) -> Result<(Read, Vec<String>), Problem> {
+        let read = group_rows::narrow(engine, &self.read, self.slice.as_ref())?;
+        let columns = engine.view(&read.view).map(|view| view.columns().to_vec());
+        Ok((read, columns.unwrap_or_default()))
+    }
+
+    fn poll(&self, engine: &mut Engine, number: u64) -> Result<Batch, Problem> {
+        let mut batch = engine.poll(number, None)?;
+        if self.slice.is_some() {
+            batch.as_of.digest = Digest::default();
+        }
+        Ok(batch)
+    }
+}
+
 /// A subscription of the engine. Dropping this ends it.
 struct Subscription {
     views: Views,
     number: u64,
-    read: Arc<Read>,
-    /// The columns that the client was told.
-    columns: Arc<[String]>,
+    asked: Arc<AskedRows>,
+    /// The read that is subscribed, and the columns that the client was told.
+    shape: Arc<(Read, Vec<String>)>,
 }
 
 impl Subscription {
     /// Subscribes, and also returns the event with all rows.
-    async fn open(views: &Views, read: Arc<Read>) -> Result<(Self, String), Problem> {
+    async fn open(views: &Views, asked: Arc<AskedRows>) -> Result<(Self, String), Problem> {
         let own = views.clone();
         let opened = views.run(move |engine| {
-            let (number, columns) = (engine.subscribe(&read)?, columns(engine, &read).into());
+            let shape = Arc::new(asked.shape(engine)?);
+            let number = engine.subscribe(&shape.0)?;
             // Created here, so that it also ends if the client has hung up meanwhile.
-            let subscription = Self { views: own, number, read, columns };
-            Ok::<_, ReadError>((subscription, engine.poll(number, None)?))
+            let subscription = Self { views: own, number, asked, shape };
+            let rows = subscription.asked.poll(engine, number)?;
+            Ok::<_, Problem>((subscription, rows))
         });
         let (subscription, rows) = opened.await??;
-        let text = event(&rows, Some(&subscription.columns));
+        let text = event(&rows, Some(&subscription.shape.1));
         Ok((subscription, text))
     }
 
-    /// Returns the event with the changes since the last one, if there are any.
+    /// Returns the event with the changes since the last one, if there are any. With other columns
+    /// or groups, it has all rows.
     async fn poll(&mut self) -> Result<Option<String>, Problem> {
-        let (number, read, told) = (self.number, Arc::clone(&self.read), Arc::clone(&self.columns));
+        let (number, asked, told) = (self.number, Arc::clone(&self.asked), Arc::clone(&self.shape));
         let polled = self.views.run(move |engine| {
-            let batch = engine.has_news(number)?.then(|| engine.poll(number, None)).transpose()?;
-            Ok::<_, ReadError>((batch, *columns(engine, &read) == *told))
+            let batch = engine.has_news(number)?.then(|| asked.poll(engine, number)).transpose()?;
+            Ok::<_, Problem>((batch, asked.shape(engine)? == *told))
         });
-        let (batch, has_same_columns) = polled.await??;
-        if has_same_columns {
+        let (batch, has_same_shape) = polled.await??;
+        if has_same_shape {
             return Ok(batch.filter(|it| !it.deltas.is_empty()).map(|batch| event(&batch, None)));
         }
-        let (subscription, rows) = Self::open(&self.views, Arc::clone(&self.read)).await?;
+        let (subscription, rows) = Self::open(&self.views, Arc::clone(&self.asked)).await?;
         *self = subscription;
         Ok(Some(rows))
     }
@@ -178,10 +206,6 @@ impl Drop for Subscription {
             engine.unsubscribe(number);
         });
     }
-}
-
-fn columns<'a>(engine: &'a Engine, read: &Read) -> &'a [String] {
-    engine.view(&read.view).map_or(&[], everview_core::View::columns)
 }
 
 /// Returns changes as a server-sent event. With `columns`, they are all rows.

@@ -6,13 +6,14 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use everview_core::command::{Command, Need, Outcome};
+use everview_protocol::wire::own_key;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use utoipa::IntoParams;
 
-use super::Problem;
 use super::conditions::precondition;
-use super::guard::{Caller, Limited};
+use super::guard::{Caller, Limited, Within, tag_of};
+use super::{Problem, slice};
 use crate::node::Node;
 use crate::writer::Dispatch;
 
@@ -60,6 +61,7 @@ pub(super) struct CommandQuery {
     responses(
         (status = 200, description = "The command was accepted, and its events are on disk", body = Value,
             example = json!({ "outcome": "accepted", "positions": [3], "version": 1 })),
+        (status = 403, description = "The stream is not in the slice of an end user"),
         (status = 404, description = "The node does not decide commands of this type"),
         (status = 410, description = "The stream is erased"),
         (status = 412, description = "The stream has another version: see `expected` and `found`"),
@@ -74,7 +76,7 @@ pub(super) async fn dispatch(
     State(node): State<Arc<Node>>,
     Path(command_type): Path<String>,
     Query(CommandQuery { stream }): Query<CommandQuery>,
-    (headers, Caller(identity), Limited(is_limited)): (HeaderMap, Caller, Limited),
+    (headers, Caller(identity), Limited(is_limited), within): (HeaderMap, Caller, Limited, Within),
     data: String,
 ) -> Result<Json<Value>, Problem> {
     if stream.is_empty() {
@@ -87,18 +89,29 @@ pub(super) async fn dispatch(
     let key = key.transpose().map_err(|_| {
         Problem::bad_request("header-invalid", "expected text in the header Idempotency-Key")
     })?;
+    let slice = within.slice(&node)?;
+    // The writer waits only briefly for the rights, since all other writes wait with it.
+    if slice.as_ref().is_some_and(|slice| !slice.is_at(node.feed.head())) {
+        slice::wait_for_rights(&node).await?;
+    }
+    let user = slice.as_ref().and_then(|slice| slice.reach.user.as_deref());
+    let own = |key: &str| match user {
+        Some(user) if !key.is_empty() => own_key(&tag_of(user), key),
+        _ => key.to_owned(),
+    };
+    let is_limited = is_limited && user.is_none();
     let command = Command {
         command_type,
         stream,
         data: if data.trim().is_empty() { "{}".into() } else { data },
-        idempotency_key: key.map(str::to_owned),
+        idempotency_key: key.map(own),
         expected_version: precondition.version(),
     };
     let envelope = match identity {
         Some(name) => command.metadata("identity", name),
         None => command.into(),
     };
-    match node.writer.decide(Dispatch { envelope, precondition, is_limited }).await? {
+    match node.writer.decide(Dispatch { envelope, precondition, is_limited, slice }).await? {
         Outcome::Accepted { positions, version } => {
             let positions: Vec<u64> = positions.iter().map(|position| position.get()).collect();
             Ok(Json(json!({ "outcome": "accepted", "positions": positions, "version": version })))

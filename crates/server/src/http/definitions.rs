@@ -3,13 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::State;
+use axum::extract::{Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_core::Progress;
+use serde::Deserialize;
 use serde_json::{Value, json};
+use utoipa::IntoParams;
 
-use super::guard::Caller;
+use super::guard::{Caller, Limited};
 use super::views::progress;
 use super::{Problem, to_its_end};
 use crate::command_line::eprint_line;
@@ -18,14 +20,34 @@ use crate::node::{Node, ReplaceError};
 /// How long a request waits for its views, so that it can tell whether they could be built.
 const BUILD_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Returns the text of the definitions as it was sent, or as the node proposed it.
+/// The query of the address that returns the definitions.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct DefinitionsQuery {
+    /// True for the text as it was sent, also if it has slices. Limited keys never get it.
+    #[serde(default)]
+    #[param(example = true)]
+    original: bool,
+}
+
+/// Returns the text of the definitions as it was sent, or as the node proposed it. If it has slices,
+/// they are written as the views that they become.
 #[utoipa::path(
     get,
     path = "/definitions",
+    params(DefinitionsQuery),
     responses((status = 200, description = "The definitions, in TOML or JSON", body = String, content_type = "application/toml"))
 )]
-pub(super) async fn definitions(State(node): State<Arc<Node>>) -> Response {
-    let text = node.definitions().await;
+pub(super) async fn definitions(
+    State(node): State<Arc<Node>>,
+    Query(DefinitionsQuery { original }): Query<DefinitionsQuery>,
+    Limited(is_limited): Limited,
+) -> Response {
+    let text = if original && !is_limited {
+        node.definitions().await
+    } else {
+        node.told_definitions(is_limited).await
+    };
     let is_json = text.trim_start().starts_with('{');
     let kind = if is_json { "application/json" } else { "application/toml" };
     ([(header::CONTENT_TYPE, kind)], text).into_response()

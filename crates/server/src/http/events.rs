@@ -9,7 +9,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_cluster::History;
 use everview_core::{NewEvent, Position};
-use everview_protocol::wire::{Frame, Resume};
+use everview_protocol::wire::{Frame, Resume, ResumeError};
 use futures_util::stream;
 use http_body_util::StreamBody;
 use hyper::body::Frame as Piece;
@@ -19,15 +19,13 @@ use utoipa::IntoParams;
 
 use super::conditions::precondition;
 use super::following::FollowerStream;
-use super::guard::{Caller, Limited};
-use super::{Problem, event_stream, intake};
+use super::guard::{Caller, Limited, Within};
+use super::{Problem, event_stream, intake, slice};
 use crate::feed::{EventFilter, cursor_at};
 use crate::log::LogError;
 use crate::node::Node;
+use crate::slices::Slice;
 use crate::writer::{Append, Appended, ClusterJob, Precondition};
-
-/// How many events are read from the log at a time.
-const PAGE_EVENTS: usize = 4_096;
 
 /// The query of an address that reads events.
 #[derive(Debug, Default, Deserialize, IntoParams)]
@@ -64,7 +62,7 @@ pub(super) async fn follow(
     Query(query): Query<EventsQuery>,
     (headers, limited): (HeaderMap, Limited),
 ) -> Result<Response, Problem> {
-    answer(node, query, (&headers, limited), None).await
+    answer(node, query, (&headers, limited, None), None).await
 }
 
 /// Returns the events of one stream after a cursor. The `ETag` of NDJSON is the version of the stream.
@@ -83,39 +81,30 @@ pub(super) async fn follow_stream(
     State(node): State<Arc<Node>>,
     Path(stream): Path<String>,
     Query(query): Query<EventsQuery>,
-    (headers, limited): (HeaderMap, Limited),
+    (headers, limited, within): (HeaderMap, Limited, Within),
 ) -> Result<Response, Problem> {
     let query = EventsQuery { stream: Some(stream.clone()), ..query };
-    answer(node, query, (&headers, limited), Some((stream, precondition(&headers)?))).await
+    let slice = within.slice(&node)?;
+    answer(node, query, (&headers, limited, slice), Some((stream, precondition(&headers)?))).await
 }
 
 /// `expected` is the stream of the address, and what the request expects of it.
 async fn answer(
     node: Arc<Node>,
     query: EventsQuery,
-    (headers, limited): (&HeaderMap, Limited),
+    (headers, limited, slice): (&HeaderMap, Limited, Option<Slice>),
     expected: Option<(String, Precondition)>,
 ) -> Result<Response, Problem> {
     let resumed = headers.get(event_stream::LAST_EVENT_ID).and_then(|id| id.to_str().ok());
     let after = resumed.or(query.after.as_deref()).filter(|after| !after.is_empty());
-    let resume = match after {
-        None => Resume::default(),
-        Some(after) => after.parse().map_err(|error: everview_protocol::wire::ResumeError| {
-            Problem::bad_request("cursor-invalid", error.to_string())
-        })?,
-    };
+    let resume = resume(after)?;
     let wanted = EventFilter {
         stream: query.stream,
         types: query.types.iter().flat_map(|types| types.split(',')).map(str::to_owned).collect(),
     };
-    // The client may come from a node that is ahead of this one.
-    if resume.shared(&node.feed.history(), node.feed.head()) < resume.position() {
-        node.writer.in_cluster(ClusterJob::CatchUp).await?;
-    }
-    let (history, head) = (node.feed.history(), node.feed.head());
-    let shared = resume.shared(&history, head);
-    if shared == head && !node.is_in_touch() {
-        return Err(LogError::Unavailable("follow another node".into()).into());
+    let (history, head, shared) = place_of(&node, &resume).await?;
+    if let (Some(slice), Some(stream)) = (&slice, &wanted.stream) {
+        slice::check(&node, slice, stream).await?;
     }
     let follows = event_stream::is_accepted(headers);
     let mut tag = None;
@@ -162,11 +151,37 @@ async fn answer(
         // An `EventSource` then comes back with an id, and is not taken for the npm package.
         fields = format!("{fields}id: {}\n", cursor_at(&history, shared));
     }
-    let pause = Duration::from_millis(query.heartbeat.unwrap_or(500).clamp(100, 60_000));
-    let body =
-        FollowerStream::new(node, (history, shared, wanted), (fields, &answer), pause, limited)
-            .body();
+    let (pause, start) = (heartbeat_pause(query.heartbeat), (history, shared, wanted));
+    let body = FollowerStream::new(node, start, (fields, &answer), pause, (limited, slice)).body();
     Ok((cursor, event_stream::response(body)).into_response())
+}
+
+/// Reads the cursor of a request.
+pub(super) fn resume(after: Option<&str>) -> Result<Resume, Problem> {
+    let invalid = |error: ResumeError| Problem::bad_request("cursor-invalid", error.to_string());
+    after.map_or_else(|| Ok(Resume::default()), |after| after.parse().map_err(invalid))
+}
+
+/// Returns the time between two heartbeats for the milliseconds that a request asks for.
+pub(super) fn heartbeat_pause(millis: Option<u64>) -> Duration {
+    Duration::from_millis(millis.unwrap_or(500).clamp(100, 60_000))
+}
+
+/// Returns the history and the head of the log, and the last position that a client shares with it.
+pub(super) async fn place_of(
+    node: &Node,
+    resume: &Resume,
+) -> Result<(History, Position, Position), Problem> {
+    // The client may come from a node that is ahead of this one.
+    if resume.shared(&node.feed.history(), node.feed.head()) < resume.position() {
+        node.writer.in_cluster(ClusterJob::CatchUp).await?;
+    }
+    let (history, head) = (node.feed.history(), node.feed.head());
+    let shared = resume.shared(&history, head);
+    if shared == head && !node.is_in_touch() {
+        return Err(LogError::Unavailable("follow another node".into()).into());
+    }
+    Ok((history, head, shared))
 }
 
 /// Returns the id of the event at a position, if the filter lets it through. The reader may have no
@@ -198,13 +213,10 @@ fn listing(
             if head <= after {
                 return None;
             }
-            let most =
-                usize::try_from(head.get() - after.get()).unwrap_or(PAGE_EVENTS).min(PAGE_EVENTS);
-            let records = match node.readers.read(after, most).await {
-                Ok(records) => records,
+            let (records, last) = match node.page(&wanted, (after, head)).await {
+                Ok(page) => page,
                 Err(error) => return Some((Err(error), head)),
             };
-            let last = records.last().map_or(head, |record| record.position);
             let mut lines = String::new();
             for record in records {
                 if wanted.has_record(&record) {

@@ -11,21 +11,19 @@ use bytes::Bytes;
 use everview_cluster::History;
 use everview_core::{Digest, Position};
 use everview_protocol::wire::{Frame, PulseNotes};
-use futures_util::{StreamExt as _, stream};
+use futures_util::{Stream, StreamExt as _, stream};
 use http_body_util::StreamBody;
 use hyper::body::Frame as Piece;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until};
 
-use super::event_stream;
 use super::guard::Limited;
+use super::{event_stream, slice};
 use crate::feed::{EventFilter, Next, frames};
 use crate::log::LogError;
 use crate::metrics::FollowerGuard;
 use crate::node::Node;
-
-/// How many events are read from the log at a time.
-const PAGE_EVENTS: usize = 1_000;
+use crate::slices::Slice;
 
 /// The state of a follower's connection.
 pub(super) struct FollowerStream {
@@ -34,6 +32,8 @@ pub(super) struct FollowerStream {
     history: History,
     wanted: EventFilter,
     limited: Limited,
+    /// The slice of an end user. The stream that is followed may leave it at any time.
+    slice: Option<Slice>,
     position: Position,
     /// The first event of the response, until it is sent.
     answer: Option<Bytes>,
@@ -42,7 +42,7 @@ pub(super) struct FollowerStream {
     stream: Arc<Notify>,
     pause: Duration,
     heartbeat: Instant,
-    /// True after the reason was sent why the log cannot be read.
+    /// True after the reason was sent why no more events come.
     has_failed: bool,
     /// Counts this follower while it is connected.
     #[expect(dead_code, reason = "it is kept to be dropped")]
@@ -57,7 +57,7 @@ impl FollowerStream {
         (history, position, wanted): (History, Position, EventFilter),
         (mut text, answer): (String, &Frame),
         pause: Duration,
-        limited: Limited,
+        (limited, slice): (Limited, Option<Slice>),
     ) -> Self {
         answer.write(&mut text);
         let heads = node.feed.heads();
@@ -72,6 +72,7 @@ impl FollowerStream {
             history,
             wanted,
             limited,
+            slice,
             position,
             answer,
             heads,
@@ -85,21 +86,18 @@ impl FollowerStream {
 
     /// Returns the body of the response.
     pub(super) fn body(self) -> Body {
-        let ended = self.node.feed.until_other_than(&self.history);
-        // A heartbeat of the next history makes a follower ask this node again, instead of another one.
-        let (node, lineage) = (Arc::clone(&self.node), self.history.lineage());
-        let limited = self.limited;
-        let last = move || {
-            (node.feed.history().lineage() != lineage)
-                .then(|| Ok(Piece::data(heartbeat(&node, limited, None))))
-        };
+        let (node, history, limited) = (Arc::clone(&self.node), self.history.clone(), self.limited);
         let pieces = stream::unfold(self, |mut following| async {
-            let bytes = following.next().await?;
-            Some((Ok::<_, Infallible>(Piece::data(bytes)), following))
+            let mut bytes = following.next().await?;
+            if let (Some(slice), Some(stream)) = (&following.slice, &following.wanted.stream)
+                && let Err(problem) = slice::check(&following.node, slice, stream).await
+            {
+                bytes = event_stream::problem(problem, following.limited).into();
+                following.has_failed = true;
+            }
+            Some((bytes, following))
         });
-        Body::new(StreamBody::new(
-            pieces.take_until(ended).chain(stream::iter(iter::once_with(last).flatten())),
-        ))
+        until_next_history(node, (&history, limited), pieces)
     }
 
     /// Returns the next bytes to send, or None to end the connection.
@@ -116,8 +114,9 @@ impl FollowerStream {
                     return None;
                 }
                 self.heartbeat = Instant::now() + spread(self.pause);
-                let sent = (!self.wanted.is_all()).then_some(self.position);
-                return Some(heartbeat(&self.node, self.limited, sent));
+                let mut own = PulseNotes::default();
+                own.sent = (!self.wanted.is_all()).then_some(self.position);
+                return Some(heartbeat(&self.node, self.limited, own));
             }
             let stream = Arc::clone(&self.stream);
             let mut news = pin!(stream.notified());
@@ -155,36 +154,52 @@ impl FollowerStream {
 
     /// Reads the next events from the log, because the feed no longer has them.
     async fn read(&mut self) -> Result<Bytes, LogError> {
-        let mut records = self.node.readers.read(self.position, PAGE_EVENTS).await?;
+        let range = (self.position, self.node.feed.head());
+        let (mut records, last) = self.node.page(&self.wanted, range).await?;
         // A term may have begun meanwhile, which this follower was not told.
-        records.retain(|record| record.epoch <= self.history.epoch());
-        if let Some(last) = records.last() {
-            self.position = last.position;
+        if self.node.feed.lineage() == self.history.lineage() {
+            self.position = last;
+        } else {
+            records.clear();
         }
         Ok(frames(&records, &self.history, &self.wanted))
     }
 }
 
+/// Returns a body that ends with a history.
+pub(super) fn until_next_history(
+    node: Arc<Node>,
+    (history, limited): (&History, Limited),
+    pieces: impl Stream<Item = Bytes> + Send + 'static,
+) -> Body {
+    let (ended, lineage) = (node.feed.until_other_than(history), history.lineage());
+    // A heartbeat of the next history makes a follower ask this node again, instead of another one.
+    let last = move || {
+        (node.feed.lineage() != lineage).then(|| heartbeat(&node, limited, PulseNotes::default()))
+    };
+    let pieces = pieces.take_until(ended).chain(stream::iter(iter::once_with(last).flatten()));
+    Body::new(StreamBody::new(pieces.map(|bytes| Ok::<_, Infallible>(Piece::data(bytes)))))
+}
+
 /// Returns the next heartbeat. That of a limited follower has no digest of the views, against which
-/// it could try guesses about the data of others.
-/// `sent` tells a follower with a filter how far it has got.
-fn heartbeat(node: &Node, Limited(is_limited): Limited, sent: Option<Position>) -> Bytes {
-    if !is_limited && sent.is_none() {
+/// it could try guesses about the data of others. `own` tells one follower how far it has got.
+pub(super) fn heartbeat(node: &Node, Limited(is_limited): Limited, own: PulseNotes) -> Bytes {
+    if !is_limited && own.sent.is_none() {
         return node.heartbeat();
     }
     let (mut pulse, mut text) = (node.pulse(), String::new());
-    let mut notes = if is_limited { PulseNotes::default() } else { node.pulse_notes() };
+    let mut notes = node.pulse_notes(is_limited);
     if is_limited {
         (pulse.position, pulse.digest) = (Position::START, Digest::default());
     }
-    notes.sent = sent;
+    (notes.sent, notes.sum) = (own.sent, own.sum);
     notes.write(&pulse, &mut text);
     text.into()
 }
 
 /// Shortens a pause by up to a fifth, at random. Otherwise followers that reconnected together
 /// after a restart would get their heartbeats at the same moment for ever.
-fn spread(pause: Duration) -> Duration {
+pub(super) fn spread(pause: Duration) -> Duration {
     let chance = getrandom::u32().unwrap_or_default();
     pause.mul_f64(1.0 - f64::from(chance) / f64::from(u32::MAX) / 5.0)
 }

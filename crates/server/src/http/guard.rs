@@ -7,17 +7,20 @@ use std::sync::Arc;
 use axum::body::{Body, HttpBody as _};
 use axum::extract::{FromRequestParts, MatchedPath, Request, State};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{Html, IntoResponse, Response};
 use axum::{Extension, Form};
+use everview_protocol::wire::{NO_TAG, SLICE_HEADER, USER_HEADER};
 use futures_util::StreamExt as _;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 
 use super::problem::DiscreetBody;
-use super::{Problem, event_stream};
+use super::{Problem, event_stream, slice};
 use crate::access::{Access, CHECK_PAUSE, Expiry, Identity, Need, Refusal, Taken};
 use crate::node::{Node, RefusedRequest};
+use crate::slices::{Reach, Slice};
 
 /// The cookie with the API key of a browser. Scripts cannot read it.
 const COOKIE: &str = "everview";
@@ -65,6 +68,40 @@ impl<S: Sync> FromRequestParts<S> for Limited {
     }
 }
 
+/// The sources of a slice, if a request is allowed only within that. Its handler has to see to it.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Within(pub(super) Option<Reach>);
+
+impl<S: Sync> FromRequestParts<S> for Within {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
+        Ok(parts.extensions.remove().unwrap_or_default())
+    }
+}
+
+impl Within {
+    /// Returns the slice, if there is one.
+    pub(super) fn slice(self, node: &Node) -> Result<Option<Slice>, Problem> {
+        self.0.map(|reach| slice::of(node, reach)).transpose()
+    }
+}
+
+/// Returns the tag that keeps the idempotency keys of a user apart from those of all others.
+pub(super) fn tag_of(user: &str) -> String {
+    blake3::hash(user.as_bytes()).to_hex()[..20].to_owned()
+}
+
+/// Returns the headers by which a client learns whose key it has, and whether that has a slice.
+fn introduce(identity: &Identity) -> HeaderMap {
+    let name = utf8_percent_encode(&identity.name, NON_ALPHANUMERIC).to_string();
+    let tag = identity.reach().map(|reach| reach.user.as_deref().map_or(NO_TAG.into(), tag_of));
+    let header = |(name, value): (_, Option<String>)| {
+        Some((HeaderName::from_static(name), value?.try_into().ok()?))
+    };
+    [(USER_HEADER, Some(name)), (SLICE_HEADER, tag)].into_iter().filter_map(header).collect()
+}
+
 /// Lets a request pass if there is no access file, or if it allows the request.
 pub(super) async fn check(
     State((Guard { access, .. }, node)): State<(Guard, Arc<Node>)>,
@@ -84,7 +121,10 @@ pub(super) async fn check(
     request.extensions_mut().insert(Caller(by.clone()));
     let is_limited = identity.as_ref().map_or(true, Identity::is_limited);
     request.extensions_mut().insert(Limited(is_limited));
+    // Caches may keep the files of the dashboard.
+    let introduction = identity.as_ref().ok().filter(|_| route.is_some()).map(introduce);
     let mut response = check_with((access, identity), route.as_ref(), request, next).await;
+    response.headers_mut().extend(introduction.unwrap_or_default());
     if is_limited && let Some(DiscreetBody(body)) = response.extensions_mut().remove() {
         response.headers_mut().remove(header::CONTENT_LENGTH);
         *response.body_mut() = body.into();
@@ -103,7 +143,7 @@ pub(super) async fn check(
 async fn check_with(
     (access, identity): (Arc<Access>, Result<Identity, Refusal>),
     route: Option<&MatchedPath>,
-    request: Request,
+    mut request: Request,
     next: Next,
 ) -> Response {
     let path = request.uri().path();
@@ -126,7 +166,7 @@ async fn check_with(
         None => return refuse(&Refusal::Closed),
     };
     let checked = identity.and_then(|identity| {
-        identity.check(permission, &target)?;
+        request.extensions_mut().insert(Within(identity.check(permission, &target)?));
         Ok(identity)
     });
     let identity = match checked {
@@ -186,6 +226,7 @@ fn refuse(refusal: &Refusal) -> Response {
         Refusal::Role { .. }
         | Refusal::Elsewhere { .. }
         | Refusal::EmptyLists { .. }
+        | Refusal::OnlySlice { .. }
         | Refusal::Closed => (StatusCode::FORBIDDEN, "not-allowed"),
     };
     let mut response =

@@ -30,8 +30,8 @@ pub(crate) struct Allowed {
 
 /// The response headers that pages may read.
 const READ: &str = "etag, everview-cursor, everview-digest, everview-next, everview-position, \
-                    everview-errors, everview-left-out, ratelimit, ratelimit-policy, retry-after, \
-                    www-authenticate";
+                    everview-errors, everview-left-out, everview-slice, everview-user, ratelimit, \
+                    ratelimit-policy, retry-after, www-authenticate";
 
 impl Allowed {
     /// Returns the names and origins as browsers write them.

@@ -200,6 +200,10 @@ impl From<WriteError> for Problem {
                 Self::new(StatusCode::TEMPORARY_REDIRECT, "not-leader", detail)
                     .with("leader", address)
             }
+            WriteError::OutsideSlice(_) => Self::new(StatusCode::FORBIDDEN, "not-allowed", detail),
+            WriteError::RightsUnknown => {
+                Self::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", detail).for_limited(None)
+            }
             WriteError::Reserved(_) => Self::new(StatusCode::FORBIDDEN, "name-reserved", detail),
             WriteError::Event(_) => {
                 Self::new(StatusCode::UNPROCESSABLE_ENTITY, "event-invalid", detail)

@@ -6,10 +6,10 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use everview_protocol::wire::{ClusterReport, MemberRole, RegionReport};
+use everview_protocol::wire::{ClusterReport, MemberReport, MemberRole, RegionReport};
 
 use super::Problem;
-use super::guard::Caller;
+use super::guard::{Caller, Limited};
 use crate::feed::cursor_at;
 use crate::node::{Action, Node};
 use crate::writer::ClusterJob;
@@ -40,8 +40,23 @@ pub(super) async fn readiness(State(node): State<Arc<Node>>) -> Result<&'static 
     path = "/cluster",
     responses((status = 200, description = "The state of each node", body = serde_json::Value))
 )]
-pub(super) async fn cluster(State(node): State<Arc<Node>>) -> Json<ClusterReport> {
-    Json(node.report())
+pub(super) async fn cluster(
+    State(node): State<Arc<Node>>,
+    Limited(is_limited): Limited,
+) -> Json<ClusterReport> {
+    let report = node.report();
+    if !is_limited {
+        return Json(report);
+    }
+    // A follower of a slice needs the addresses. Digests and incidents tell of others.
+    let mut told = ClusterReport::default();
+    for MemberReport { node, address, role, epoch, is_down, .. } in report.nodes {
+        let mut member = MemberReport::default();
+        (member.node, member.address, member.role) = (node, address, role);
+        (member.epoch, member.is_down) = (epoch, is_down);
+        told.nodes.push(member);
+    }
+    Json(told)
 }
 
 /// Returns the cells that two regions have set without knowing of each other.

@@ -7,15 +7,17 @@ use std::time::Duration;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use everview_core::{Answer, AtTime, Position, Progress, Read};
+use everview_core::{Answer, AtTime, Engine, Position, Progress, Read};
 use everview_protocol::FORMULA_SIGNS;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use utoipa::IntoParams;
 
-use super::Problem;
+use super::guard::Within;
+use super::{Problem, group_rows};
 use crate::command_line::output::{self, Listing, json as rows};
 use crate::node::Node;
+use crate::slices::matches;
 use crate::views::{NotInLog, PointInTime, notices};
 
 /// The number of rows that are returned without `limit`.
@@ -82,10 +84,24 @@ impl RowFormat {
 }
 
 /// Returns the names, columns and sizes of all views, the progress of new definitions, and notices
-/// about what may be wrong.
+/// about what may be wrong. A key or token with a slice gets the names and columns of its views.
 #[utoipa::path(get, path = "/views", responses((status = 200, description = "All views", body = Value)))]
-pub(super) async fn list(State(node): State<Arc<Node>>) -> Result<axum::Json<Value>, Problem> {
-    let views = node.views.run_on_latest(|engine| {
+pub(super) async fn list(
+    State(node): State<Arc<Node>>,
+    Within(reach): Within,
+) -> Result<axum::Json<Value>, Problem> {
+    let slices = Arc::clone(&node.views.slices);
+    let views = node.views.run_on_latest(move |engine| {
+        if let Some(reach) = reach {
+            let open = engine.views().filter(|view| {
+                matches(&reach.views, view.name())
+                    || reach.user.is_some() && group_rows::column(engine, view.name()).is_some()
+            });
+            let open: Vec<Value> = open
+                .map(|view| json!({ "name": view.name(), "columns": view.columns() }))
+                .collect();
+            return json!({ "position": engine.position().get(), "views": open });
+        }
         let describe = |view: everview_core::View<'_>| {
             json!({
                 "name": view.name(),
@@ -101,7 +117,7 @@ pub(super) async fn list(State(node): State<Arc<Node>>) -> Result<axum::Json<Val
             "digest": engine.digest().to_string(),
             "views": views,
             "building": engine.building().map(progress),
-            "notices": notices(engine),
+            "notices": notices(engine, &slices),
         })
     });
     Ok(axum::Json(views.await?))
@@ -128,8 +144,9 @@ pub(super) async fn read(
     State(node): State<Arc<Node>>,
     Path(view): Path<String>,
     Query(query): Query<RowsQuery>,
-    headers: HeaderMap,
+    (headers, within): (HeaderMap, Within),
 ) -> Result<Response, Problem> {
+    let slice = within.slice(&node)?;
     let form = RowFormat::requested(query.format.as_deref(), &headers)?;
     if let Some(position) = query.after {
         reach(&node, Position::new(position)).await?;
@@ -141,17 +158,23 @@ pub(super) async fn read(
         limit: Some(query.limit.unwrap_or(DEFAULT_ROWS)),
         after: query.cursor,
     };
-    let (answer, at_time) = if let Some(at) = query.at {
-        let at: PointInTime =
-            at.parse().map_err(|detail| Problem::bad_request("moment-invalid", detail))?;
-        let past = node.views.run(move |engine| {
-            let (position, at_time) = at.find(engine.log())?;
-            Ok::<_, Problem>((engine.query_at(position, &read, None)?, at_time))
-        });
-        past.await??
-    } else {
-        (node.views.run_on_latest(move |engine| engine.query(&read, None)).await??, None)
+    let at = query.at.map(|at| at.parse::<PointInTime>()).transpose();
+    let at = at.map_err(|detail| Problem::bad_request("moment-invalid", detail))?;
+    let is_past = at.is_some();
+    let ask = move |engine: &mut Engine| {
+        // The rights are those of the head, also for the past.
+        let read = group_rows::narrow(engine, &read, slice.as_ref())?;
+        let (mut answer, at_time) = match at.map(|at| at.find(engine.log())).transpose()? {
+            Some((position, at_time)) => (engine.query_at(position, &read, None)?, at_time),
+            None => (engine.query(&read, None)?, None),
+        };
+        if let Some(slice) = &slice {
+            group_rows::conceal(engine, &read.view, slice, &mut answer);
+        }
+        Ok::<_, Problem>((answer, at_time))
     };
+    let (answer, at_time) =
+        if is_past { node.views.run(ask).await?? } else { node.views.run_on_latest(ask).await?? };
     write(&view, answer, at_time.filter(|at| at.left_out > 0), form)
 }
 

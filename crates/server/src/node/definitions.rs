@@ -8,7 +8,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use everview_core::{DefineError, Definitions, Digest, Position, Progress, text_of};
-use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError};
+use everview_protocol::definitions::slices::is_about_rights;
+use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError, to_toml};
 use everview_protocol::proposal::propose;
 
 use super::{Action, Node};
@@ -29,6 +30,8 @@ pub(crate) struct DefinitionsText {
     text: String,
     /// True if nobody chose them.
     are_proposed: bool,
+    /// The texts that followers get, each with its digest: of the whole log, and of a slice.
+    told: [(String, Digest); 2],
 }
 
 /// Why definitions were not replaced.
@@ -47,6 +50,19 @@ pub(crate) enum ReplaceError {
 }
 
 impl DefinitionsText {
+    fn new(text: String, are_proposed: bool) -> Self {
+        let mut parsed = definitions::parse(&text).unwrap_or_default();
+        // The first release refuses the fields for slices, but folds the views that they become.
+        let has_slices = parsed.views.iter().any(|(name, _)| is_about_rights(name));
+        let whole = if has_slices { to_toml(&parsed) } else { text.clone() };
+        parsed.views.retain(|(name, _)| !is_about_rights(name));
+        let told = [whole, to_toml(&parsed)].map(|text| {
+            let digest = Digest::of(text.as_bytes());
+            (text, digest)
+        });
+        Self { text, are_proposed, told }
+    }
+
     /// Returns the definitions for the start of a node: those of `file`, or else the last ones, or
     /// else `first`, or else proposed ones.
     pub(crate) fn read(
@@ -68,7 +84,7 @@ impl DefinitionsText {
             };
         let definitions = definitions::parse(&text)
             .map_err(|error| ServeError::Definitions { file: name.clone(), error })?;
-        Ok((Self { text, are_proposed }, definitions))
+        Ok((Self::new(text, are_proposed), definitions))
     }
 
     /// Returns the text of a definitions file.
@@ -76,14 +92,26 @@ impl DefinitionsText {
         read(path, keys)
     }
 
-    /// Returns the digest of the text, by which followers notice other definitions.
-    pub(crate) fn digest(&self) -> Digest {
-        Digest::of(self.text.as_bytes())
+    /// Returns the text for followers, and its digest, by which they notice other definitions. A
+    /// limited one is told neither the comments nor who sees what.
+    pub(crate) fn told(&self, is_limited: bool) -> &(String, Digest) {
+        &self.told[usize::from(is_limited)]
     }
 
     /// Returns true if nobody chose them.
     pub(crate) const fn are_proposed(&self) -> bool {
         self.are_proposed
+    }
+}
+
+/// Returns an error for definitions that two regions cannot have.
+pub(crate) fn check_for_regions(definitions: &Definitions) -> Result<(), DefinitionsError> {
+    let problem = "two regions cannot have slices: a removal in one would not hold in the other";
+    match definitions.views.iter().find(|(name, _)| is_about_rights(name)) {
+        Some((name, _)) => {
+            Err(DefinitionsError::Meaning { place: name.clone(), problem: problem.into() })
+        }
+        None => Ok(()),
     }
 }
 
@@ -102,6 +130,11 @@ impl Node {
     /// Returns the definitions as they were sent.
     pub(crate) async fn definitions(&self) -> String {
         self.definitions.lock().await.text.clone()
+    }
+
+    /// Returns the definitions as followers get them.
+    pub(crate) async fn told_definitions(&self, is_limited: bool) -> String {
+        self.definitions.lock().await.told(is_limited).0.clone()
     }
 
     /// Begins to build the views of other definitions, while the old views answer.
@@ -146,12 +179,15 @@ impl Node {
         let definitions = blake3::hash(text.as_bytes()).to_string();
         self.audit.record(&Action::DefinitionsReplaced { by, definitions }).await;
         self.store(CHOSEN, &text)?;
-        *current = DefinitionsText { text, are_proposed: false };
+        *current = DefinitionsText::new(text, false);
         Ok(())
     }
 
     async fn build(&self, text: &str) -> Result<Option<Progress>, ReplaceError> {
         let parsed = definitions::parse(text)?;
+        if self.region.is_some() {
+            check_for_regions(&parsed)?;
+        }
         let building =
             self.views.run(move |engine| engine.begin_define(&parsed).map(|()| engine.building()));
         let building = building.await?;
@@ -196,7 +232,7 @@ impl Node {
         let mut current = self.definitions.lock().await;
         let Some(text) = latest().filter(|text| *text != current.text) else { return };
         match self.build(&text).await {
-            Ok(_) => *current = DefinitionsText { text, are_proposed: false },
+            Ok(_) => *current = DefinitionsText::new(text, false),
             Err(error) => eprint_line(&format!(
                 "everview: this node keeps its views, since the stored or shared ones fail: {error}"
             )),
@@ -234,7 +270,7 @@ impl Node {
                 self.views.note_definitions();
                 // If they cannot be stored, the next start proposes them again.
                 let _ = self.store(PROPOSED, &text);
-                current.text = text;
+                *current = DefinitionsText::new(text, true);
             }
             next = next_proposal(head);
         }

@@ -9,6 +9,9 @@ use tokio::sync::Semaphore;
 
 use crate::log::{LogError, LogReader, Record};
 
+/// How many events are read from the log at a time.
+const PAGE_EVENTS: usize = 2_000;
+
 /// A fixed number of readers. Each is lent to one request at a time, so many slow followers open few
 /// files and hold few events in memory.
 #[derive(Debug, Clone)]
@@ -39,6 +42,71 @@ impl Readers {
     /// As those of [`LogReader::read`].
     pub(crate) async fn read(&self, after: Position, most: usize) -> Result<Vec<Record>, LogError> {
         self.lend(move |reader| reader.read(after, most)).await
+    }
+
+    /// Returns the next events after the first position and up to the second, among them all that a
+    /// stream has, and the position to go on after. Without a stream, these are all events.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogReader::read`].
+    pub(crate) async fn page(
+        &self,
+        stream: Option<String>,
+        (after, until): (Position, Position),
+    ) -> Result<(Vec<Record>, Position), LogError> {
+        let left = usize::try_from(until.get().saturating_sub(after.get()));
+        let most = left.map_or(PAGE_EVENTS, |left| left.clamp(1, PAGE_EVENTS));
+        let mut records = match stream {
+            Some(stream) => self.lend(move |reader| reader.stream(&stream, after, most)).await?,
+            None => self.read(after, most).await?,
+        };
+        let last = records.last().map_or(until, |record| record.position.min(until));
+        records.retain(|record| record.position <= until);
+        Ok((records, last))
+    }
+
+    /// Returns for each stream the positions of its events after the first position, up to the second.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogReader::positions`].
+    pub(crate) async fn positions(
+        &self,
+        streams: Vec<Arc<str>>,
+        range: (Position, Position),
+    ) -> Result<Vec<Vec<Position>>, LogError> {
+        self.lend(move |reader| streams.iter().map(|it| reader.positions(it, range)).collect())
+            .await
+    }
+
+    /// Returns the events at these positions, or the first ones that have `bytes` of JSON together.
+    ///
+    /// # Errors
+    ///
+    /// When the log cannot be read, or an event is not of the stream that is named with it.
+    pub(crate) async fn at(
+        &self,
+        wanted: Vec<(Position, Arc<str>)>,
+        mut bytes: usize,
+    ) -> Result<Vec<Record>, LogError> {
+        self.lend(move |reader| {
+            let mut records = Vec::new();
+            for (position, stream) in wanted {
+                // The stream may have been erased meanwhile, or the log replaced.
+                let is_its = |record: &Record| record.event().is_ok_and(|it| it.subject == *stream);
+                let record = reader.read(position.previous(), 1)?.pop().filter(is_its);
+                let other = || LogError::Other(format!("event {position} has changed").into());
+                let record = record.ok_or_else(other)?;
+                bytes = bytes.saturating_sub(record.json.len());
+                records.push(record);
+                if bytes == 0 {
+                    break;
+                }
+            }
+            Ok(records)
+        })
+        .await
     }
 
     /// Returns the number of events that a stream has up to a position.

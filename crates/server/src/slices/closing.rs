@@ -8,13 +8,14 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use everview_core::{Doubt, Engine, Key, Position, Value, ViewDefinition};
+use everview_protocol::definitions::slices::{MEMBERS, STREAMS};
 use everview_protocol::wire::{EventStamp, Merger};
 
 use crate::feed::uniform;
 use crate::log::{ERASED_STREAM, LogReader, Record};
 
 /// The names of the views that give streams and users their groups.
-pub(crate) const RELATIONS: [&str; 2] = ["slices.streams", "slices.members"];
+pub(crate) const RELATIONS: [&str; 2] = [STREAMS, MEMBERS];
 
 /// The most streams that get a notice of their own.
 const MAX_NOTICES: usize = 20;

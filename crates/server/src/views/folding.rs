@@ -17,6 +17,7 @@ use super::log_engine::LogEngine;
 use super::{Message, SnapshotFile, Task, ViewsState};
 use crate::command_line::eprint_line;
 use crate::log::LogReader;
+use crate::slices::Relations;
 
 /// The most events that are read from the log at a time.
 const PAGE_EVENTS: usize = 16_384;
@@ -41,6 +42,7 @@ pub(super) struct Folding {
     log: Box<dyn LogReader>,
     kept: SnapshotFile,
     state: watch::Sender<ViewsState>,
+    relations: Relations,
     /// The time at which the views noticed that the node has stopped.
     stopped: OnceCell<Instant>,
 }
@@ -56,7 +58,7 @@ impl Folding {
     pub(super) fn start(
         engine: Engine,
         (log, kept): (Box<dyn LogReader>, SnapshotFile),
-        state: watch::Sender<ViewsState>,
+        (state, relations): (watch::Sender<ViewsState>, Relations),
     ) -> Self {
         let (mut current, mut kept) = (LogEngine::new(engine), kept);
         let empty = current.engine.clone();
@@ -71,6 +73,7 @@ impl Folding {
             log,
             kept,
             state,
+            relations,
             stopped: OnceCell::new(),
         };
         folding.read_log();
@@ -100,6 +103,7 @@ impl Folding {
     pub(super) fn run(mut self, messages: &Receiver<Message>) {
         let mut turn = Instant::now();
         loop {
+            self.update_slices();
             self.publish_state();
             let has_work = self.whole.is_some() || self.current.engine.building().is_some();
             let message = if !has_work {
@@ -112,7 +116,7 @@ impl Folding {
             match message {
                 Ok(Message::Run(task)) if self.whole.is_some() => self.waiting.push(task),
                 Ok(Message::Run(task) | Message::RunOnLatest(task)) => {
-                    task(&mut self.current.engine);
+                    self.run_task(task);
                 }
                 Ok(Message::Commit(commit)) => {
                     if self.goes_on() {
@@ -140,6 +144,7 @@ impl Folding {
 
     fn fold_again(&mut self, history: History) {
         self.kept.begin(history);
+        self.relations.forget(&mut self.current.engine);
         self.whole = None;
         let mut engine = std::mem::take(&mut self.current.engine);
         // Clearing would drop definitions that are still being built.
@@ -179,8 +184,22 @@ impl Folding {
     }
 
     fn run_waiting(&mut self) {
-        for task in self.waiting.drain(..) {
-            task(&mut self.current.engine);
+        for task in std::mem::take(&mut self.waiting) {
+            self.run_task(task);
+        }
+    }
+
+    fn run_task(&mut self, task: Task) {
+        self.update_slices();
+        task(&mut self.current.engine);
+    }
+
+    /// Views that cannot go on do not know the latest rights, so they open nothing.
+    fn update_slices(&mut self) {
+        if self.state.borrow().failure.is_some() {
+            self.relations.forget(&mut self.current.engine);
+        } else {
+            self.relations.update(&mut self.current.engine, &mut *self.log);
         }
     }
 
@@ -189,6 +208,7 @@ impl Folding {
         let (kept, folded) = (self.current.engine.digest(), whole.engine.digest());
         if kept != folded {
             eprint_line("everview: the stored views did not match the log and were rebuilt");
+            self.relations.forget(&mut self.current.engine);
         }
         self.current.engine.go_on_as(whole.engine);
         // There may be new notices now.

@@ -1,14 +1,17 @@
 //! What a node tells about its views, in `/views` and on standard error.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_core::{Engine, Position, View};
+use everview_protocol::definitions::slices;
 use everview_protocol::wire::AUDIT_STREAM;
 
 use super::Views;
 use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
+use crate::slices::Slices;
 
 /// The most notices at a time, and the most that are printed in the life of a node.
 const MAX_NOTICES: usize = 100;
@@ -21,12 +24,12 @@ const PAUSE: Duration = Duration::from_secs(1);
 const PAUSE_FACTOR: u32 = 100;
 
 /// Returns a sentence for each thing that is wrong with the views, or may be.
-pub(crate) fn notices(engine: &Engine) -> Vec<String> {
-    found(engine).into_iter().map(|(_, text)| text).collect()
+pub(crate) fn notices(engine: &Engine, slices: &Slices) -> Vec<String> {
+    found(engine, slices).into_iter().map(|(_, text)| text).collect()
 }
 
 /// Returns the notices, each after a name that stays the same while its numbers change.
-fn found(engine: &Engine) -> Vec<(String, String)> {
+fn found(engine: &Engine, slices: &Slices) -> Vec<(String, String)> {
     let refused = engine.build_error().map(|error| {
         let text = format!("the new definitions were not applied: {error}");
         (text.clone(), text)
@@ -50,7 +53,10 @@ fn found(engine: &Engine) -> Vec<(String, String)> {
         Some((name.to_owned(), format!("the view `{name}` leaves out rows: {error}")))
     };
     let left_out = engine.views().filter_map(left_out);
-    refused.into_iter().chain(warnings).chain(unmatched).chain(left_out).take(MAX_NOTICES).collect()
+    let differing = engine.view(slices::STREAMS).map(|_| slices::notices(engine.definitions()));
+    let differing = differing.into_iter().flatten().map(|text| (text.clone(), text));
+    let first = refused.into_iter().chain(slices.notices()).chain(differing);
+    first.chain(warnings).chain(unmatched).chain(left_out).take(MAX_NOTICES).collect()
 }
 
 impl Views {
@@ -58,9 +64,10 @@ impl Views {
     pub(crate) async fn print_notices(&self) {
         let (mut states, mut printed) = (self.states(), BTreeSet::new());
         while printed.len() < MAX_PRINTED {
-            let look = self.run_on_latest(|engine| {
+            let slices = Arc::clone(&self.slices);
+            let look = self.run_on_latest(move |engine| {
                 let start = Instant::now();
-                (found(engine), start.elapsed())
+                (found(engine, &slices), start.elapsed())
             });
             let Ok((notices, took)) = look.await else { return };
             for (name, text) in notices {

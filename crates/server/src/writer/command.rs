@@ -19,6 +19,7 @@ use super::group::Group;
 use super::{Dispatch, WriteError, WriterThread, as_line, check_unreserved, with_user};
 use crate::clock;
 use crate::log::{EventLog, LogError, LogReader, Record};
+use crate::slices::Slice;
 
 /// How many events of a stream are read at a time.
 const PAGE: usize = 1_000;
@@ -28,10 +29,13 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     pub(super) fn decide(
         &mut self,
         group: &mut Group,
-        Dispatch { envelope, precondition, is_limited }: &Dispatch,
+        Dispatch { envelope, precondition, is_limited, slice }: &Dispatch,
     ) -> Result<Outcome, WriteError> {
         let command = &envelope.command;
         check_unreserved(&command.stream)?;
+        if let Some(slice) = slice {
+            self.check_rights(group, command, slice)?;
+        }
         let (mut envelope, mut unmet) = (Cow::Borrowed(envelope), None);
         if command.expected_version.is_none() && !precondition.is_empty() {
             let found = group.version(&command.stream, self.log.as_mut())?;
@@ -64,6 +68,30 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
                 (DispatchError::Conflict { .. }, Some(unmet)) => unmet,
                 (error, _) => error.into(),
             }),
+        }
+    }
+
+    /// Returns an error unless an end user may send a command, with the rights at the head of the log.
+    /// A repeated one gets its receipt in any case, since it may have ended the right itself.
+    fn check_rights(
+        &mut self,
+        group: &mut Group,
+        Command { stream, idempotency_key, .. }: &Command,
+        slice: &Slice,
+    ) -> Result<(), WriteError> {
+        let log = self.log.as_mut();
+        if let Some(key) = idempotency_key
+            && (group.remembered(key).is_some() || log.answer(key)?.is_some())
+        {
+            return Ok(());
+        }
+        match slice.may_send(stream, group.version(stream, log)? == 0, group.after) {
+            Some(true) => Ok(()),
+            // Events that are not written yet may bring the stream into the slice.
+            Some(false) if group.stream(stream).next().is_none() => {
+                Err(WriteError::OutsideSlice(stream.clone()))
+            }
+            _ => Err(WriteError::RightsUnknown),
         }
     }
 }

@@ -114,14 +114,15 @@ impl Session {
         date: Timestamp,
     ) {
         let mut rewound = None;
-        if client.has_news() && client.phase() != Phase::Closed {
+        while client.has_news() && client.phase() != Phase::Closed {
             let engine = self.futures.root_mut();
             let before = (engine.log().base(), engine.position());
             let stopped = match client.apply(engine) {
                 Ok(mirrored) => {
-                    rewound = mirrored.rewound;
+                    rewound = rewound.into_iter().chain(mirrored.rewound).min();
                     let events = engine.head().get();
-                    let kept = self.follow_log(before, rewound.map_or(News::Events, News::Rewind));
+                    let news = mirrored.rewound.map_or(News::Events, News::Rewind);
+                    let kept = self.follow_log(before, news);
                     kept.err().map(|bytes| OpeningError::Full { events, bytes }.to_string())
                 }
                 Err(error) => Some(error.to_string()),

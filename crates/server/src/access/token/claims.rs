@@ -39,13 +39,9 @@ impl<'a> Claims<'a> {
         let now = now();
         let seconds = |count: u32| Duration::from_secs(count.into());
         let latest = now + seconds(leeway.unwrap_or(AHEAD_SECONDS));
-        for name in ["nbf", "iat"] {
-            // Some issuers write `iat` as a text. It limits nothing, so they are not refused.
-            let counts = self.all.get(name).is_some_and(|time| name == "nbf" || time.is_number());
-            if counts && self.time(name)? > latest {
-                let expected = format!("a time up to {}", latest.as_secs());
-                return Err(self.unexpected(name, &expected) + ": check the clocks");
-            }
+        if self.all.get("nbf").is_some() && self.time("nbf")? > latest {
+            let expected = format!("a time up to {}", latest.as_secs());
+            return Err(self.unexpected("nbf", &expected) + ": check the clocks");
         }
         let end = self.time("exp")?.saturating_add(seconds(leeway.unwrap_or(0)));
         if end <= now {

@@ -174,6 +174,18 @@ impl LogReader for SqliteReader {
         Ok(records)
     }
 
+    fn positions(
+        &mut self,
+        stream: &str,
+        (after, until): (Position, Position),
+    ) -> Result<Vec<Position>, LogError> {
+        if until <= after {
+            return Ok(Vec::new());
+        }
+        let name = self.shared.hide(stream_of(stream));
+        Ok(self.shared.recent.positions(&self.connection, name, (after, until), usize::MAX)?)
+    }
+
     fn verify(&mut self) -> Result<(), LogError> {
         let Self { connection, shared } = self;
         let (mut after, head) = (Position::START, shared.head());

@@ -84,6 +84,8 @@ fn every_address_needs_a_key_with_the_right_role() {
     for (path, item) in document["paths"].as_object().unwrap() {
         let address =
             path.replace("{stream}", "o-1").replace("{view}", "none").replace("{type}", "None");
+        // With a valid cursor, the answer would not end.
+        let address = address.replace("/slice", "/slice?after=none");
         for method in ["GET", "POST", "PUT", "DELETE"] {
             if item.get(method.to_lowercase()).is_none() {
                 continue;
@@ -97,7 +99,8 @@ fn every_address_needs_a_key_with_the_right_role() {
             let erases = method == "DELETE";
             let operates =
                 erases || method == "PUT" || matches!(&**path, "/metrics" | "/cluster/leader");
-            let expected = [method != "GET" || operates, operates, erases, false];
+            let expected =
+                [method != "GET" && path != "/slice" || operates, operates, erases, false];
             let refused = [&viewer, &writer, &operator, &admin].map(|key| status(key) == 403);
             assert_eq!(refused, expected, "{method} {path}");
         }
@@ -112,10 +115,10 @@ fn a_key_for_some_streams_and_views_opens_nothing_else() {
     assert_eq!(status("POST", "/streams/o-1/events"), 201);
     assert_eq!(status("GET", "/streams/o-1/events"), 200);
     assert_eq!(status("GET", "/views/streams"), 200);
+    assert_eq!(node.send("GET", "/views", &key).1["views"].as_array().map(Vec::len), Some(1));
     assert_eq!(status("POST", "/commands/None?stream=o-1"), 404);
     assert_eq!(status("POST", "/commands/None?stream=stock"), 403);
-    for path in ["/streams/stock/events", "/views/events_by_type", "/events", "/views", "/snapshot"]
-    {
+    for path in ["/streams/stock/events", "/views/events_by_type", "/events", "/snapshot"] {
         let (status, problem) = node.send("GET", path, &key);
         assert_eq!(status, 403, "{path}");
         let detail = problem["detail"].as_str().unwrap();

@@ -2,6 +2,7 @@
 
 mod caused;
 mod leaks;
+mod slices;
 mod widening;
 
 use std::fs;
@@ -17,8 +18,8 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 const SECRET: &str = "a secret of the issuer and of the node";
-const TOKENS: &str =
-    "[tokens]\nissuer = 'login'\naudience = 'shop'\nalgorithm = 'HS256'\nkeys = 'secret'\n";
+const TOKENS: &str = "[tokens]\nissuer = 'login'\naudience = 'shop'\nalgorithm = 'HS256'\nkeys = 'secret'\n\
+     claims.groups = 'teams'\n";
 const PLACE: &str = r#"{"customer":"Ada","region":"north"}"#;
 
 /// An encrypted node that decides the commands of the shop, and asks for keys or tokens.
@@ -100,7 +101,9 @@ fn token(mut claims: Value) -> String {
     let usual = json!({
         "iss": "login", "aud": "shop", "sub": "ann", "role": "admin", "exp": u32::MAX,
     });
-    claims.as_object_mut().unwrap().extend(usual.as_object().unwrap().clone());
+    for (name, value) in usual.as_object().unwrap() {
+        claims.as_object_mut().unwrap().entry(name).or_insert_with(|| value.clone());
+    }
     let secret = EncodingKey::from_secret(SECRET.as_bytes()).unwrap();
     encode(&Header::default(), &claims, &secret).unwrap()
 }

@@ -19,6 +19,11 @@ on."*".set = { MARK_column = "data.text", kind = "type" }
 sql = "SELECT kind, COUNT(*) AS events FROM others GROUP BY kind"
 [views.open]
 sql = "SELECT subject, kind FROM others WHERE subject = 'mine'"
+[views.grouped]
+sql = "SELECT subject, kind FROM others"
+group = "subject"
+[slices]
+streams = "SELECT subject, subject AS MARK_group FROM others"
 "#;
 
 /// The limits of each kind of API key. Its name is the key.
@@ -73,11 +78,18 @@ fn start() -> Shop {
 fn values(parameter: &Value) -> Vec<String> {
     let known: &[&str] = match parameter["name"].as_str().unwrap() {
         "stream" => &["mine", "other", "mine-new", "$audit"],
-        "view" => &["open", "others", "open_missing"],
+        "view" => &["open", "others", "open_missing", "grouped"],
         "type" => &["PlaceOrder", "Missing"],
         "after" => &["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"],
         "at" => &["4", "999999", "2026-01-03T00:00:00Z", "2030-01-01T00:00:00Z"],
-        "where" | "order" => &["missing", "subject IN (SELECT kind FROM others)", "others.kind"],
+        "where" | "order" => &[
+            "missing",
+            "subject IN (SELECT kind FROM others)",
+            "others.kind",
+            "TRUE) OR (TRUE",
+            "FALSE OR TRUE --",
+            "kind + 1 > 0",
+        ],
         "format" => &["csv", "ndjson"],
         "Idempotency-Key" => &["taken"],
         "If-Match" | "If-None-Match" => &["\"77\"", "*"],
@@ -167,7 +179,11 @@ impl Answer {
 fn no_answer_to_a_limited_key_has_data_of_others() {
     let shop = start();
     let document = shop.json(&admin(), "GET /openapi.json", "", "").1;
-    let tokens = [json!({ "streams": ["mine"], "views": ["open"] }), json!({ "views": null })];
+    let tokens = [
+        json!({ "streams": ["mine"], "views": ["open"] }),
+        json!({ "views": null }),
+        json!({ "role": "user", "teams": ["mine"] }),
+    ];
     let keys = KEYS.map(|(key, _)| key.to_owned()).into_iter().chain(tokens.map(token));
     let keys: Vec<String> = keys.chain(["none".into()]).collect();
     let ask_all = |requests: &[Request]| -> Vec<Answer> {
@@ -195,10 +211,13 @@ fn no_answer_to_a_limited_key_has_data_of_others() {
 
     let answers: Vec<Answer> = answers.into_iter().map(Answer::ended).collect();
     for Answer { request, text, .. } in &answers {
-        assert!(!text.to_ascii_uppercase().contains("MARK"), "{request}: {text}");
+        // A follower of a slice folds the views itself, so it gets their definitions.
+        let is_folded = request.starts_with("GET /definitions");
+        let names = ["MARK_view", "MARK_column"].into_iter().filter(|_| is_folded);
+        let rest = names.fold(text.clone(), |text, name| text.replace(name, ""));
+        assert!(!rest.to_ascii_uppercase().contains("MARK"), "{request}: {text}");
         assert!(!text.contains("everview.LogTakenOver"), "{request}: {text}");
-        let mut heartbeats =
-            text.lines().filter(|line| line.contains("\"head\":") && line.contains("digest"));
+        let mut heartbeats = text.lines().filter(|line| line.contains("\"views\":{"));
         assert!(heartbeats.all(|line| line.contains(&"0".repeat(32))), "{request}: {text}");
         if ["everview_no", "with none"].iter().any(|key| request.contains(key)) {
             assert!(

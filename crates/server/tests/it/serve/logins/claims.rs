@@ -128,11 +128,10 @@ fn node_with(change: impl FnOnce(String) -> String) -> (Node, impl Fn(Value) -> 
 fn a_refusal_names_its_claim_and_clocks_may_differ() {
     let (node, token) = node_with(|rules| rules);
     for (claims, expected) in [
-        (json!({ "nbf": now() + 50.5, "iat": now() + 50.5 }), "admin"),
+        (json!({ "nbf": now() + 50.5, "iat": now() * 1_000.0 }), "admin"),
         (json!({ "exp": 1e300, "iat": "today", "groups": { "not": "read" } }), "admin"),
         (json!({ "sub": 17, "role": ["viewer", "boss", "writer"] }), "17 is writer"),
         (json!({ "nbf": now() + 500.0 }), "claim `nbf`"),
-        (json!({ "iat": now() + 500.0 }), "claim `iat`"),
         (json!({ "exp": now() - 0.01 }), "claim `exp`"),
         (json!({ "exp": -1 }), "claim `exp`"),
         (json!({ "exp": "never" }), "claim `exp`"),

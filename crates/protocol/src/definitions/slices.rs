@@ -1,0 +1,167 @@
+//! The parts of a definitions file that say who sees what.
+//!
+//! Each becomes an ordinary derived view, named after its place in the file. So an engine checks it,
+//! keeps it up, and replaces it in the same instant as the views that it reads.
+
+use alloc::format;
+use alloc::string::{String, ToString as _};
+use alloc::vec;
+use alloc::vec::Vec;
+
+use everview_core::{Definitions, Engine, IndexDefinition, TableDefinition, ViewDefinition};
+
+use super::tree::{Node, Wrong};
+
+/// The view whose rows are a stream and its group.
+pub const STREAMS: &str = "slices.streams";
+
+/// The view whose rows are a user and one of their groups.
+pub const MEMBERS: &str = "slices.members";
+
+/// Returns the name of the view that has the groups of another view's rows. Its one column has the
+/// name of that view's column of groups.
+pub fn groups_of(view: &str) -> String {
+    format!("views.{view}.group")
+}
+
+/// Returns true if a view says who sees what.
+pub fn is_about_rights(view: &str) -> bool {
+    let is_of_groups = view.strip_prefix("views.").and_then(|it| it.strip_suffix(".group"));
+    [STREAMS, MEMBERS].contains(&view) || is_of_groups.is_some()
+}
+
+/// Returns a name as SQL quotes it.
+pub fn quoted(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+/// Returns a sentence for each view whose rows differ between a slice and the whole log, also for
+/// the streams of the slice.
+pub fn notices(definitions: &Definitions) -> Vec<String> {
+    let notice = |(name, view): &(String, ViewDefinition)| {
+        let ViewDefinition::Table(table) = view else { return None };
+        let reason = if table.retain.time.is_some() || table.retain.rows.is_some() {
+            "`retain` goes by the events of the slice"
+        } else if expressions(table).any(|expression| names_position(expression)) {
+            "`position` counts the events of the slice"
+        } else {
+            return None;
+        };
+        Some(format!("the view `{name}` has other rows in a slice than on the server: {reason}"))
+    };
+    definitions.views.iter().filter_map(notice).collect()
+}
+
+fn expressions(table: &TableDefinition) -> impl Iterator<Item = &String> {
+    let mut all: Vec<&String> = table.key.iter().collect();
+    for (_, clause) in &table.on {
+        all.extend(&clause.when);
+        for pairs in [&clause.set, &clause.add, &clause.max, &clause.min] {
+            all.extend(pairs.iter().map(|(_, expression)| expression));
+        }
+        all.extend(clause.append.iter().map(|(_, append)| &append.value));
+    }
+    all.into_iter()
+}
+
+fn names_position(expression: &str) -> bool {
+    let is_in_name = |char: char| char.is_alphanumeric() || matches!(char, '_' | '.' | '(');
+    let mut outside_texts = expression.split('\'').step_by(2);
+    outside_texts.any(|part| {
+        let mut names = part.split(|char| !is_in_name(char));
+        names.any(|name| name.rsplit('(').next() == Some("position"))
+    })
+}
+
+/// Adds the index by which the rows of groups are found, and returns the view of these groups.
+pub(super) fn group(
+    (view, column): (&str, String),
+    definitions: &mut Definitions,
+) -> (String, ViewDefinition) {
+    let sql = format!("SELECT {} FROM {} GROUP BY 1", quoted(&column), quoted(view));
+    let index = IndexDefinition { view: view.into(), columns: vec![column], is_unique: false };
+    definitions.indexes.push(index);
+    (groups_of(view), ViewDefinition::Query(sql))
+}
+
+/// Adds the two relations of `[slices]`.
+pub(super) fn read(node: &Node<'_>, definitions: &mut Definitions) -> Result<(), Wrong> {
+    let fields = node.fields(&["streams", "members"])?;
+    definitions
+        .views
+        .push((STREAMS.into(), ViewDefinition::Query(fields.need("streams")?.text()?)));
+    if let Some(sql) = fields.text("members")? {
+        definitions.views.push((MEMBERS.into(), ViewDefinition::Query(sql)));
+    }
+    // Other errors are told when the views are defined, where those written in Rust are known too.
+    let mut engine = Engine::default();
+    if engine.define(definitions).is_err() {
+        return Ok(());
+    }
+    wrong_columns(&engine)
+        .map_or(Ok(()), |(name, problem)| Err(Wrong::meaning(name.into(), problem)))
+}
+
+/// Returns a relation that has not two columns, and the problem in words.
+pub fn wrong_columns(engine: &Engine) -> Option<(&'static str, String)> {
+    [(STREAMS, "stream"), (MEMBERS, "user")].into_iter().find_map(|(name, first)| {
+        let found = engine.view(name)?.columns().len();
+        let problem = ["expected two columns, the ", first, " and its group; found "].concat();
+        (found != 2).then(|| (name, problem + &found.to_string()))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::definitions::{parse, to_toml};
+
+    const VIEWS: &str =
+        "[views.issues]\nkey = 'subject'\non.Created.set.project = 'data.project'\n";
+
+    fn error(more: &str) -> String {
+        let defined = parse(&[VIEWS, more].concat()).map(|it| Engine::default().define(&it));
+        defined.map_or_else(|error| error.to_string(), |it| it.unwrap_err().to_string())
+    }
+
+    #[test]
+    fn slices_and_groups_are_views_that_the_first_release_can_read() {
+        let more = "group = 'project'\nindexes = ['subject']\nunique = ['subject']\n\
+                    [slices]\nstreams = 'SELECT subject, project FROM issues'";
+        let definitions = parse(&[VIEWS, more].concat()).unwrap();
+        let names: Vec<_> = definitions.views.iter().map(|(name, _)| name).collect();
+        assert_eq!(names, ["issues", "views.issues.group", STREAMS]);
+        Engine::default().define(&definitions).unwrap();
+        let written = to_toml(&definitions);
+        assert!(!written.contains("[slices]") && !written.contains("group ="), "{written}");
+        assert_eq!(parse(&written).unwrap(), definitions);
+    }
+
+    #[test]
+    fn bad_slices_are_refused_with_their_place() {
+        let streams = "[slices]\nstreams = 'SELECT subject, project FROM issues'\n";
+        for (more, told) in [
+            ("[slices]\nstreams = 'SELECT subject FROM issues'", "slices.streams: expected two"),
+            ("[slices]\nstreams = 'SELECT subject, team FROM issues'", "`slices.streams`"),
+            ("[slices]\nmembers = 'SELECT subject, project FROM issues'", "line 4"),
+            (&[streams, "members = 'SELECT 1, 2, 3 FROM issues'"].concat(), "slices.members: "),
+            (&[streams, "users = ''"].concat(), "line 6"),
+            ("group = 'team'", "no column `team`"),
+        ] {
+            assert!(error(more).contains(told), "{more}: {}", error(more));
+        }
+    }
+
+    #[test]
+    fn views_that_differ_in_a_slice_are_told() {
+        for (more, count) in [
+            ("", 0),
+            ("on.Moved.set.at = 'data.position + previous.position_2'", 0),
+            ("on.Moved.when = \"data.kind = 'a position here'\"", 0),
+            ("on.Moved.max.at = 'abs(position)'", 1),
+            ("retain.rows = 5", 1),
+        ] {
+            assert_eq!(notices(&parse(&[VIEWS, more].concat()).unwrap()).len(), count, "{more}");
+        }
+    }
+}

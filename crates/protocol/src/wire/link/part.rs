@@ -1,0 +1,230 @@
+//! The part of a log that a link follows: the events that pass a filter, or a slice.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::fmt::Write as _;
+
+use everview_cluster::Entry;
+use everview_core::json::quote;
+use everview_core::{Epoch, Position};
+
+use crate::wire::SliceSum;
+
+/// The events of a part. Their positions in the engine have no gaps.
+#[derive(Debug, Default)]
+pub(super) struct Part {
+    /// The address of the events below that of a node, up to the cursor.
+    pub(super) path: String,
+    /// The position of each event in the node's log.
+    pub(super) positions: Vec<Position>,
+    /// The head of the last heartbeat, if no event came after it.
+    pub(super) quiet: Option<Position>,
+    /// The position up to which a node that does not say so has presumably sent all.
+    pub(super) presumed: Position,
+    /// None for a filter.
+    pub(super) slice: Option<Slice>,
+}
+
+/// The streams of a slice.
+#[derive(Debug, Default)]
+pub(super) struct Slice {
+    /// The stream of each event in the engine, the number of events of each stream, and their sum.
+    streams: Vec<Arc<str>>,
+    counts: BTreeMap<Arc<str>, u64>,
+    sum: SliceSum,
+    /// The events of entering streams and all that came after them, in order. The engine gets them
+    /// together, so that it never has a part of a stream.
+    waiting: Vec<Entry>,
+    /// The sum of the JSON that has come on this connection.
+    heard: SliceSum,
+    pub(super) proof: Proof,
+    /// True if the next request has to list the streams.
+    pub(super) must_list: bool,
+}
+
+/// The result of comparing a slice with the node's on the present connection.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Proof {
+    /// No sum has come yet.
+    #[default]
+    Missing,
+    Equal,
+    Different,
+}
+
+/// A change of the engine's log before its end.
+#[derive(Debug)]
+pub(crate) struct Splice {
+    /// The last position in the engine that stays as it is.
+    pub(crate) kept: Position,
+    /// The events after it.
+    pub(crate) events: Vec<Spliced>,
+}
+
+#[derive(Debug)]
+pub(crate) enum Spliced {
+    /// The event that the engine has at this position.
+    Known(Position),
+    New(Epoch, String),
+}
+
+impl Slice {
+    /// Notes an event that has come. Returns it unless it has to wait.
+    pub(super) fn hear(&mut self, entry: Entry, cursor: Position) -> Option<Entry> {
+        self.heard.add_json(&entry.event.data);
+        if cursor < entry.position && self.waiting.is_empty() {
+            return Some(entry);
+        }
+        let at = self.waiting.partition_point(|one| one.position < entry.position);
+        self.waiting.insert(at, entry);
+        None
+    }
+
+    /// Begins a connection. Returns the end of its address, and its body if it has one.
+    pub(super) fn ask(&mut self, cursor: Position) -> (String, Option<String>) {
+        // The past of entering streams is kept, so that it arrives also on a line that often breaks.
+        self.waiting.retain(|entry| entry.position <= cursor);
+        (self.heard, self.proof) = (SliceSum::default(), Proof::Missing);
+        if !core::mem::take(&mut self.must_list) {
+            return (format!("&sum={}", self.total()), None);
+        }
+        let mut counts = self.counts.clone();
+        for entry in &self.waiting {
+            *counts.entry(entry.event.subject.as_str().into()).or_default() += 1;
+        }
+        let mut list = String::from("{");
+        for (stream, count) in &counts {
+            list.push_str(if list.len() > 1 { "," } else { "" });
+            quote(stream, &mut list);
+            // Writing to a String cannot fail.
+            let _ = write!(list, ":{count}");
+        }
+        (String::new(), Some(list + "}"))
+    }
+
+    fn total(&self) -> SliceSum {
+        let mut sum = self.sum;
+        self.waiting.iter().for_each(|entry| sum.add(&entry.event.subject, 1));
+        sum
+    }
+
+    fn count(&mut self, stream: &str) -> Arc<str> {
+        let known = self.counts.get_key_value(stream).map(|(known, _)| Arc::clone(known));
+        let stream = known.unwrap_or_else(|| stream.into());
+        *self.counts.entry(Arc::clone(&stream)).or_default() += 1;
+        self.sum.add(&stream, 1);
+        stream
+    }
+
+    /// Removes the streams of the events from an index on.
+    fn truncate(&mut self, kept: usize) {
+        for stream in self.streams.drain(kept..) {
+            self.sum.remove(&stream, 1);
+            match self.counts.get_mut(&stream) {
+                Some(count) if *count > 1 => *count -= 1,
+                _ => drop(self.counts.remove(&stream)),
+            }
+        }
+    }
+}
+
+impl Part {
+    /// Notes the next event, and returns its position in the engine.
+    pub(super) fn push(&mut self, position: Position, stream: &str) -> Position {
+        if let Some(slice) = &mut self.slice {
+            let stream = slice.count(stream);
+            slice.streams.push(stream);
+        }
+        self.positions.push(position);
+        in_engine(self.positions.len())
+    }
+
+    /// Removes the events after a position of the node's log. If there were any, returns the last
+    /// position of the engine that stays.
+    pub(super) fn rewind(&mut self, last: Position) -> Option<Position> {
+        let kept = self.positions.partition_point(|one| *one <= last);
+        if let Some(slice) = &mut self.slice {
+            slice.truncate(kept);
+            slice.waiting.retain(|entry| entry.position <= last);
+        }
+        let has_lost = kept < self.positions.len();
+        self.positions.truncate(kept);
+        has_lost.then(|| in_engine(kept))
+    }
+
+    /// Removes the events of streams that have left the slice.
+    pub(super) fn leave(&mut self, streams: &[String]) -> Option<Splice> {
+        let slice = self.slice.as_mut()?;
+        let mut left = BTreeMap::<Arc<str>, u64>::new();
+        for stream in streams {
+            left.insert(stream.as_str().into(), 0);
+        }
+        slice.waiting.retain(|entry| !left.contains_key(entry.event.subject.as_str()));
+        let kept = slice.streams.iter().position(|stream| left.contains_key(stream))?;
+        let mut events = Vec::new();
+        for (known, position, stream) in self.take_from(kept) {
+            if !left.contains_key(&stream) {
+                self.push(position, &stream);
+                events.push(Spliced::Known(known));
+            }
+        }
+        Some(Splice { kept: in_engine(kept), events })
+    }
+
+    /// Compares the slice with the node's sum. If they are equal, returns the change for the waiting
+    /// events up to the cursor, and those after it.
+    pub(super) fn prove(
+        &mut self,
+        sum: SliceSum,
+        cursor: Position,
+    ) -> Option<(Option<Splice>, Vec<Entry>)> {
+        let slice = self.slice.as_mut()?;
+        if slice.total().with(slice.heard) != sum {
+            slice.proof = Proof::Different;
+            return None;
+        }
+        slice.proof = Proof::Equal;
+        let mut past = core::mem::take(&mut slice.waiting);
+        let later = past.split_off(past.partition_point(|entry| entry.position <= cursor));
+        Some((self.insert(past), later))
+    }
+
+    fn insert(&mut self, past: Vec<Entry>) -> Option<Splice> {
+        let first = past.first()?.position;
+        let kept = self.positions.partition_point(|one| *one < first);
+        let (mut known, mut events) = (self.take_from(kept).into_iter().peekable(), Vec::new());
+        for entry in past.into_iter().map(Some).chain([None]) {
+            let before = entry.as_ref().map(|entry| entry.position);
+            while let Some((at, position, stream)) =
+                known.next_if(|(_, position, _)| before.is_none_or(|before| *position < before))
+            {
+                self.push(position, &stream);
+                events.push(Spliced::Known(at));
+            }
+            if let Some(Entry { position, epoch, event }) = entry {
+                self.push(position, &event.subject);
+                events.push(Spliced::New(epoch, Arc::unwrap_or_clone(event).data));
+            }
+        }
+        Some(Splice { kept: in_engine(kept), events })
+    }
+
+    /// Takes out the events from an index on. Returns the positions of each in the engine and in the
+    /// node's log, and its stream.
+    fn take_from(&mut self, kept: usize) -> Vec<(Position, Position, Arc<str>)> {
+        let Some(slice) = &mut self.slice else { return Vec::new() };
+        let events = (kept..self.positions.len())
+            .map(|at| (in_engine(at + 1), self.positions[at], Arc::clone(&slice.streams[at])))
+            .collect();
+        slice.truncate(kept);
+        self.positions.truncate(kept);
+        events
+    }
+}
+
+const fn in_engine(count: usize) -> Position {
+    Position::new(count as u64)
+}

@@ -1,0 +1,136 @@
+//! The address at which a key or token follows its slice. `everview_protocol::wire` has the messages.
+
+mod sending;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Query, State};
+use axum::http::StatusCode;
+use axum::response::Response;
+use everview_protocol::wire::{COMPARE, Frame, SliceSum};
+use serde::Deserialize;
+use utoipa::IntoParams;
+
+use super::guard::Within;
+use super::{Problem, event_stream, events};
+use crate::node::Node;
+use crate::slices::{Held, Reach, Slice};
+use sending::Sending;
+
+/// The query of the address of a slice.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct SliceQuery {
+    /// The cursor to begin after.
+    #[param(example = "0")]
+    after: Option<String>,
+    /// For a `GET`, the sum over the events that the follower has up to there.
+    sum: Option<String>,
+    /// The time between two heartbeats, in milliseconds.
+    #[param(example = 500)]
+    heartbeat: Option<u64>,
+}
+
+/// Returns the events of all streams that the key or token may read, as server-sent events, and
+/// tells when streams enter and leave.
+#[utoipa::path(
+    get,
+    path = "/slice",
+    params(SliceQuery),
+    responses(
+        (status = 200, description = "The events, or `compare` if `sum` is not that of the slice", body = String, content_type = "text/event-stream"),
+        (status = 409, description = "The node is one of two regions"),
+    )
+)]
+pub(super) async fn follow(
+    State(node): State<Arc<Node>>,
+    Query(query): Query<SliceQuery>,
+    within: Within,
+) -> Result<Response, Problem> {
+    answer(node, query, within, None).await
+}
+
+/// The same for a follower that lists how many events it has of each stream.
+#[utoipa::path(
+    post,
+    path = "/slice",
+    params(SliceQuery),
+    request_body(content = Value, example = json!({ "order-1": 1 })),
+    responses(
+        (status = 200, description = "The streams that have left, and the missing events", body = String, content_type = "text/event-stream"),
+        (status = 409, description = "The node is one of two regions"),
+        (status = 413, description = "The body is too large"),
+    )
+)]
+pub(super) async fn compare(
+    State(node): State<Arc<Node>>,
+    Query(query): Query<SliceQuery>,
+    within: Within,
+    Json(counts): Json<HashMap<String, u64>>,
+) -> Result<Response, Problem> {
+    answer(node, query, within, Some(counts)).await
+}
+
+async fn answer(
+    node: Arc<Node>,
+    query: SliceQuery,
+    Within(reach): Within,
+    counts: Option<HashMap<String, u64>>,
+) -> Result<Response, Problem> {
+    let resume = events::resume(query.after.as_deref())?;
+    let sum = query.sum.as_deref().map_or(Some(SliceSum::default()), SliceSum::parse);
+    let sum = sum.ok_or_else(|| {
+        Problem::bad_request("sum-invalid", "expected 32 hexadecimal digits as `sum`")
+    })?;
+    let slice =
+        of(&node, reach.unwrap_or(Reach { streams: vec!["*".into()], ..Reach::default() }))?;
+    // The history is read first. If an erasure follows, the answer ends with that history.
+    let (history, _, shared) = events::place_of(&node, &resume).await?;
+    wait_for_rights(&node).await?;
+    let (epoch, mut first) = (history.epoch(), String::new());
+    let is_rewound = shared < resume.position();
+    if is_rewound {
+        Frame::Rewind { epoch, history: history.clone(), position: shared }.write(&mut first);
+    } else {
+        Frame::Continue { epoch, history: history.clone(), event_id: None }.write(&mut first);
+    }
+    let (held, claim) = match counts {
+        // The list may count events that are void.
+        Some(_) if is_rewound => return Ok(event_stream::response((first + COMPARE).into())),
+        Some(counts) => (Held::Listed(counts), None),
+        None => (Held::UpTo(shared), Some(sum)),
+    };
+    let followed = slice.follow(&held).ok_or_else(|| not_ready("the log is folded again"))?;
+    let pause = events::heartbeat_pause(query.heartbeat);
+    let sending = Sending::new(node, (history, shared, claim), followed, pause);
+    Ok(event_stream::response(sending.body(first)))
+}
+
+/// Returns the slice of a key or token.
+pub(super) fn of(node: &Node, reach: Reach) -> Result<Slice, Problem> {
+    if node.region.is_some() {
+        let detail = "a node of two regions has no slices: their orders of events differ";
+        return Err(Problem::new(StatusCode::CONFLICT, "slices-unavailable", detail));
+    }
+    Ok(node.views.slices.of(reach))
+}
+
+/// Waits until slices have the rights of all events that the node has now.
+pub(super) async fn wait_for_rights(node: &Node) -> Result<(), Problem> {
+    node.views.run_on_latest(|_| ()).await?;
+    node.views.state().failure.map_or(Ok(()), |failure| Err(not_ready(&failure)))
+}
+
+/// Returns an error unless a stream is in a slice, after all events that the node has now.
+pub(super) async fn check(node: &Node, slice: &Slice, stream: &str) -> Result<(), Problem> {
+    wait_for_rights(node).await?;
+    let outside = || crate::writer::WriteError::OutsideSlice(stream.into()).into();
+    slice.has(stream).then_some(()).ok_or_else(outside)
+}
+
+fn not_ready(reason: &str) -> Problem {
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", reason)
+}

@@ -1,0 +1,222 @@
+//! The server-sent events of one follower of a slice, sent as fast as its connection takes them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use bytes::Bytes;
+use everview_cluster::History;
+use everview_core::Position;
+use everview_protocol::wire::{COMPARE, PulseNotes, SliceSum, write_event, write_left};
+use futures_util::{StreamExt as _, stream};
+use tokio::time::{Instant, sleep_until, timeout};
+
+use crate::feed::{for_followers, lineage_at};
+use crate::http::event_stream;
+use crate::http::following::{heartbeat, spread, until_next_history};
+use crate::http::guard::Limited;
+use crate::log::LogError;
+use crate::metrics::FollowerGuard;
+use crate::node::Node;
+use crate::slices::{Following, Missing, SliceChange};
+
+/// The most events in a piece, and the bytes after which it ends.
+const PIECE_EVENTS: usize = 2_000;
+const PIECE_BYTES: usize = 1 << 20;
+
+/// The number of streams that are looked up at a time, so that other followers get a reader too.
+const LOOKUP_STREAMS: usize = 1_000;
+
+/// The state of a follower's connection.
+pub(super) struct Sending {
+    node: Arc<Node>,
+    /// The history that the follower was told. The connection ends with it.
+    history: History,
+    following: Following,
+    /// The first change, until it is begun, with the sum that the follower claims to have.
+    first: Option<(SliceChange, Option<SliceSum>)>,
+    /// The position that the follower is at after the present change, and the sum that it has then.
+    position: Position,
+    sum: SliceSum,
+    /// The events of that change that are not sent yet, with their streams, the last one first.
+    unsent: Vec<(Position, Arc<str>)>,
+    /// The sum of the JSON that was sent.
+    sent: SliceSum,
+    pause: Duration,
+    heartbeat: Instant,
+    is_ended: bool,
+    /// Counts this follower while it is connected.
+    #[expect(dead_code, reason = "it is kept to be dropped")]
+    followed: FollowerGuard,
+}
+
+impl Sending {
+    /// Creates the events for a follower that is at a position, and may claim a sum.
+    pub(super) fn new(
+        node: Arc<Node>,
+        (history, position, claim): (History, Position, Option<SliceSum>),
+        (following, change): (Following, SliceChange),
+        pause: Duration,
+    ) -> Self {
+        Self {
+            followed: node.metrics.follow(),
+            node,
+            history,
+            following,
+            first: Some((change, claim)),
+            position,
+            sum: SliceSum::default(),
+            unsent: Vec::new(),
+            sent: SliceSum::default(),
+            pause,
+            heartbeat: Instant::now(),
+            is_ended: false,
+        }
+    }
+
+    /// Returns the body of the response, which begins with a text.
+    pub(super) fn body(self, first: String) -> Body {
+        let (node, history) = (Arc::clone(&self.node), self.history.clone());
+        let patience = self.pause * 3 / 2;
+        let pieces =
+            stream::unfold(self, |mut sending| async { Some((sending.next().await?, sending)) });
+        // A large slice may take long to look up. Its follower must not take the node for dead.
+        let alive =
+            stream::unfold((Box::pin(pieces), Arc::clone(&node)), move |mut state| async move {
+                let piece = timeout(patience, state.0.next()).await;
+                let beat = || heartbeat(&state.1, Limited(true), PulseNotes::default());
+                Some((piece.unwrap_or_else(|_| Some(beat()))?, state))
+            });
+        let pieces = stream::iter([first.into()]).chain(alive);
+        until_next_history(node, (&history, Limited(true)), pieces)
+    }
+
+    /// Returns the next bytes to send, or none to end the connection.
+    async fn next(&mut self) -> Option<Bytes> {
+        let mut text = String::new();
+        while text.is_empty() && !self.is_ended {
+            if let Err(error) = self.step(&mut text).await {
+                self.is_ended = true;
+                text = event_stream::problem(error.into(), Limited(true));
+            }
+        }
+        // The events may be those of a term that this follower was not told.
+        (!text.is_empty() && self.node.feed.lineage() == self.history.lineage())
+            .then(|| text.into())
+    }
+
+    async fn step(&mut self, text: &mut String) -> Result<(), LogError> {
+        if self.unsent.is_empty() {
+            let Some((change, claim)) = self.wait().await else {
+                self.is_ended = true;
+                return Ok(());
+            };
+            write_left(change.left.iter().map(|stream| &**stream), text);
+            if !self.begin(change, claim).await? {
+                self.compare(text);
+                return Ok(());
+            }
+        }
+        if !self.unsent.is_empty() {
+            self.write_events(text).await?;
+            if self.following.has_lost() {
+                self.compare(text);
+                return Ok(());
+            }
+        }
+        if self.unsent.is_empty() && self.heartbeat <= Instant::now() {
+            self.heartbeat = Instant::now() + spread(self.pause);
+            let mut notes = PulseNotes::default();
+            (notes.sent, notes.sum) = (Some(self.position), Some(self.sum.with(self.sent)));
+            text.push_str(&String::from_utf8_lossy(&heartbeat(&self.node, Limited(true), notes)));
+        }
+        Ok(())
+    }
+
+    /// Ends the connection, and lets the follower say what it has on the next one.
+    fn compare(&mut self, text: &mut String) {
+        (*text, self.is_ended) = (COMPARE.into(), true);
+    }
+
+    /// Waits for the next change, which is empty if only a heartbeat is due. Returns none if the node
+    /// no longer knows the latest rights.
+    async fn wait(&mut self) -> Option<(SliceChange, Option<SliceSum>)> {
+        if let Some(first) = self.first.take() {
+            return Some(first);
+        }
+        tokio::select! {
+            () = self.following.news() => {}
+            () = sleep_until(self.heartbeat) => {}
+            () = self.node.stopping() => return None,
+        }
+        let is_current = || self.node.is_in_touch() && self.node.views.state().failure.is_none();
+        (Instant::now() < self.heartbeat || is_current()).then_some(())?;
+        Some((self.following.next()?, None))
+    }
+
+    /// Finds the events of a change. Returns false if the follower has not the sum that it claims.
+    async fn begin(
+        &mut self,
+        change: SliceChange,
+        claim: Option<SliceSum>,
+    ) -> Result<bool, LogError> {
+        let SliceChange { position, left, missing, sum } = change;
+        let (mut unknown, mut before) = (Vec::new(), sum);
+        for Missing { stream, had, positions } in missing {
+            match positions {
+                Some(all) => {
+                    self.unsent.extend(all.into_iter().map(|it| (it, Arc::clone(&stream))));
+                }
+                None => unknown.push((stream, had)),
+            }
+        }
+        let after = if claim.is_some() { self.position } else { Position::START };
+        for some in unknown.chunks(LOOKUP_STREAMS) {
+            let streams = some.iter().map(|(stream, _)| Arc::clone(stream)).collect();
+            let found = self.node.readers.positions(streams, (after, position)).await?;
+            for ((stream, had), positions) in some.iter().zip(found) {
+                before.remove(stream, positions.len() as u64);
+                let lacking = positions.into_iter().skip(usize::try_from(*had).unwrap_or_default());
+                self.unsent.extend(lacking.map(|position| (position, Arc::clone(stream))));
+            }
+        }
+        self.unsent.sort_unstable_by_key(|(position, _)| std::cmp::Reverse(*position));
+        // The follower takes in the past of entering streams only with the next sum.
+        if !left.is_empty() || self.unsent.last().is_some_and(|(first, _)| *first <= self.position)
+        {
+            self.heartbeat = Instant::now();
+        }
+        (self.position, self.sum) = (position, sum);
+        Ok(claim.is_none_or(|claim| claim == before))
+    }
+
+    /// Writes the next events: from memory as long as it has them, or else from the log.
+    async fn write_events(&mut self, text: &mut String) -> Result<(), LogError> {
+        let (start, node) = (text.len(), Arc::clone(&self.node));
+        while text.len() < start + PIECE_BYTES
+            && let Some((position, stream)) = self.unsent.last()
+            && let Some(json) = node.feed.json_at(*position, stream)
+        {
+            self.write(&String::from_utf8_lossy(&json), text);
+        }
+        if text.len() == start {
+            let wanted = self.unsent.iter().rev().take(PIECE_EVENTS).cloned().collect();
+            for record in node.readers.at(wanted, PIECE_BYTES).await? {
+                self.write(&for_followers(record.position, &record.json), text);
+            }
+        }
+        if self.unsent.is_empty() {
+            // Thousands of followers must not keep the memory of their first change.
+            self.unsent = Vec::new();
+        }
+        Ok(())
+    }
+
+    /// Writes the next unsent event.
+    fn write(&mut self, json: &str, text: &mut String) {
+        if let Some((position, _)) = self.unsent.pop() {
+            write_event(lineage_at(&self.history, position), position, json, text);
+            self.sent.add_json(json);
+        }
+    }
+}

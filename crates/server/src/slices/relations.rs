@@ -1,0 +1,112 @@
+//! Copies the changes of an engine's log and of its two relations into the index.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use everview_core::{Definitions, Delta, Engine, Position, Read};
+use everview_protocol::definitions::slices::{MEMBERS, STREAMS, wrong_columns};
+
+use super::Slices;
+use super::closing::{Closing, pair_of};
+use super::index::Index;
+use crate::log::LogReader;
+
+/// The part of the slices that lives on the thread of the views.
+#[derive(Default)]
+pub(crate) struct Relations {
+    slices: Arc<Slices>,
+    /// The position and the definitions of the engine as the index has them.
+    seen: Option<(Position, Definitions)>,
+    /// The subscriptions to the relations of streams and of members.
+    subscriptions: [Option<u64>; 2],
+    closing: Closing,
+}
+
+impl Relations {
+    pub(crate) fn new(slices: Arc<Slices>) -> Self {
+        Self { slices, ..Self::default() }
+    }
+
+    /// Drops the index, which ends its followers. The next update builds another one.
+    pub(crate) fn forget(&mut self, engine: &mut Engine) {
+        let _dropped_without_the_lock = self.slices.state().index.take();
+        for number in self.subscriptions.iter_mut().filter_map(Option::take) {
+            engine.unsubscribe(number);
+        }
+        self.seen = None;
+    }
+
+    /// Brings the index up to the engine, if the node has slices.
+    pub(crate) fn update(&mut self, engine: &mut Engine, log: &mut dyn LogReader) {
+        let (head, has_groups) = (engine.head(), engine.view(STREAMS).is_some());
+        let is_wanted = self.seen.is_some() || self.slices.is_wanted.load(Ordering::Acquire);
+        if !has_groups && !is_wanted || engine.position() != head {
+            return;
+        }
+        let after = self.seen.as_ref().map(|(position, _)| *position);
+        match &mut self.seen {
+            Some((position, definitions)) if definitions == engine.definitions() => {
+                if std::mem::replace(position, head) == head {
+                    return;
+                }
+            }
+            seen => {
+                (*seen, self.closing) =
+                    (Some((head, engine.definitions().clone())), Closing::default());
+            }
+        }
+        let [streams, members] = &mut self.subscriptions;
+        let (streams, members) = (poll(engine, STREAMS, streams), poll(engine, MEMBERS, members));
+        let mut closed = self.closing.update(engine, log);
+        if let Some((name, problem)) = wrong_columns(engine) {
+            closed.is_all = true;
+            closed.notices.push(format!("no user has a group, since {name} is wrong: {problem}"));
+        }
+
+        let mut state = self.slices.state();
+        let index = state.index.get_or_insert_default();
+        match streams {
+            Some(deltas) => count(index, &deltas, Index::count_stream),
+            None => index.clear_streams(),
+        }
+        match members {
+            Some(deltas) => count(index, &deltas, Index::count_member),
+            None => index.clear_members(),
+        }
+        index.settle(closed);
+        if let Some(after) = after {
+            for event in engine.log().after(after) {
+                index.add_events(event.subject, 1, event.position);
+            }
+        } else {
+            // After a start from a snapshot, the engine knows no more than this of earlier events.
+            engine.log().streams().for_each(|(name, events)| index.add_events(name, events, head));
+        }
+        (index.position, index.has_groups) = (head, has_groups);
+        self.slices.moved.notify_all();
+    }
+}
+
+/// Returns the changes of a relation, or none if it is gone or has failed since the last call.
+fn poll(engine: &mut Engine, view: &str, subscription: &mut Option<u64>) -> Option<Vec<Delta>> {
+    if subscription.is_none() && engine.view(view).is_some() {
+        *subscription = engine.subscribe(&Read::new(view)).ok();
+    }
+    let Some(number) = *subscription else { return Some(Vec::new()) };
+    let polled = engine.poll(number, None).ok();
+    if polled.is_none() {
+        engine.unsubscribe(number);
+        *subscription = None;
+    }
+    polled.map(|batch| batch.deltas)
+}
+
+fn count(index: &mut Index, deltas: &[Delta], count: fn(&mut Index, &str, &str, bool)) {
+    for Delta { before, after, .. } in deltas {
+        for (row, is_added) in [(before, false), (after, true)] {
+            if let Some((one, group)) = row.as_deref().and_then(pair_of) {
+                count(index, &one, &group, is_added);
+            }
+        }
+    }
+}
