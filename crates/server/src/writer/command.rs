@@ -73,6 +73,9 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
 
     /// Returns an error unless an end user may send a command, with the rights at the head of the log.
     /// A repeated one gets its receipt in any case, since it may have ended the right itself.
+    ///
+    /// A refusal is stored too. Otherwise another attempt that is still on its way could be accepted
+    /// once the right has come, although the sender was told that the command is not done.
     fn check_rights(
         &mut self,
         group: &mut Group,
@@ -80,16 +83,23 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         slice: &Slice,
     ) -> Result<(), WriteError> {
         let log = self.log.as_mut();
-        if let Some(key) = idempotency_key
-            && (group.remembered(key).is_some() || log.answer(key)?.is_some())
-        {
-            return Ok(());
+        let refusal = idempotency_key.as_ref().map(|key| format!("{key}·refused·{stream}"));
+        let outside = || Err(WriteError::OutsideSlice(stream.clone()));
+        for (key, answer) in [(idempotency_key, Ok(())), (&refusal, outside())] {
+            if let Some(key) = key
+                && (group.remembered(key).is_some() || log.answer(key)?.is_some())
+            {
+                return answer;
+            }
         }
         match slice.may_send(stream, group.version(stream, log)? == 0, group.after) {
             Some(true) => Ok(()),
             // Events that are not written yet may bring the stream into the slice.
             Some(false) if group.stream(stream).next().is_none() => {
-                Err(WriteError::OutsideSlice(stream.clone()))
+                if let Some(key) = refusal {
+                    group.remember(key, "{}".into());
+                }
+                outside()
             }
             _ => Err(WriteError::RightsUnknown),
         }

@@ -219,6 +219,7 @@ fn a_user_sends_commands_to_own_and_new_streams_with_keys_of_their_own() {
     // Bob's order is in the north, so it is not his.
     assert_eq!([add(&bob, "b", "k-2").0, add(&bob, "a", "").0], [403, 403]);
     shop.add(&["b Joined north bob"]);
+    assert_eq!(add(&bob, "b", "k-2").0, 403, "a late attempt of a refused command is refused too");
     let [first, second] = [add(&ann, "a", "k-2"), add(&bob, "a", "k-2")];
     assert_eq!([&first.1["version"], &second.1["version"]], [2, 3]);
 
