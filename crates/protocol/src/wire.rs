@@ -27,7 +27,9 @@ pub use link::{Link, LinkInput, LinkOutput};
 pub use merge::{EventStamp, Merger};
 pub use mirror::{Mirror, MirrorError, Mirrored, Request, Wanted};
 pub use resume::{Resume, ResumeError};
-pub use slice::{COMPARE, NO_TAG, SLICE_HEADER, SliceSum, USER_HEADER, own_key, write_left};
+pub use slice::{
+    COMPARE, NO_TAG, SLICE_HEADER, SliceSum, USER_HEADER, own_key, write_later, write_left,
+};
 
 /// The stream in which a guarded node records changes of its settings, erasures and refusals.
 pub const AUDIT_STREAM: &str = "$audit";
@@ -161,6 +163,10 @@ impl Frame {
 pub fn write_event(lineage: Lineage, position: Position, json: &str, out: &mut String) {
     // Writing to a String cannot fail.
     let _ = write!(out, "id: {lineage}.{}\ndata: ", position.get());
+    write_data(json, out);
+}
+
+fn write_data(json: &str, out: &mut String) {
     if json.as_bytes().contains(&b'\n') || json.as_bytes().contains(&b'\r') {
         out.extend(json.chars().map(|char| if matches!(char, '\n' | '\r') { ' ' } else { char }));
     } else {

@@ -65,6 +65,8 @@ pub struct Decoder {
     event: String,
     id: String,
     data: String,
+    /// The cursor of the last event, from which the next one may give only its distance.
+    last: Option<(Lineage, Position)>,
     /// The notes of the latest heartbeat.
     pub(crate) notes: PulseNotes,
     /// The reason that the node gave for ending the connection.
@@ -158,7 +160,8 @@ impl Decoder {
             return Ok(None);
         }
         if self.event.is_empty() {
-            let (lineage, position) = cursor(&self.id).ok_or_else(|| self.wrong("a cursor"))?;
+            self.last = cursor(&self.id).or_else(|| later(self.last?, &self.id));
+            let (lineage, position) = self.last.ok_or_else(|| self.wrong("a cursor"))?;
             let json = core::mem::take(&mut self.data);
             return Ok(Some(Frame::Event { lineage, position, json }));
         }
@@ -214,6 +217,12 @@ fn names(list: &str) -> Option<Vec<String>> {
 fn cursor(text: &str) -> Option<(Lineage, Position)> {
     let (lineage, position) = text.split_once('.')?;
     Some((Lineage::new(bits(lineage)?), Position::new(position.parse().ok()?)))
+}
+
+/// Returns the cursor at a distance such as `+5` from another one.
+fn later((lineage, last): (Lineage, Position), text: &str) -> Option<(Lineage, Position)> {
+    let distance = text.strip_prefix('+')?.parse().ok()?;
+    Some((lineage, Position::new(last.get().checked_add(distance)?)))
 }
 
 /// Returns the number that 32 hexadecimal digits represent.

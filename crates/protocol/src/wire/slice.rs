@@ -10,12 +10,13 @@
 
 use alloc::format;
 use alloc::string::String;
-use core::fmt;
+use core::fmt::{self, Write as _};
 
 use everview_core::Digest;
 use everview_core::json::quote;
 
 use super::decode::bits;
+use super::write_data;
 
 /// The header of each answer to a key or token that has a slice. Its value is the tag of a user
 /// ([`own_key`]), or [`NO_TAG`].
@@ -46,6 +47,14 @@ pub fn write_left<'a>(streams: impl Iterator<Item = &'a str>, out: &mut String) 
         out.pop();
         out.push_str("]\n\n");
     }
+}
+
+/// Appends an event that lies a distance after the last one that was sent, in the same lineage. After
+/// compression, whole cursors would take nearly half as many bytes as small events.
+pub fn write_later(distance: u64, json: &str, out: &mut String) {
+    // Writing to a String cannot fail.
+    let _ = write!(out, "id: +{distance}\ndata: ");
+    write_data(json, out);
 }
 
 /// Returns the idempotency key under which a node knows a command of the user with this tag. No

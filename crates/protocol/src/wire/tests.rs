@@ -285,3 +285,24 @@ fn a_server_that_is_down_for_long_is_asked_every_second() {
         assert!(matches!(out[0], LinkOutput::Open { .. }), "{out:?}");
     }
 }
+
+#[test]
+fn an_event_may_give_its_distance_from_the_last_one() {
+    let read = |first: Option<u64>| {
+        let (mut text, mut positions) = (String::new(), Vec::new());
+        if let Some(first) = first {
+            super::write_event(Lineage::new(1), Position::new(first), "{}", &mut text);
+        }
+        super::write_later(5, "{}", &mut text);
+        super::write_later(1, "{}", &mut text);
+        let fed = Decoder::default().feed(text.as_bytes(), &mut |frame| {
+            if let Frame::Event { position, .. } = frame {
+                positions.push(position.get());
+            }
+        });
+        fed.ok().map(|()| positions)
+    };
+
+    assert_eq!(read(Some(7)), Some(vec![7, 12, 13]));
+    assert_eq!([read(None), read(Some(u64::MAX))], [None, None]);
+}

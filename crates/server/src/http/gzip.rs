@@ -27,6 +27,10 @@ const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255];
 /// An empty last block.
 const LAST_BLOCK: [u8; 5] = [1, 0, 0, 0xff, 0xff];
 
+/// Marks a response that is worth more time to compress: a slice is small, and often goes to a phone.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Dense;
+
 /// Compresses a text response if the client accepts gzip.
 pub(super) async fn pack(request: Request, next: Next) -> Response {
     let is_accepted = is_accepted(request.headers());
@@ -43,8 +47,10 @@ pub(super) async fn pack(request: Request, next: Next) -> Response {
     let headers = response.headers_mut();
     headers.remove(header::CONTENT_LENGTH);
     headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+    let is_dense = response.extensions().get::<Dense>().is_some();
+    let level = if is_dense { Compression::default() } else { Compression::fast() };
     response.map(|body| {
-        Body::new(GzipBody { body, sum: Crc::new(), has_header: false, is_ended: false })
+        Body::new(GzipBody { body, level, sum: Crc::new(), has_header: false, is_ended: false })
     })
 }
 
@@ -67,6 +73,7 @@ fn is_text(headers: &HeaderMap) -> bool {
 /// A body that is compressed while it is sent.
 struct GzipBody {
     body: Body,
+    level: Compression,
     sum: Crc,
     has_header: bool,
     is_ended: bool,
@@ -88,7 +95,7 @@ impl GzipBody {
                 piece
             }
             _ => {
-                let mut packed = DeflateEncoder::new(piece, Compression::fast());
+                let mut packed = DeflateEncoder::new(piece, self.level);
                 // Writing to memory cannot fail. The flush ends the block at a whole byte.
                 let _ = packed.write_all(data).and_then(|()| packed.flush());
                 std::mem::take(packed.get_mut())

@@ -14,6 +14,7 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::guard::Within;
+use super::gzip::Dense;
 use super::{Problem, event_stream, events};
 use crate::node::Node;
 use crate::slices::{Held, Reach, Slice};
@@ -106,7 +107,9 @@ async fn answer(
     let followed = slice.follow(&held).ok_or_else(|| not_ready("the log is folded again"))?;
     let pause = events::heartbeat_pause(query.heartbeat);
     let sending = Sending::new(node, (history, shared, claim), followed, pause);
-    Ok(event_stream::response(sending.body(first)))
+    let mut response = event_stream::response(sending.body(first));
+    response.extensions_mut().insert(Dense);
+    Ok(response)
 }
 
 /// Returns the slice of a key or token.

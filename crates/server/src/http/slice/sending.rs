@@ -5,9 +5,11 @@ use std::time::Duration;
 
 use axum::body::Body;
 use bytes::Bytes;
-use everview_cluster::History;
+use everview_cluster::{History, Lineage};
 use everview_core::Position;
-use everview_protocol::wire::{COMPARE, PulseNotes, SliceSum, write_event, write_left};
+use everview_protocol::wire::{
+    COMPARE, PulseNotes, SliceSum, write_event, write_later, write_left,
+};
 use futures_util::{StreamExt as _, stream};
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -192,17 +194,17 @@ impl Sending {
 
     /// Writes the next events: from memory as long as it has them, or else from the log.
     async fn write_events(&mut self, text: &mut String) -> Result<(), LogError> {
-        let (start, node) = (text.len(), Arc::clone(&self.node));
+        let (start, node, mut last) = (text.len(), Arc::clone(&self.node), None);
         while text.len() < start + PIECE_BYTES
             && let Some((position, stream)) = self.unsent.last()
             && let Some(json) = node.feed.json_at(*position, stream)
         {
-            self.write(&String::from_utf8_lossy(&json), text);
+            self.write(&String::from_utf8_lossy(&json), &mut last, text);
         }
         if text.len() == start {
             let wanted = self.unsent.iter().rev().take(PIECE_EVENTS).cloned().collect();
             for record in node.readers.at(wanted, PIECE_BYTES).await? {
-                self.write(&for_followers(record.position, &record.json), text);
+                self.write(&for_followers(record.position, &record.json), &mut last, text);
             }
         }
         if self.unsent.is_empty() {
@@ -212,10 +214,14 @@ impl Sending {
         Ok(())
     }
 
-    /// Writes the next unsent event.
-    fn write(&mut self, json: &str, text: &mut String) {
+    /// Writes the next unsent event. `last` is the cursor of the one before it in this piece.
+    fn write(&mut self, json: &str, last: &mut Option<(Lineage, Position)>, text: &mut String) {
         if let Some((position, _)) = self.unsent.pop() {
-            write_event(lineage_at(&self.history, position), position, json, text);
+            let lineage = lineage_at(&self.history, position);
+            match last.replace((lineage, position)).filter(|(before, _)| *before == lineage) {
+                Some((_, before)) => write_later(position.get() - before.get(), json, text),
+                None => write_event(lineage, position, json, text),
+            }
             self.sent.add_json(json);
         }
     }
