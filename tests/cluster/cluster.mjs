@@ -16,7 +16,7 @@ export const everview = (...words) => execFileSync(process.env.EVERVIEW, words, 
 class Node extends Machine {
   /** Returns the status and the text of an answer, with the fields of its JSON. */
   async ask(path, { body, ...options } = {}) {
-    const request = { signal: AbortSignal.timeout(20_000), ...options };
+    const request = { signal: AbortSignal.timeout(20_000), ...options, headers: { ...this.headers, ...options.headers } };
     if (body) Object.assign(request, { method: options.method ?? "POST", body: body.trim?.() ?? JSON.stringify(body) });
     const answer = await fetch(this.url + path, request);
     const text = await answer.text();
@@ -47,11 +47,11 @@ export class Cluster {
 
   /**
    * Starts a store and nodes. With `hasLinks`, nodes can be cut off, and `change` rewrites what they send. `rate` is
-   * that of the shop on each node, which brings its commands and views; 0 is none.
+   * that of the shop on each node, which brings its commands and views; 0 is none. `headers` go with each request.
    */
-  async start(store, { count = 3, options = [], rate = 0.01, hasLinks = false, change } = {}) {
+  async start(store, { count = 3, options = [], rate = 0.01, hasLinks = false, change, headers } = {}) {
     chmodSync(this.folder, 0o711);
-    Object.assign(this, { store, rate, hasLinks, change });
+    Object.assign(this, { store, rate, hasLinks, change, headers });
     await store.start(this.folder);
     for (let index = 0; index < count; index += 1) await this.add(...options);
     await this.mend();
@@ -64,10 +64,10 @@ export class Cluster {
     const ports = this.store.ports.map((_, index, all) => all[(index + this.nodes.length) % all.length]);
     const links = this.hasLinks ? await Promise.all(ports.map((port) => new Link().open(port, this.change))) : [];
     const log = this.store.url(this.hasLinks ? links.map(({ port }) => port) : ports);
-    const own = ["--log", log, "--name", name, "--listen", listen, "--data", join(this.folder, name)];
+    const own = [...(log ? ["--log", log, "--name", name] : []), "--listen", listen, "--data", join(this.folder, name)];
     if (this.rate) own.push("--example", this.rate);
     const node = new Node([process.env.EVERVIEW, "serve", ...own, ...options], /everview: https?:/);
-    await Object.assign(node, { name, links, url: `http://${listen}` }).start();
+    await Object.assign(node, { name, links, headers: this.headers, url: `http://${listen}` }).start();
     this.nodes.push(node);
     return node;
   }

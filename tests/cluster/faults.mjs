@@ -31,7 +31,7 @@ export async function disturb(networks, random) {
     const [kind, some] = [random(3), networks.slice(random(2))];
     for (const network of some) {
       if (kind === 0) network.leave();
-      else network.cuts = (line) => (kind === 1 ? /^GET \S*\/(events|changes)/ : /^POST/).test(line);
+      else network.cuts = (line) => (kind === 1 ? /^GET \S*\/(events|changes|slice)/ : /^POST/).test(line);
     }
     await pause(200 + random(600));
     for (const network of some) Object.assign(network, { isAway: false, cuts: () => false });

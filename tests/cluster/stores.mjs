@@ -8,6 +8,15 @@ import { Link, Machine, freePort, until } from "./machine.mjs";
 
 const hosts = (ports) => ports.map((port) => `127.0.0.1:${port}`).join(",");
 
+/** No store: the one node keeps the log on its disk. */
+export class Disk {
+  ports = [];
+  url() {}
+  start() {}
+  mend() {}
+  end() {}
+}
+
 export class JetStream {
   constructor({ servers = 3, settings = "" } = {}) {
     Object.assign(this, { servers, settings });
