@@ -275,6 +275,11 @@ impl Store {
         self.goes_on() && !self.is_simulation()
     }
 
+    /// Returns true if only a slice of the server's log is followed.
+    pub(crate) fn is_slice(self) -> bool {
+        self.connection().with(|now| now.as_ref().is_some_and(ConnectionState::is_slice))
+    }
+
     /// Returns true if a simulated cluster is the source.
     pub(crate) fn is_simulation(self) -> bool {
         self.session

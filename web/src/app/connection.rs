@@ -1,11 +1,14 @@
-//! A message about an interrupted connection to the server.
+//! Messages about the connection to the server: its interruptions, and whose slice it brings.
 
 use everview_protocol::session::{CaughtUp, Condition, ConnectionState};
+use everview_protocol::wire::USER_HEADER;
 use leptos::prelude::*;
+use wasm_bindgen_futures::spawn_local;
 
 use crate::component::badge::{Badge, Tone};
+use crate::dom::header_at;
 use crate::model::format::{counted, duration, host, position};
-use crate::reactive::part;
+use crate::reactive::{When, part, react};
 use crate::store::Store;
 use crate::zone::Zone;
 
@@ -29,7 +32,40 @@ pub(super) fn ConnectionBar() -> impl IntoView {
             }
         })
     };
-    view! { <div role="status" id="connection-said">{part(bar)}</div> }
+    view! {
+        <SliceBar />
+        <div role="status" id="connection-said">{part(bar)}</div>
+    }
+}
+
+/// Says whose slice is shown, since every figure of the page counts only that.
+#[component]
+fn SliceBar() -> impl IntoView {
+    let store = expect_context::<Store>();
+    let owner = RwSignal::new(None::<String>);
+    // The next connection may be that of another login.
+    let followed = Memo::new(move |_| {
+        let is_live = |now: &&ConnectionState| now.is_slice() && now.condition == Condition::Live;
+        store.connection().with(|now| now.as_ref().filter(is_live).map(|now| now.url.clone()))
+    });
+    react(move || {
+        let Some(url) = followed.get() else { return };
+        spawn_local(async move {
+            owner.try_set(header_at(&format!("{url}/cluster"), USER_HEADER).await);
+        });
+    });
+    let words = move || {
+        let owner = owner.get().unwrap_or_else(|| "this login".into());
+        format!("Only the streams that {owner} may read. Positions and sums count only these.")
+    };
+    view! {
+        <When is_true=move || store.is_slice()>
+            <div class="what-if-bar" id="slice-said">
+                <Badge tone=Signal::stored(Tone::Info) word=Signal::stored("slice".to_owned()) />
+                <span class="what-if-words">{Signal::derive(words)}</span>
+            </div>
+        </When>
+    }
 }
 
 fn message(now: &ConnectionState, zone: Zone) -> Option<(Tone, &'static str, String)> {
@@ -46,6 +82,10 @@ fn message(now: &ConnectionState, zone: Zone) -> Option<(Tone, &'static str, Str
                 format!("The connection to {} ended. This page follows {server} now.", host(node)),
             )
         }),
+        // The cause is mostly a change of rights, and the log of the server is as it was.
+        (Condition::Live, Some(CaughtUp { rewound: Some(_), .. })) if now.is_slice() => {
+            Some((Tone::Ok, "connected again", "The slice has changed meanwhile.".into()))
+        }
         (Condition::Live, Some(caught_up)) => {
             Some((Tone::Ok, "connected again", caught_up_text(caught_up)))
         }

@@ -142,7 +142,9 @@ fn Empty() -> impl IntoView {
     let words = move || {
         if is_filtered() {
             let search = store.search.get();
-            format!("0 of {} match the filter.", counted(search.scanned, "event"))
+            let closed = " The audit and the streams of others are not in this slice.";
+            let closed = if store.is_slice() { closed } else { "" };
+            format!("0 of {} match the filter.{closed}", counted(search.scanned, "event"))
         } else {
             "No event yet.".to_owned()
         }

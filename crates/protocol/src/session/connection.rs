@@ -36,6 +36,13 @@ pub struct ConnectionState {
     pub check: Option<DigestCheck>,
 }
 
+impl ConnectionState {
+    /// Returns true if only a slice is followed. It equals the server's while the condition is live.
+    pub fn is_slice(&self) -> bool {
+        self.node.as_ref().is_some_and(|node| node.digest.is_empty())
+    }
+}
+
 /// A command that a server accepts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownCommand {
@@ -93,6 +100,6 @@ pub struct NodeReport {
     pub head: u64,
     /// The position that its views reflect.
     pub position: u64,
-    /// The digest of its views.
+    /// The digest of its views. It is empty for a follower of a slice, who is told nothing of them.
     pub digest: String,
 }

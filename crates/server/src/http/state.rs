@@ -50,10 +50,10 @@ pub(super) async fn cluster(
     }
     // A follower of a slice needs the addresses. Digests and incidents tell of others.
     let mut told = ClusterReport::default();
-    for MemberReport { node, address, role, epoch, is_down, .. } in report.nodes {
+    for MemberReport { node, address, role, epoch, is_down, silent_ms, .. } in report.nodes {
         let mut member = MemberReport::default();
         (member.node, member.address, member.role) = (node, address, role);
-        (member.epoch, member.is_down) = (epoch, is_down);
+        (member.epoch, member.is_down, member.silent_ms) = (epoch, is_down, silent_ms);
         told.nodes.push(member);
     }
     Json(told)

@@ -55,10 +55,15 @@ pub(crate) fn Failovers(
         all.get().into_iter().map(|one| row(&one, longest, chosen, store, zone)).collect_view()
     };
     let title = move || all.with(|all| counted(all.len() as u64, "failover"));
+    let none = move || match report {
+        None => "No failover yet. Switch off the leader on the map, and watch.",
+        Some(_) if store.is_slice() => "This login reads a slice, and cannot see the failovers.",
+        Some(_) => "No failover yet.",
+    };
     view! {
         <When
             is_true=move || all.with(|all| !all.is_empty())
-            otherwise=move || view! { <p class="empty">"No failover yet." {report.is_none().then_some(" Switch off the leader on the map, and watch.")}</p> }
+            otherwise=move || view! { <p class="empty">{Signal::derive(none)}</p> }
         >
             <div class="incident-page">
                 <section class="incidents" aria-label="Failovers">

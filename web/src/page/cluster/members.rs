@@ -7,7 +7,7 @@ use super::NodeCard;
 use crate::component::badge::{Badge, Tone};
 use crate::component::sentence::sentence;
 use crate::model::format::{duration, grouped};
-use crate::reactive::part;
+use crate::reactive::{When, part};
 use crate::store::Store;
 
 const COLUMNS: [&str; 6] =
@@ -26,6 +26,11 @@ pub(super) fn ServerCluster(report: RwSignal<ClusterReport>) -> impl IntoView {
         );
         [kept].into_iter().chain(caveats).map(|line| view! { <p>{line}"."</p> }).collect_view()
     };
+    let closed = || {
+        view! {
+            <p>"This login reads a slice. It cannot see the audit, where the log is kept, or the load of the nodes."</p>
+        }
+    };
     view! {
         <Members report />
         <div class="stops server-parts">
@@ -35,11 +40,13 @@ pub(super) fn ServerCluster(report: RwSignal<ClusterReport>) -> impl IntoView {
             </section>
             <section class="stop" aria-label="Log">
                 <h2>"The log"</h2>
-                {part(log)}
-                <p>
-                    <a href=Signal::derive(audit)>"Show the audit"</a>
-                    <span class="faint">": who changed what, and who was refused. A node with keys keeps one."</span>
-                </p>
+                <When is_true=move || !store.is_slice() otherwise=closed>
+                    {part(log)}
+                    <p>
+                        <a href=Signal::derive(audit)>"Show the audit"</a>
+                        <span class="faint">": who changed what, and who was refused. A node with keys keeps one."</span>
+                    </p>
+                </When>
             </section>
         </div>
     }
@@ -48,13 +55,20 @@ pub(super) fn ServerCluster(report: RwSignal<ClusterReport>) -> impl IntoView {
 /// The state of the nodes, as a sentence and as a table.
 #[component]
 pub(crate) fn Members(report: RwSignal<ClusterReport>) -> impl IntoView {
-    let says = Memo::new(move |_| report.with(summary));
+    let store = expect_context::<Store>();
+    let says = Memo::new(move |_| report.with(|report| summary(report, store.is_slice())));
+    // A follower of a slice is told only the epoch.
+    let columns = Memo::new(move |_| if store.is_slice() { 1 } else { COLUMNS.len() });
+    let heads = move || {
+        let head = |name: &&'static str| view! { <th scope="col" class="number">{*name}</th> };
+        COLUMNS[..columns.get()].iter().map(head).collect_view()
+    };
     let rows = move || {
         let mut nodes = report.get().nodes;
         // The others come by name, so only the first one has to be moved to its place.
         let place = nodes.iter().filter(|node| node.node <= nodes[0].node).count();
         nodes[..place].rotate_left(place.min(1));
-        nodes.iter().map(|node| row(node, 1 < nodes.len())).collect_view()
+        nodes.iter().map(|node| row(node, 1 < nodes.len(), columns.get())).collect_view()
     };
     view! {
         <p class="answer" role="status" id="members-said">{part(move || sentence(says.get()))}</p>
@@ -63,7 +77,7 @@ pub(crate) fn Members(report: RwSignal<ClusterReport>) -> impl IntoView {
                 <thead>
                     <tr>
                         <th scope="col">"node"</th>
-                        {COLUMNS.iter().map(|name| view! { <th scope="col" class="number">{*name}</th> }).collect_view()}
+                        {part(heads)}
                     </tr>
                 </thead>
                 <tbody>{part(rows)}</tbody>
@@ -72,13 +86,15 @@ pub(crate) fn Members(report: RwSignal<ClusterReport>) -> impl IntoView {
     }
 }
 
-fn summary(report: &ClusterReport) -> Vec<(String, bool)> {
+fn summary(report: &ClusterReport, is_slice: bool) -> Vec<(String, bool)> {
     let running = || report.nodes.iter().filter(|node| !node.is_down);
     let writer =
         running().find(|node| matches!(node.role, MemberRole::Leader | MemberRole::Active));
     let state = match (writer, report.nodes.first()) {
         (_, None) => return vec![("Asking the server…".into(), false)],
-        _ if report.store.is_none() => return vec![("This server runs alone.".into(), true)],
+        _ if report.store.is_none() && !is_slice => {
+            return vec![("This server runs alone.".into(), true)];
+        }
         (_, Some(own)) if own.is_down => {
             return vec![
                 ("The log does not answer.".into(), true),
@@ -89,13 +105,16 @@ fn summary(report: &ClusterReport) -> Vec<(String, bool)> {
         (Some(_), _) => "Writes are answered.".into(),
         (None, _) => "Nobody takes writes.".into(),
     };
+    if is_slice && report.nodes.len() == 1 {
+        return vec![(state, true)];
+    }
     vec![
         (state, true),
         (format!(" {} of {} nodes run.", running().count(), report.nodes.len()), false),
     ]
 }
 
-fn row(node: &MemberReport, has_peers: bool) -> AnyView {
+fn row(node: &MemberReport, has_peers: bool, columns: usize) -> AnyView {
     let is_silent = node.is_down && 0 < node.silent_ms;
     let (tone, does) = match node.role {
         _ if is_silent => (Tone::Crit, "is silent"),
@@ -120,7 +139,7 @@ fn row(node: &MemberReport, has_peers: bool) -> AnyView {
     view! {
         <tr>
             <th scope="row"><Badge tone=Signal::stored(tone) word=Signal::stored(format!("{} {does}", node.node)) /></th>
-            {cells.into_iter().map(|cell| view! { <td class="number">{cell}</td> }).collect_view()}
+            {cells.into_iter().take(columns).map(|cell| view! { <td class="number">{cell}</td> }).collect_view()}
         </tr>
     }
     .into_any()

@@ -44,16 +44,22 @@ fn lines(connection: &ConnectionState, node: &NodeReport) -> AnyView {
         _ => (Tone::Warn, format!("{} was the {} when last heard", node.name, node.role)),
     };
     let (check, compared, why) = match &connection.check {
+        // The server has no views of a slice, so only the events can be compared.
+        _ if connection.is_slice() && connection.condition == Condition::Live => {
+            (Tone::Ok, "Slice is complete", "by the server's sum")
+        }
+        _ if connection.is_slice() => (Tone::Idle, "Slice is not compared", ""),
         Some(check) if check.is_equal() => {
             (Tone::Ok, "Views are right", "the same as on the server")
         }
         Some(_) => (Tone::Crit, "Views differ", "the server has other rows"),
         None => (Tone::Idle, "Views are not compared yet", ""),
     };
+    let whose = if connection.is_slice() { "whole log: " } else { "" };
     view! {
         <tr>
             <th scope="row"><Badge tone=Signal::stored(tone) word=Signal::stored(word) /></th>
-            <td class="number faint">{format!("event {}", grouped(node.head))}</td>
+            <td class="number faint">{format!("{whose}event {}", grouped(node.head))}</td>
         </tr>
         <tr id="server-check">
             <th scope="row"><Badge tone=Signal::stored(check) word=Signal::stored(compared.to_owned()) /></th>
@@ -64,10 +70,12 @@ fn lines(connection: &ConnectionState, node: &NodeReport) -> AnyView {
 }
 
 fn facts(connection: &ConnectionState, node: &NodeReport) -> AnyView {
-    let facts = [
-        ("Address", host(&connection.url).to_owned(), None),
+    let address = ("Address", host(&connection.url).to_owned(), None);
+    let views = [
         ("Views", format!("as of event {}", position(node.position)), None),
         ("Digest of the views", short_digest(&node.digest).to_owned(), Some(node.digest.clone())),
+    ];
+    let log = [
         (
             "Epoch",
             format!("{}: it grows each time that a node becomes the leader", node.epoch),
@@ -76,5 +84,7 @@ fn facts(connection: &ConnectionState, node: &NodeReport) -> AnyView {
         ("Lineage", short_digest(&node.lineage).to_owned(), Some(node.lineage.clone())),
     ];
     let fact = |(name, value, title)| view! { <dt>{name}</dt><dd title=title>{value}</dd> };
-    view! { <dl class="facts">{facts.map(fact).into_iter().collect_view()}</dl> }.into_any()
+    let views = views.into_iter().filter(|_| !connection.is_slice());
+    let facts = [address].into_iter().chain(views).chain(log);
+    view! { <dl class="facts">{facts.map(fact).collect_view()}</dl> }.into_any()
 }

@@ -1,5 +1,6 @@
 //! Reports that the page asks the followed node for, while it shows them.
 
+use everview_protocol::session::ConnectionState;
 use gloo::timers::future::TimeoutFuture;
 use leptos::prelude::*;
 use serde::de::DeserializeOwned;
@@ -17,8 +18,12 @@ pub(crate) fn node_report<T: Default + DeserializeOwned + Send + Sync + 'static>
     path: &'static str,
 ) -> RwSignal<T> {
     let (store, report) = (expect_context::<Store>(), RwSignal::new(T::default()));
-    let node =
-        Memo::new(move |_| store.connection().with(|now| now.as_ref().map(|now| now.url.clone())));
+    // The audit would note each refusal. The node's first heartbeat tells if there is a slice.
+    let is_open =
+        move |now: &&ConnectionState| path == "/cluster" || now.node.is_some() && !now.is_slice();
+    let node = Memo::new(move |_| {
+        store.connection().with(|now| now.as_ref().filter(is_open).map(|now| now.url.clone()))
+    });
     react(move || {
         let Some(url) = node.get() else { return report.set(T::default()) };
         // It is disposed of when the page moves to another node.

@@ -12,7 +12,9 @@ use crate::store::{SentCommand, Store};
 #[component]
 pub(crate) fn History() -> impl IntoView {
     let store = expect_context::<Store>();
-    let rows = move || store.sent.get().into_iter().map(row).collect_view();
+    // The server answers with its own positions, which differ from those of a slice.
+    let whose = Memo::new(move |_| if store.is_slice() { " of the whole log" } else { "" });
+    let rows = move || store.sent.get().into_iter().map(|it| row(it, whose.get())).collect_view();
     view! {
         <section aria-label="History">
             <h2>"Sent from this page"</h2>
@@ -40,14 +42,14 @@ pub(crate) fn History() -> impl IntoView {
     }
 }
 
-fn row(sent: SentCommand) -> impl IntoView {
+fn row(sent: SentCommand, whose: &'static str) -> impl IntoView {
     let (tone, word) = match sent.outcome.as_ref().map(|outcome| &outcome.result) {
         None => (Tone::Info, "sent".to_owned()),
         Some(CommandResult::Accepted { first, last }) => {
-            (Tone::Ok, format!("accepted, {}", places(*first, *last)))
+            (Tone::Ok, format!("accepted, {}{whose}", places(*first, *last)))
         }
         Some(CommandResult::Repeated { first, last }) => {
-            (Tone::Ok, format!("already done, {}", places(*first, *last)))
+            (Tone::Ok, format!("already done, {}{whose}", places(*first, *last)))
         }
         Some(CommandResult::Rejected { reason }) => (Tone::Crit, format!("rejected: {reason}")),
         Some(CommandResult::Unavailable { reason }) => {

@@ -122,6 +122,9 @@ impl Session {
                     rewound = rewound.into_iter().chain(mirrored.rewound).min();
                     let events = engine.head().get();
                     let news = mirrored.rewound.map_or(News::Events, News::Rewind);
+                    // Streams enter and leave before the playhead, which has stayed at its event.
+                    let has_moved = mirrored.rewound.is_some() && client.identity().has_slice;
+                    let before = if has_moved { (before.0, engine.position()) } else { before };
                     let kept = self.follow_log(before, news);
                     kept.err().map(|bytes| OpeningError::Full { events, bytes }.to_string())
                 }
@@ -135,7 +138,7 @@ impl Session {
         if let Some(server) = &mut self.server {
             server.note_rewind(rewound);
             server.note_state(client, now, date);
-            server.note_interruption(client, now);
+            server.note_interruption(client, self.futures.root().head(), now);
         }
     }
 
@@ -212,7 +215,9 @@ impl Followed {
         }
         (state.silent_s, state.problem) = (silent_s, client.problem());
         state.is_complete |= client.phase() == Phase::Following;
-        state.node = client.link().and_then(Link::pulse).map(report).or(state.node.take());
+        let pulse = client.link().and_then(Link::pulse);
+        let is_slice = client.identity().has_slice;
+        state.node = pulse.map(|pulse| report(pulse, is_slice)).or(state.node.take());
         state.check = client.check().map(|(position, own, theirs)| DigestCheck {
             position: position.get(),
             views: own.to_string(),
@@ -221,10 +226,12 @@ impl Followed {
         self.position = client.position().get();
     }
 
-    /// Records interruptions and their ends.
-    fn note_interruption(&mut self, client: &Client, now: Timestamp) {
-        let (position, pulse) = (client.position(), client.link().and_then(Link::pulse));
-        let has_all = pulse.is_some_and(|pulse| pulse.head <= position);
+    /// Records interruptions and their ends. `head` is the end of the log here.
+    fn note_interruption(&mut self, client: &Client, head: Position, now: Timestamp) {
+        let (is_slice, pulse) = (self.state.is_slice(), client.link().and_then(Link::pulse));
+        let position = if is_slice { head } else { client.position() };
+        // A slice is live only when it is complete, and need not have the server's last event.
+        let has_all = is_slice || pulse.is_some_and(|pulse| pulse.head <= position);
         match (client.status(), &mut self.lost) {
             (Status::Live, None) => {}
             (Status::Live, Some(lost)) => {
@@ -280,7 +287,7 @@ fn known_commands(text: &str) -> Vec<KnownCommand> {
     commands.collect()
 }
 
-fn report(pulse: &Pulse) -> NodeReport {
+fn report(pulse: &Pulse, is_slice: bool) -> NodeReport {
     NodeReport {
         name: pulse.node.clone(),
         role: pulse.role.to_string(),
@@ -288,6 +295,6 @@ fn report(pulse: &Pulse) -> NodeReport {
         lineage: pulse.lineage.to_string(),
         head: pulse.head.get(),
         position: pulse.position.get(),
-        digest: pulse.digest.to_string(),
+        digest: if is_slice { String::new() } else { pulse.digest.to_string() },
     }
 }

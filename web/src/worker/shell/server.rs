@@ -9,6 +9,7 @@ use everview_protocol::client::{
     AnswerHead, Client, ClientInput, ClientOutput, Fetch, Phase, Target,
 };
 use everview_protocol::session::{OpeningState, Told, Update};
+use everview_protocol::wire::{SLICE_HEADER, USER_HEADER};
 use gloo::timers::future::TimeoutFuture;
 use js_sys::{Date, Math, Reflect};
 use wasm_bindgen::prelude::*;
@@ -190,7 +191,12 @@ async fn read(
     let header = |name| response.headers().get(name).ok().flatten().unwrap_or_default();
     let retry = header("retry-after");
     let seconds = retry.parse().unwrap_or(((Date::parse(&retry) - Date::now()) / 1e3).ceil());
-    let headers = format!("content-type: {}\nretry-after: {seconds}", header("content-type"));
+    let mut headers = format!("content-type: {}\nretry-after: {seconds}", header("content-type"));
+    for name in [USER_HEADER, SLICE_HEADER] {
+        if let Ok(Some(value)) = response.headers().get(name) {
+            headers.extend(["\n", name, ": ", &value]);
+        }
+    }
     let head = AnswerHead { status: response.status(), headers: &headers };
     step(shell, connection, ClientInput::Head { request, head });
     let Some(body) = response.body() else { return Ok(()) };
