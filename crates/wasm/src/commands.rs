@@ -1,19 +1,23 @@
 //! Commands whose events are shown before the server has decided them.
 
 use std::borrow::Cow;
+use std::cell::Cell;
 use std::fmt::{self, Write as _};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::rc::Rc;
 
 use everview_core::command::{AnyDecider, CommandBus, Decision, Draft, Outbox, Past};
 use everview_core::json::{Json, quote};
-use everview_core::{self as core, DispatchError, Event, command};
+use everview_core::{self as core, DispatchError, Event, Position, command};
 use everview_protocol::client::{Ahead, Predictions};
 use everview_protocol::javascript::{self, Command, Outcome, Pending};
+use js_sys::Math;
 use tsify::Ts;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::argument;
-use crate::engine::{Engine, number, place};
+use crate::engine::{Engine, exact, number, place};
 use crate::error::{Code, message, with_code};
 use crate::values::out;
 
@@ -34,7 +38,9 @@ export interface DecidedEvent {
 
 /**
  * Decides commands from the events of one stream. Its functions must be pure: the same events and
- * command give the same result, here and on the server.
+ * command give the same result, here and on the server. They may change the state that they get.
+ * A state of plain objects, lists, maps, sets and dates is kept between commands; any other is
+ * folded anew for each.
  */
 export interface Decider<State = any> {
     /** The `source` of its events, such as `/shop`. */
@@ -74,10 +80,16 @@ extern "C" {
     #[wasm_bindgen(method, getter)]
     fn types(this: &Functions) -> Vec<String>;
 
+    #[wasm_bindgen(method)]
+    fn folded(this: &Functions, stream: &str, digests: &[f64]) -> usize;
+
     #[wasm_bindgen(method, catch)]
     fn decide(
         this: &Functions,
         stream: &str,
+        digests: &[f64],
+        confirmed: usize,
+        events: &str,
         command_type: &str,
         data: &str,
     ) -> Result<String, JsValue>;
@@ -93,6 +105,8 @@ pub(crate) struct Commands {
     pub(crate) decides: bool,
     /// The confirmed commands that `drainConfirmed` has not returned yet.
     confirmed: Vec<command::Pending>,
+    /// The last confirmed position, which deciders read while the outbox is borrowed.
+    confirmed_head: Rc<Cell<Position>>,
 }
 
 impl Commands {
@@ -103,6 +117,7 @@ impl Commands {
             predictions: Predictions::default(),
             decides: false,
             confirmed: Vec::new(),
+            confirmed_head: Rc::new(Cell::new(engine.head())),
         }
     }
 }
@@ -116,7 +131,12 @@ impl Engine {
     pub fn register_decider(&mut self, decider: &DeciderDefinition) -> Result<(), JsValue> {
         let functions = Functions::new(decider)
             .map_err(|error| Code::ArgumentInvalid.error(message(&error)))?;
-        let decider = Decider { source: functions.source(), functions };
+        let decider = Decider {
+            source: functions.source(),
+            functions,
+            confirmed_head: Rc::clone(&self.commands.confirmed_head),
+            seed: Math::random().to_bits(),
+        };
         self.commands.bus.register(decider).map_err(with_code(Code::ArgumentInvalid))?;
         self.commands.decides = true;
         Ok(())
@@ -223,8 +243,13 @@ impl Engine {
         &mut self,
         take: impl FnOnce(&mut core::Engine) -> T,
     ) -> Result<T, JsValue> {
-        let (engine, Commands { bus, outbox, predictions, confirmed, .. }) = self.parts();
-        let (taken, more) = outbox.confirmed(engine, bus, take);
+        let (engine, Commands { bus, outbox, predictions, confirmed, confirmed_head, .. }) =
+            self.parts();
+        let (taken, more) = outbox.confirmed(engine, bus, |engine| {
+            let taken = take(engine);
+            confirmed_head.set(engine.head());
+            taken
+        });
         predictions.settle(&mut Ahead { engine, bus, outbox });
         confirmed.extend(more);
         confirmed.drain(..confirmed.len().saturating_sub(MOST_CONFIRMED));
@@ -237,6 +262,23 @@ impl Engine {
 struct Decider {
     source: String,
     functions: Functions,
+    confirmed_head: Rc<Cell<Position>>,
+    /// Keeps writers of events from choosing two streams with one digest.
+    seed: u64,
+}
+
+impl Decider {
+    /// Returns a digest of 53 bits for each beginning of a stream, from the empty one. A kept state
+    /// is named by its digest, so no change of the log has to be reported to it.
+    fn digests(&self, stream: &[Event<'_>]) -> Vec<f64> {
+        let mut hasher = DefaultHasher::new();
+        self.seed.hash(&mut hasher);
+        let later = stream.iter().map(|event| {
+            (event.event_type, event.version, &*event.data).hash(&mut hasher);
+            exact(hasher.finish() >> 11)
+        });
+        std::iter::once(0.0).chain(later).collect()
+    }
 }
 
 impl fmt::Debug for Decider {
@@ -260,7 +302,11 @@ impl AnyDecider for Decider {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<Decision, DispatchError> {
-        let decided = self.functions.decide(&written(stream), command_type, data.text());
+        let (name, digests) = (stream.first().map_or("", |it| it.subject), self.digests(stream));
+        let confirmed = stream.partition_point(|it| it.position <= self.confirmed_head.get());
+        let events = written(stream.get(self.functions.folded(name, &digests)..).unwrap_or(&[]));
+        let decided =
+            self.functions.decide(name, &digests, confirmed, &events, command_type, data.text());
         decided.map_err(|error| message(&error)).and_then(|decided| read(&decided)).map_err(
             |problem| DispatchError::Undecided { command_type: command_type.to_owned(), problem },
         )
