@@ -26,14 +26,16 @@ writeFileSync(join(folder, "exports.d.ts"), declared(readFileSync(join(folder, "
 compile(entries);
 if (existsSync(join(folder, "worker.js"))) await bundleHosts();
 
-/** Writes the functions that `seldom.json` lists to `seldom.js`, and the rest of the module to `wasm.js`. */
+/** Writes the functions that `seldom.json` lists to the files of their parts, and the rest of the module to `wasm.js`. */
 function split(module) {
   const list = join(folder, "seldom.json");
   const gaps = JSON.parse(readFileSync(list));
   rmSync(list);
   const between = [...gaps, [module.length]].map(([start], at) => [gaps[at - 1]?.[1] ?? 0, start]);
-  const part = (ranges) => packed(Buffer.concat(ranges.map((range) => module.subarray(...range))));
-  writeFileSync(join(folder, "seldom.js"), part(gaps));
+  const part = (ranges) => packed(Buffer.concat(ranges.map(([start, end]) => module.subarray(start, end))));
+  for (const name of ["inquired", "seldom"]) {
+    writeFileSync(join(folder, `${name}.js`), part(gaps.filter((gap) => gap[2] === name)));
+  }
   writeFileSync(join(folder, "wasm.js"), `${part(between)}export const gaps = ${JSON.stringify(gaps)};\n`);
 }
 

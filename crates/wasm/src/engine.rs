@@ -226,6 +226,33 @@ impl Engine {
         event.map(|event| out(&RecordedEvent::from(event))).transpose()
     }
 
+    /// Returns the events of a stream up to the playhead: those after the version `after`, and at
+    /// most `limit`.
+    #[wasm_bindgen(js_name = streamEvents)]
+    pub fn stream_events(
+        &self,
+        stream: &str,
+        after: Option<f64>,
+        limit: Option<f64>,
+    ) -> Result<Vec<Ts<RecordedEvent>>, JsValue> {
+        let (after, last) = (after.map_or(0, argument::count) as u64, place(self.position()));
+        let events = self.inner.log().stream(stream);
+        let events = events.filter(|event| event.version > after && event.position <= last);
+        let events = events.take(limit.map_or(usize::MAX, argument::count));
+        let events = events.map(|event| out(&RecordedEvent::from(event))).collect();
+        self.check()?;
+        events
+    }
+
+    /// Returns the type of each column of a view, such as `integer`, or `any` if it is not known.
+    ///
+    /// Throws `view-unknown`.
+    #[wasm_bindgen(js_name = columnTypes)]
+    pub fn column_types(&mut self, view: &str) -> Result<Vec<String>, JsValue> {
+        let types = named(self.engine(), view)?.column_types();
+        Ok(types.map(|known| known.map_or("any", core::ColumnType::name).to_owned()).collect())
+    }
+
     /// Returns the events after a position, or all, in Everview's own format. It takes a fraction
     /// of the bytes of their JSON, and is read faster. Pieces that begin after a multiple of 4,096
     /// events fit together best.

@@ -46,7 +46,15 @@ const MODULES: [PackageModule; 2] = [
         name: "everview-wasm",
         file_stem: "everview",
         folder: "",
-        sources: &["everview.ts", "react.ts", "vue.ts", "svelte.ts", "worker.ts"],
+        sources: &[
+            "everview.ts",
+            "react.ts",
+            "vue.ts",
+            "svelte.ts",
+            "worker.ts",
+            "app.ts",
+            "bin.ts",
+        ],
     },
     PackageModule {
         name: "everview-simulator",
@@ -103,6 +111,7 @@ pub(crate) fn assemble(build: Build) -> Result<PathBuf> {
         let from = project::path(file);
         copy(&from, &package.join(from.file_name().unwrap_or_default()))?;
     }
+    folder::mirror(&project::path(&format!("{SOURCES}/docs")), &package.join("docs"))?;
     fs::write(package.join("package.json"), manifest()?)?;
     Ok(package)
 }

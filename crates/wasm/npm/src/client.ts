@@ -1,22 +1,36 @@
+import type { App } from "./app.js";
 import { coded } from "./border.js";
-import { type Views, definitionsOf } from "./definitions.js";
+import { notLoaded } from "./compile.js";
+import type { Condition } from "./condition.js";
+import { type Upcasters, type Views, definitionsOf } from "./definitions.js";
 import { type EventInput, newId } from "./events.js";
-import type { AtTime, Cell, Decider, Outcome, ReadOptions, Signal } from "./exports.js";
+import type { AtTime, Cell, Decider, Outcome, ReadOptions, Signal, Why } from "./exports.js";
 import type { Added, Connection, Expected, News } from "./host.js";
 import { partsOf } from "./input.js";
+import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./inquiries.js";
 import { Listeners } from "./listeners.js";
 import { type LiveQuery, LiveRows } from "./live.js";
+import { planOf } from "./plan.js";
 import type { PageWorker } from "./platform.js";
 import { applied } from "./rows.js";
 import { type Running, start } from "./start.js";
+import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./typing.js";
+import type { Found, Opened, RowOf, RowsOf, Sent, ViewName } from "./typing.js";
 import { Warnings } from "./warnings.js";
 
 export interface OpenOptions {
+  /**
+   * The result of `defineApp`, in place of `views`, `upcasters` and `deciders`. If it has functions, the engine runs
+   * beside them, unless `worker` is one whose file calls `serve(app)` of `everview/worker`.
+   */
+  app?: App | undefined;
   /**
    * The views: an object, or the text of a definitions file (TOML or JSON). By default, those of the Everview server
    * that is followed.
    */
   views?: string | Views | undefined;
+  /** Converts events of old versions for `views` that are an object. */
+  upcasters?: Upcasters | undefined;
   /** The rules that commands are decided by, as on the server. The engine then runs beside them, not in a worker. */
   deciders?: readonly Decider[] | undefined;
   /**
@@ -27,10 +41,10 @@ export interface OpenOptions {
 }
 
 /** Which rows of a view are wanted. */
-export interface RowQuery<Row = Record<string, Cell>> {
+export interface RowQuery<Row = Record<string, Cell>, Where = string> {
   view: string;
-  /** The condition that rows must meet: an SQL expression over the view's columns. */
-  where?: string | undefined;
+  /** The condition that rows must meet: an SQL expression over the view's columns. Put values into it with `sql`. */
+  where?: Where | undefined;
   /** The columns to sort by, such as `total DESC, region`. */
   orderBy?: string | undefined;
   /** The most rows. */
@@ -63,9 +77,9 @@ type Token = string | (() => string | null | undefined | Promise<string | null |
 const WAKING = ["online", "visibilitychange"];
 
 /** Live tables over events, at any position of them. */
-export class Everview {
+export class Everview<Types extends AppTypes = any> {
   #engine!: Running;
-  #state: Omit<News, "queries" | "tokens"> = { position: 0, head: 0, connection: undefined };
+  #state: Omit<News, "queries" | "tokens"> = { position: 0, head: 0, reloads: 0, connection: undefined };
   #listeners = new Listeners();
   #queries = new Map<number, LiveRows<any>>();
   /** The last number of a query, an input or a wait. */
@@ -76,21 +90,25 @@ export class Everview {
   #target: number | undefined;
   #seeking: Promise<void> | undefined;
   #token: Token | undefined;
+  /** Settles when the engine has the code for inquiries. */
+  #completing: Promise<void> | undefined;
   #warnings = new Warnings(() => this.ignored());
   #wake = () => void this.#engine.call("wake").catch(() => undefined);
 
   private constructor() {}
 
   /**
-   * Starts an engine with views.
+   * Starts an engine with views. Their types are inferred, or are those of `npx everview types`: `open<Types>(…)`.
    *
    * Throws `definitions-invalid`, `argument-invalid` and `not-loaded`.
    */
-  static async open({ views, deciders = [], worker = true }: OpenOptions = {}): Promise<Everview> {
-    const definitions = definitionsOf(views);
-    const hasFunctions = definitions.projectors.length + deciders.length > 0;
+  static open<Types extends AppTypes = never, const Given extends OpenOptions["views"] = OpenOptions["views"], GivenApp extends App | undefined = App | undefined>(
+    options?: OpenOptions & { views?: Given; app?: GivenApp },
+  ): Promise<Everview<Opened<Types, Given, GivenApp>>>;
+  static async open(options: OpenOptions = {}): Promise<Everview> {
+    const { definitions, deciders, worker } = planOf(options);
     const opened = new Everview();
-    opened.#engine = await start(!hasFunctions && worker, (news) => opened.#take(news));
+    opened.#engine = await start(worker, (news) => opened.#take(news));
     try {
       await opened.#engine.call("open", definitions, deciders);
     } catch (error) {
@@ -120,7 +138,12 @@ export class Everview {
     return this.#state.connection;
   }
 
-  /** Calls a function when `position`, `head` or `connection` has changed. Returns a function that ends this. */
+  /** The number of times that all events were loaded anew, because they or their rows differed from the server's. */
+  get reloads(): number {
+    return this.#state.reloads;
+  }
+
+  /** Calls a function when `position`, `head`, `reloads` or `connection` has changed. Returns a function that ends this. */
   readonly subscribe = (listener: () => void): (() => void) => this.#listeners.add(listener);
 
   /**
@@ -148,7 +171,10 @@ export class Everview {
   }
 
   /** Returns the rows of a query, which follow the events until its `close` is called. */
-  live<Row extends object = Record<string, Cell>>({ dates = [], ...query }: RowQuery<Row>): LiveQuery<Row> {
+  live<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
+    query: Checked<Types, Row, Name, Dates, Order>,
+  ): LiveQuery<Found<Types, Row, Name, Dates>>;
+  live<Row extends object>({ dates = [], ...query }: RowQuery<Row, Condition>): LiveQuery<Row> {
     const number = (this.#last += 1);
     const live = new LiveRows<Row>(dates, () => {
       if (this.#queries.delete(number)) void this.#engine.call("unwatch", number).catch(() => undefined);
@@ -164,9 +190,81 @@ export class Everview {
    *
    * Throws `view-unknown` and `query-invalid`.
    */
-  async query<Row extends object = Record<string, Cell>>({ dates = [], ...asked }: RowQuery<Row>): Promise<Row[]> {
+  query<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
+    query: Checked<Types, Row, Name, Dates, Order>,
+  ): Promise<Found<Types, Row, Name, Dates>[]>;
+  async query<Row extends object>({ dates = [], ...asked }: RowQuery<Row, Condition>): Promise<Row[]> {
     const { columns, rows } = await this.#engine.call("query", asked);
     return applied([], { columns, places: new Int32Array(rows.length).fill(-1), added: rows }, new Set<string>(dates));
+  }
+
+  /** Returns the rows of a query as they were at a position. Live rows stay where they are. */
+  queryAt<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string>(
+    position: number,
+    query: Checked<Types, Row, Name, Dates, Order>,
+  ): Promise<Found<Types, Row, Name, Dates>[]>;
+  async queryAt(position: number, { dates = [], ...asked }: RowQuery<any, Condition>): Promise<unknown[]> {
+    const { columns, rows } = await this.#inquire("queryAt", position, asked);
+    return applied([], { columns, places: new Int32Array(rows.length).fill(-1), added: rows }, new Set(dates));
+  }
+
+  /** Returns aggregates over the rows of a query by their names, such as `{ orders: "COUNT(*)", cents: "SUM(cents)" }`. */
+  aggregate<Name extends string, const Given extends Readonly<Record<string, string>>>(
+    query: { view: ViewName<Types, Name>; where?: Condition | undefined },
+    aggregates: Given & Aggregates<Given, RowOf<Types, Name>>,
+  ): Promise<Record<keyof Given, Cell>> {
+    return this.#inquire("aggregate", query, aggregates) as never;
+  }
+
+  /** Returns the latest changes to a row up to `position`, 100 by default. */
+  history<Name extends string>(view: ViewName<Types, Name>, key: Key, options?: { limit?: number | undefined }): Promise<History<RowOf<Types, Name>>> {
+    return this.#inquire("history", view, key, options?.limit) as never;
+  }
+
+  /**
+   * Returns the events that made a cell and, in a SQL view, the rows behind it: the largest 20 by default.
+   *
+   * Throws `view-unknown`, `row-unknown` and, for a column, `query-invalid`.
+   */
+  why<Name extends string, Column extends string>(
+    view: ViewName<Types, Name>,
+    key: Key,
+    column: ColumnName<Types, Name, Column>,
+    options?: { limit?: number | undefined },
+  ): Promise<Why> {
+    return this.#inquire("why", view, key, column, options?.limit);
+  }
+
+  /** Returns the rows of a view that differ between two positions. The second is `position` by default. */
+  diff<Name extends string>(view: ViewName<Types, Name>, from: number, to?: number): Promise<RowChange<RowOf<Types, Name>>[]> {
+    return this.#inquire("diff", view, from, to) as never;
+  }
+
+  /** Returns the events of a stream up to `position`: those after the version `after`, and at most `limit`. */
+  events(stream: string, options?: { after?: number | undefined; limit?: number | undefined }): Promise<StreamEvent[]> {
+    return this.#inquire("events", stream, options?.after, options?.limit);
+  }
+
+  /** Returns the position of an event in the log of the followed node, if it has one. In a slice it differs from the one here. */
+  serverPosition(position: number): Promise<number | undefined> {
+    return this.#engine.call("serverPosition", position);
+  }
+
+  /**
+   * Replaces the views and upcasters, and returns this `Everview` with their types. Only new and changed views are
+   * folded, and live queries go on. Views that are functions stay as they were opened.
+   *
+   * Throws `definitions-invalid`, `argument-invalid` and, while the views are a server's, `define-refused`.
+   */
+  async define<const Given extends string | Views>({ views, upcasters }: { views: Given; upcasters?: Upcasters | undefined }): Promise<
+    Everview<{ views: RowsOf<Given>; commands: Types["commands"] }>
+  > {
+    const { text, projectors } = definitionsOf(views, upcasters);
+    if (text === undefined || projectors.length > 0) {
+      throw coded("argument-invalid", "expected a text or an object without functions for `views`: those of `open` stay");
+    }
+    await this.#engine.call("define", text);
+    return this as never;
   }
 
   /**
@@ -224,13 +322,13 @@ export class Everview {
    *
    * Throws `command-rejected`, `aborted`, `server-refused`, `not-following`, and what `post` throws.
    */
-  async send<Answer>(
-    type: string,
+  async send<Answer, Name extends string = string>(
+    type: CommandName<Types, Name>,
     stream: string,
-    data: unknown,
+    data: CommandData<Types, Name>,
     options: SendOptions & { post: (command: SentCommand) => Promise<Answer> },
   ): Promise<Answer>;
-  async send(type: string, stream: string, data?: unknown, options?: SendOptions): Promise<Outcome>;
+  async send<Name extends string>(type: CommandName<Types, Name>, stream: string, ...rest: Sent<CommandData<Types, Name>, SendOptions>): Promise<Outcome>;
   async send(
     type: string,
     stream: string,
@@ -298,6 +396,20 @@ export class Everview {
     }).finally(() => signal?.removeEventListener("abort", abort));
   }
 
+  async #inquire<Name extends keyof Inquiries>(name: Name, ...values: Values<Name>): Promise<ReturnType<Inquiries[Name]>> {
+    await (this.#completing ??= this.#complete().catch((error) => {
+      this.#completing = undefined;
+      throw error;
+    }));
+    return this.#engine.call("inquire", name, values) as never;
+  }
+
+  async #complete(): Promise<void> {
+    if (!(await this.#engine.call("isPartial"))) return;
+    const { compiled } = await import("./complete.js").catch((cause) => Promise.reject(notLoaded(cause)));
+    await this.#engine.call("complete", await compiled());
+  }
+
   async #seek(): Promise<void> {
     let reached: number | undefined;
     while (reached !== this.#target) {
@@ -322,7 +434,7 @@ export class Everview {
     // All rows are of the same position before anybody sees them.
     const changed = queries.map(([number, watch]) => this.#queries.get(number)?.take(watch));
     if (before.head !== state.head) this.#warnings.expect();
-    const isSame = before.position === state.position && before.head === state.head && one === state.connection;
+    const isSame = before.position === state.position && before.head === state.head && before.reloads === state.reloads && one === state.connection;
     if (!isSame) this.#listeners.call();
     changed.forEach((tell) => tell?.());
   }

@@ -17,6 +17,8 @@ export interface Clause {
 }
 
 interface Indexed {
+  /** The column with the group of each row. Users of a server may read the rows of their groups. */
+  group?: string | undefined;
   /** Columns, or lists of them, by which queries find and sort rows fast. */
   indexes?: readonly (string | readonly string[])[] | undefined;
   unique?: readonly (string | readonly string[])[] | undefined;
@@ -49,15 +51,36 @@ export interface SqlView extends Indexed {
 /** Views by their names. Functions can be views too: the engine then runs beside them, not in a worker. */
 export type Views = Readonly<Record<string, TableView | SqlView | Projector>>;
 
+/** Converts the data of events of one version to the next, before views see them. */
+export interface Upcaster {
+  /** The version that the events become. */
+  to: string;
+  /** The expression with the version of events whose type has none, such as `data.version`. */
+  version?: string | undefined;
+  rename?: Readonly<Record<string, string>> | undefined;
+  split?: Readonly<Record<string, { by: string; into: readonly string[] }>> | undefined;
+  default?: Readonly<Record<string, string>> | undefined;
+  compute?: Readonly<Record<string, string>> | undefined;
+  remove?: readonly string[] | undefined;
+}
+
+/** Upcasters by the versions that they convert, such as `OrderPlaced.v1`. */
+export type Upcasters = Readonly<Record<string, Upcaster>>;
+
 /** Views as the engine takes them. */
 export interface Definitions {
   /** The text of a definitions file; undefined for the views of the server that is followed. */
   text: string | undefined;
   projectors: readonly (readonly [name: string, projector: Projector])[];
+  /** The names of the functions that the worker must have imported itself. */
+  imported?: string;
 }
 
 /** Separates views that are functions from those that can be written down. */
-export function definitionsOf(views: string | Views | undefined): Definitions {
+export function definitionsOf(views: string | Views | undefined, upcasters?: Upcasters): Definitions {
+  if (upcasters !== undefined && typeof views !== "object") {
+    throw coded("argument-invalid", "expected `views` as an object beside `upcasters`: a text or a server has its own upcasters");
+  }
   if (views === undefined || typeof views === "string") return { text: views, projectors: [] };
   if (views === null || typeof views !== "object" || Array.isArray(views)) {
     throw coded("argument-invalid", `expected an object or a string for \`views\`, found ${views && typeof views}`);
@@ -65,7 +88,7 @@ export function definitionsOf(views: string | Views | undefined): Definitions {
   const all = Object.entries(views);
   const projectors = all.filter((entry): entry is [string, Projector] => isProjector(entry[1]));
   const written = all.filter(([, view]) => !isProjector(view));
-  return { text: JSON.stringify({ views: Object.fromEntries(written) }), projectors };
+  return { text: JSON.stringify({ views: Object.fromEntries(written), upcasters }), projectors };
 }
 
 function isProjector(view: Views[string]): view is Projector {

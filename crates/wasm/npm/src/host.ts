@@ -1,11 +1,17 @@
 // The engine of an `Everview`, in a worker or beside the page.
 
+import type { App } from "./app.js";
 import { coded } from "./border.js";
+import { type Condition, textOf } from "./condition.js";
 import type { Definitions } from "./definitions.js";
 import { followWith, notePosted, showPosted } from "./everview_bg.js";
 import { Engine, Reader } from "./exports.js";
 import type { Answer, AtTime, Command, Decider, Intake, Live, Outcome, Query, ReadOptions } from "./exports.js";
+import { type Inquiries, inquiries } from "./inquiries.js";
+import { complete, isPartial } from "./load.js";
 import { Messages } from "./messages.js";
+import { withImported } from "./plan.js";
+import type { Module } from "./platform.js";
 import { type Watch, Watched } from "./watched.js";
 
 /** An event that a command is expected to cause in its stream. */
@@ -28,12 +34,15 @@ export interface Connection {
 export interface News {
   position: number;
   head: number;
+  reloads: number;
   connection: Connection | undefined;
   /** Changes by the numbers of queries. */
   queries: (readonly [number, Watch])[];
   /** The numbers of new requests for a token, which `giveToken` answers. A function cannot be passed to a worker. */
   tokens: number[];
 }
+
+type Asked = Omit<Query, "where"> & { where?: Condition | undefined };
 
 /** The result of adding events. */
 export type Added = Pick<Intake, "accepted" | "duplicates" | "refused" | "refusals">;
@@ -55,6 +64,8 @@ const DUE_MS = 3_000;
 
 /** An engine with all that an `Everview` asks of it. */
 export class Host {
+  /** The application that the worker's own file has imported. */
+  app: App | undefined;
   #changed: () => void;
   #engine = new Engine();
   #definitions: Definitions = { text: undefined, projectors: [] };
@@ -90,16 +101,17 @@ export class Host {
     const state = this.#following?.state;
     const node = this.#node && { node: this.#node.state.node };
     const tokens = this.#untoldTokens.splice(0);
-    return { position, head, connection: state && { status: state.status, problem: state.problem, ...node }, queries, tokens };
+    const reloads = state?.reloads ?? 0;
+    return { position, head, reloads, connection: state && { status: state.status, problem: state.problem, ...node }, queries, tokens };
   }
 
   open(definitions: Definitions, deciders: readonly Decider[]): void {
-    [this.#definitions, this.#deciders] = [definitions, deciders];
+    [this.#definitions, this.#deciders] = definitions.imported ? withImported(definitions, this.app) : [definitions, deciders];
     this.#prepare(this.#engine);
   }
 
-  watch(number: number, query: Query): void {
-    this.#queries.set(number, new Watched(query));
+  watch(number: number, query: Asked): void {
+    this.#queries.set(number, new Watched({ ...query, where: textOf(query.where) }));
   }
 
   unwatch(number: number): void {
@@ -107,8 +119,35 @@ export class Host {
     this.#queries.delete(number);
   }
 
-  query(query: Query): Answer {
-    return this.#engine.query(query);
+  query(query: Asked): Answer {
+    return this.#engine.query({ ...query, where: textOf(query.where) });
+  }
+
+  /** Returns true until `complete` has got the code that `inquire` needs. */
+  isPartial(): boolean {
+    return isPartial();
+  }
+
+  complete(module: Module): Promise<void> {
+    return complete(module);
+  }
+
+  inquire(name: keyof Inquiries, values: unknown[]): unknown {
+    return (inquiries[name] as (engine: Engine, ...values: unknown[]) => unknown)(this.#engine, ...values);
+  }
+
+  serverPosition(position: number): number | undefined {
+    return this.#node?.serverPosition(position);
+  }
+
+  /** Replaces the views that are written down, also for servers that are followed later. */
+  define(text: string): void {
+    if (this.#definitions.text === undefined && (this.#node || this.#early)) {
+      throw coded("define-refused", "the views are those of the followed server: open with `views` to have your own");
+    }
+    this.#engine.define(text);
+    if (this.#early && !this.#node) this.#following?.define(text);
+    this.#definitions = { ...this.#definitions, text };
   }
 
   seek(position: number): void {

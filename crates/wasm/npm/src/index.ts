@@ -1,6 +1,7 @@
 import { type Input, whole } from "./compile.js";
+import { part as inquired } from "./inquired.js";
 import { loadOnce } from "./load.js";
-import { part } from "./seldom.js";
+import { part as seldom } from "./seldom.js";
 import { unpack } from "./unpack.js";
 
 export type { Input };
@@ -13,5 +14,5 @@ export * from "./exports.js";
  * @param input the WebAssembly module, if the one inside the package is not to be used
  */
 export function init(input?: Input | Promise<Input>): Promise<void> {
-  return loadOnce(() => whole.compile(() => input ?? unpack(part)));
+  return loadOnce(() => whole.compile(() => input ?? unpack({ inquired, seldom })));
 }

@@ -1,4 +1,5 @@
 import type { Everview, RowQuery } from "./client.js";
+import type { Condition } from "./condition.js";
 import type { LiveQuery } from "./live.js";
 
 const all = new WeakMap<Everview, Map<string, Shared<any>>>();
@@ -6,7 +7,7 @@ const all = new WeakMap<Everview, Map<string, Shared<any>>>();
 /**
  * Returns a live query for components: equal queries are one object, which costs nothing once nobody listens to it.
  */
-export function shared<Row extends object>(everview: Everview, query: RowQuery<Row>): Shared<Row> {
+export function shared<Row extends object>(everview: Everview, query: RowQuery<Row, Condition>): Shared<Row> {
   const known = all.get(everview) ?? new Map<string, Shared<any>>();
   all.set(everview, known);
   const key = JSON.stringify(query);

@@ -12,7 +12,7 @@ export type SqlValue = Single | readonly Single[] | Sql;
 const FRAGMENT = Symbol.for("everview.sql");
 
 /** Quoted texts, quoted names and comments that are complete. */
-const CLOSED = /'[^']*'|"[^"]*"|`[^`]*`|--.*\n|\/\*[^]*?\*\//g;
+const CLOSED = /'[^']*'|"[^"]*"|`[^`]*`|--.*\n|\/\*[\s\S]*?\*\//g;
 
 /**
  * Returns a condition with values, such as sql`project = ${project} AND status IN ${open}`. A nested result of `sql`
@@ -21,7 +21,7 @@ const CLOSED = /'[^']*'|"[^"]*"|`[^`]*`|--.*\n|\/\*[^]*?\*\//g;
  * Throws `argument-invalid` for anything that is no value, and for a value between quotes or in a comment.
  */
 export function sql(parts: TemplateStringsArray, ...values: readonly SqlValue[]): Sql {
-  if (!Array.isArray(parts?.raw)) throw refused("a template, as in sql`id = ${id}`", "a call");
+  if (!Array.isArray(parts?.raw)) throw refused("a template in backticks", "a call");
   const written = parts.map((part, at) => {
     const isLast = at === values.length;
     // The line break ends a comment before the text around a fragment goes on.
@@ -32,10 +32,18 @@ export function sql(parts: TemplateStringsArray, ...values: readonly SqlValue[])
     if (isLast) return text;
     const value = values[at];
     if (!Array.isArray(value)) return `${text} ${fragment(value) ?? literal(value)} `;
-    const list = Array.from(value, literal).join(", ");
-    return /\(\s*$/.test(text) && /^\s*\)/.test(parts[at + 1]) ? text + list : `${text}(${list})`;
+    const [before, list] =
+      value.length > 0 ? [text, Array.from(value, literal).join(", ")] : [beforeNothing(text), "0"];
+    return /\(\s*$/.test(text) && /^\s*\)/.test(parts[at + 1]) ? before + list : `${before}(${list})`;
   });
   return Object.freeze(Object.defineProperty({ sql: written.join("") }, FRAGMENT, { value: true }));
+}
+
+/** Returns the text before an empty list, which SQL lacks, with an empty range in place of `IN`. */
+function beforeNothing(text: string): string {
+  const replaced = text.replace(/\bin(\s*\(?\s*)$/i, "BETWEEN 1 AND $1");
+  if (replaced === text) throw refused("`IN` before an empty list", `\`${text}\``);
+  return replaced;
 }
 
 function fragment(value: unknown): string | undefined {

@@ -1,6 +1,7 @@
 import type { Everview, RowQuery } from "./client.js";
-import type { Cell } from "./exports.js";
+import type { Condition } from "./condition.js";
 import { type Timeline, timelineOf } from "./timeline.js";
+import type { AnyRow, AppTypes, Checked, Found } from "./typing.js";
 
 /** A store of Svelte: `$rows` has its value. */
 export interface Readable<Value> {
@@ -8,10 +9,14 @@ export interface Readable<Value> {
 }
 
 /** Returns a store with the rows of a query. */
-export function useLive<Row extends object = Record<string, Cell>>(
+export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+  everview: Everview<Types>,
+  query: Checked<Types, Row, Name, Dates, Order>,
+): Readable<readonly Found<Types, Row, Name, Dates>[]>;
+export function useLive(
   everview: Everview,
-  query: RowQuery<Row>,
-): Readable<readonly Row[]> {
+  query: RowQuery<any, Condition>,
+): Readable<readonly unknown[]> {
   return {
     subscribe(run) {
       const live = everview.live(query);

@@ -1,17 +1,5 @@
-// The worker of an `Everview`. Its first message is the compiled module.
+// The worker of an `Everview` without functions of the program.
 
-import { Host } from "./host.js";
-import { loadOnce } from "./load.js";
-import { type Port, serve } from "./port.js";
+import { serve } from "./serve.js";
 
-const port: Port = globalThis as never;
-
-port.onmessage = async ({ data }) => {
-  await loadOnce(() => data);
-  serve(
-    port,
-    (changed) => new Host(changed),
-    (run) => setTimeout(run),
-  );
-  port.postMessage("ready");
-};
+serve();

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
 
 import { chromium } from "playwright-core";
@@ -132,6 +132,13 @@ test("it works in a bundle, and comes to the same as in Node.js", async () => {
   assert.deepEqual(await resultOnPage(outDir, "/index.html"), resultInNode());
 });
 
+test("a bundled page runs deciders in its worker, and loads the code for Why when it asks", async () => {
+  const outDir = join(consumer, "dist-app");
+  await build({ root: join(consumer, "app"), build: { outDir, emptyOutDir: true, chunkSizeWarningLimit: 20_000 }, logLevel: "warn" });
+
+  assert.deepEqual(await resultOnPage(outDir, "/index.html"), { reason: "none, in a worker", causes: [1], chunks: [0, 1] });
+});
+
 test("installed from the repository, it has the same entries", () => {
   const installed = join(consumer, "from-repository/node_modules/everview");
   cpSync(join(consumer, "node_modules/everview"), join(installed, "target/npm/everview"), { recursive: true });
@@ -155,8 +162,22 @@ test("its types are declared", () => {
   }
 });
 
-test("the examples in its README print what they say", () => {
-  const readme = readFileSync(join(consumer, "node_modules/everview/README.md"), "utf8");
+/** Returns the path and the text of its README and of each further page. */
+function pages() {
+  const folder = join(consumer, "node_modules/everview");
+  const paths = ["README.md", ...readdirSync(join(folder, "docs")).map((name) => `docs/${name}`)];
+  return paths.map((path) => [join(folder, path), readFileSync(join(folder, path), "utf8")]);
+}
+
+test("the links of its pages lead to files of the package", () => {
+  const links = pages().flatMap(([path, text]) => [...text.matchAll(/\]\(([^):#]+)[#)]/g)].map(([, to]) => join(dirname(path), to)));
+
+  assert.ok(links.length > 0);
+  assert.deepEqual(links.filter((link) => !existsSync(link)), []);
+});
+
+test("the examples in its pages print what they say", () => {
+  const readme = pages().map(([, text]) => text).join("\n");
   const examples = [...readme.matchAll(/```js\n(.*?)```.*?```text\n(.*?)```/gs)];
 
   assert.equal(examples.length, readme.split("```js").length - 1);

@@ -20,7 +20,9 @@ pub(super) fn of_package(report: &mut Report) -> Result<()> {
     let (simulator, mut engine): (Vec<_>, Vec<_>) = files.into_iter().partition(is_simulator);
     add("package", &engine, report)?;
     let is_for_engine = |file: &PathBuf| {
-        ["seldom.js", "everview_bg.js", "exports.js"].iter().any(|name| file.ends_with(name))
+        let others = ["seldom.js", "inquired.js", "everview_bg.js", "exports.js"];
+        let command = ["bin.js", "origin.js", "generate.js"];
+        others.iter().chain(&command).any(|name| file.ends_with(name))
     };
     engine.retain(|file| !is_for_engine(file));
     add("page", &engine, report)?;

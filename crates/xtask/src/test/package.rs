@@ -21,6 +21,7 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
     let names =
         ["package", "border", "live", "everview", "network", "sources", "predictions", "tokens"];
     test.args(names.map(|name| format!("test/{name}.test.mjs")));
+    test.args(["app", "deciders", "types"].map(|name| format!("test/{name}.test.mjs")));
     gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
 }
 

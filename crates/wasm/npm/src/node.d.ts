@@ -1,0 +1,25 @@
+// The parts of Node.js that the command uses.
+
+declare module "node:fs" {
+  export function readFileSync(path: string, encoding: "utf8"): string;
+  export function writeFileSync(path: string, text: string): void;
+  export function rmSync(path: string, options: { force: boolean }): void;
+}
+declare module "node:module" {
+  export function createRequire(path: string): (name: "esbuild") => { build(options: object): Promise<unknown> };
+}
+declare module "node:path" {
+  export function dirname(path: string): string;
+  export function relative(from: string, to: string): string;
+  export function resolve(path: string): string;
+}
+declare module "node:process" {
+  const process: { pid: number; env: Record<string, string | undefined>; exit(code: number): never };
+  export default process;
+}
+declare module "node:url" {
+  export function pathToFileURL(path: string): URL;
+}
+declare module "node:util" {
+  export function parseArgs(config: object): { values: Record<string, string | undefined>; positionals: string[] };
+}

@@ -1,0 +1,6 @@
+import { serve } from "everview/worker";
+
+import app from "../tracker.js";
+
+globalThis.place = "worker";
+serve(app);
