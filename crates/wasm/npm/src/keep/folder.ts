@@ -1,0 +1,97 @@
+// A shelf in a folder, with a file for each record.
+
+import { coded } from "../border.js";
+import { type Bytes, CIPHER, FORMAT, type Shelf, USES, newer } from "./shelf.js";
+
+interface Handle {
+  writeFile(content: Bytes | string): Promise<void>;
+  sync(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** The part of `node:fs/promises` that is used. */
+interface Files {
+  mkdir(path: string, options: object): Promise<unknown>;
+  open(path: string, flags: string, mode?: number): Promise<Handle>;
+  readdir(path: string): Promise<string[]>;
+  readFile(path: string): Promise<Bytes>;
+  rename(from: string, to: string): Promise<void>;
+  link(from: string, to: string): Promise<void>;
+  rm(path: string, options: object): Promise<void>;
+}
+
+function files(): Files {
+  // Bundlers for browsers would stumble over an import.
+  const found = (globalThis as { process?: { getBuiltinModule?(name: string): Files } }).process?.getBuiltinModule?.("fs/promises");
+  if (!found) throw new Error("a folder needs Node.js 20.16 or later");
+  return found;
+}
+
+/** Returns a handler that ignores the errors with a code. */
+const unless = (code: string) => (error: { code?: string }) => {
+  if (error.code !== code) throw error;
+  return undefined;
+};
+
+export function deleteFolder(path: string): Promise<void> {
+  return files().rm(path, { recursive: true, force: true, maxRetries: 3 });
+}
+
+export async function openFolder(path: string): Promise<Shelf> {
+  const { mkdir, open, readdir, readFile, rename, link, rm } = files();
+  const at = (name: string) => `${path}/${name}`;
+  const remove = (name: string) => rm(at(name), { force: true });
+  const put = async (name: string, content: Bytes | string, place = rename) => {
+    const draft = `${name}~${crypto.randomUUID()}`;
+    const file = await open(at(draft), "wx", 0o600);
+    try {
+      await file.writeFile(content);
+      await file.sync();
+      await place(at(draft), at(name));
+    } finally {
+      await file.close();
+      await remove(draft);
+    }
+  };
+  // A link fails if the file is there, so processes that start together end with the same content.
+  const first = async (name: string, content: Bytes | string) => {
+    const known = await readFile(at(name)).catch(unless("ENOENT"));
+    return known ?? put(name, content, link).catch(unless("EEXIST")).then(() => readFile(at(name)));
+  };
+
+  await mkdir(path, { recursive: true, mode: 0o700 });
+  if (Number(String(await first("format", `${FORMAT}\n`))) > FORMAT) throw newer();
+  const made = crypto.getRandomValues(new Uint8Array(32));
+  if ((await first("key", made)).length !== made.length) await put("key", made);
+  const secret = await readFile(at("key"));
+
+  const names = async (prefix: string) => {
+    const present = await readFile(at("key")).catch(unless("ENOENT"));
+    if (present?.join() !== secret.join()) throw coded("keep-forgotten", "the storage of this user was deleted");
+    return (await readdir(path)).filter((name) => name.startsWith(prefix)).sort();
+  };
+  return {
+    key: await crypto.subtle.importKey("raw", secret, CIPHER, false, USES),
+    async read(prefix) {
+      const found: [string, Bytes][] = [];
+      for (const name of await names(prefix)) {
+        const bytes = !name.includes("~") && (await readFile(at(name)).catch(unless("ENOENT")));
+        if (bytes) found.push([name, bytes]);
+      }
+      return found;
+    },
+    async write(prefix, wanted) {
+      const found = new Set(await names(prefix));
+      const missing = [...wanted.keys()].filter((name) => !wanted.get(name) && !found.has(name));
+      if (missing.length > 0) return missing;
+      // In order, so that the last record may name the others. A draft that is removed fails only its own writer.
+      for (const [name, bytes] of wanted) if (bytes) await put(name, bytes).catch(found.has(name) ? unless("ENOENT") : undefined);
+      for (const name of found) if (!wanted.has(name)) await remove(name);
+      // Windows cannot open a folder.
+      const folder = await open(path, "r").catch(() => undefined);
+      await folder?.sync().catch(unless("EPERM")).finally(() => folder.close());
+      return [];
+    },
+    close() {},
+  };
+}

@@ -1,0 +1,106 @@
+// The encrypted texts that are kept for one user. It needs no engine, and works on a page, in a worker and in Node.js.
+
+import { coded } from "../border.js";
+import { deleteDatabase, openDatabase } from "./database.js";
+import { deleteFolder, openFolder } from "./folder.js";
+import type { Keep } from "./option.js";
+import { type Bytes, CIPHER, type Shelf } from "./shelf.js";
+
+/** The part with the last rows of live queries. The engine empties it whenever events are removed. */
+export const ROWS = "rows";
+
+const NONCE_BYTES = 12;
+
+const encode = (text: string) => new TextEncoder().encode(text);
+
+/** Returns the name of a record or a part for any text: 32 hexadecimal digits. */
+export async function nameOf(text: string): Promise<string> {
+  const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", encode(text)), 0, 16);
+  return Array.from(digest, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+/** Returns the parts of the option `keep`. Throws `argument-invalid`. */
+export function placeOf(keep: Keep): { user: string; folder: string | undefined } {
+  const { user, folder } = typeof keep === "object" && keep ? keep : { user: keep, folder: undefined };
+  if (typeof user === "string" && user && (folder === undefined || (typeof folder === "string" && folder))) return { user, folder };
+  throw coded("argument-invalid", `expected the id of a user or { user, folder } for \`keep\`, found ${JSON.stringify(keep)}`);
+}
+
+/**
+ * Texts in parts, by names from `nameOf`. Any number of stores may be open for a user. All methods throw if the storage
+ * is refused, full, deleted or of a newer format.
+ */
+export class Store {
+  #shelf: Shelf;
+
+  private constructor(shelf: Shelf) {
+    this.#shelf = shelf;
+  }
+
+  static async open(keep: Keep): Promise<Store> {
+    const { user, folder } = placeOf(keep);
+    if (!globalThis.crypto?.subtle) throw new Error("only pages from https or localhost can encrypt");
+    const name = await nameOf(user);
+    return new Store(await (folder ? openFolder(`${folder}/${name}`) : openDatabase(name)));
+  }
+
+  /** Deletes all that is kept for a user, with its key. Stores that are open write nothing afterwards. */
+  static async forget(keep: Keep): Promise<void> {
+    const { user, folder } = placeOf(keep);
+    if (!globalThis.crypto?.subtle || !(folder || globalThis.indexedDB)) return;
+    const name = await nameOf(user);
+    await (folder ? deleteFolder(`${folder}/${name}`) : deleteDatabase(name));
+  }
+
+  /** Returns the texts of a part by their names, or only one. A damaged text is undefined. */
+  async read(part: string, name = ""): Promise<Map<string, string | undefined>> {
+    const records = await this.#shelf.read(`${part}.${name}`);
+    const opened = records.map(async ([whole, bytes]) => [whole.slice(part.length + 1), await this.#decrypt(whole, bytes)] as const);
+    return new Map(await Promise.all(opened));
+  }
+
+  async put(part: string, name: string, text: string): Promise<void> {
+    const whole = `${part}.${name}`;
+    await this.#shelf.write(whole, new Map([[whole, await this.#encrypt(whole, text)]]));
+  }
+
+  /** Removes a text, or all of a part. */
+  async remove(part: string, name = ""): Promise<void> {
+    await this.#shelf.write(`${part}.${name}`, new Map());
+  }
+
+  /**
+   * Makes these the only texts of a part. Those that are undefined stay as they are. If some of them are missing,
+   * nothing is written, and their names are returned.
+   */
+  async replace(part: string, texts: Map<string, string | undefined>): Promise<string[]> {
+    const sealed = Array.from(texts, async ([name, text]) => {
+      const whole = `${part}.${name}`;
+      return [whole, text === undefined ? undefined : await this.#encrypt(whole, text)] as const;
+    });
+    const missing = await this.#shelf.write(`${part}.`, new Map(await Promise.all(sealed)));
+    return missing.map((whole) => whole.slice(part.length + 1));
+  }
+
+  close(): void {
+    this.#shelf.close();
+  }
+
+  async #encrypt(name: string, text: string): Promise<Bytes> {
+    const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
+    const sealed = await crypto.subtle.encrypt({ ...CIPHER, iv, additionalData: encode(name) }, this.#shelf.key, encode(text));
+    const bytes = new Uint8Array(NONCE_BYTES + sealed.byteLength);
+    bytes.set(iv);
+    bytes.set(new Uint8Array(sealed), NONCE_BYTES);
+    return bytes;
+  }
+
+  async #decrypt(name: string, bytes: Bytes): Promise<string | undefined> {
+    try {
+      const cipher = { ...CIPHER, iv: bytes.subarray(0, NONCE_BYTES), additionalData: encode(name) };
+      return new TextDecoder().decode(await crypto.subtle.decrypt(cipher, this.#shelf.key, bytes.subarray(NONCE_BYTES)));
+    } catch {
+      return undefined;
+    }
+  }
+}
