@@ -8,6 +8,7 @@ mod address;
 mod agreement;
 mod exchange;
 mod following;
+mod keeping;
 mod line;
 mod message;
 mod opening;
@@ -26,6 +27,8 @@ use crate::wire::{Link, Mirror, MirrorError, Mirrored, Proof};
 use agreement::Agreement;
 use exchange::{Exchange, Purpose};
 use following::Feed;
+use keeping::KeepState;
+pub use keeping::Kept;
 use line::Line;
 pub use message::{AnswerHead, ClientError, ClientInput, ClientOutput, Fetch, Status, Target};
 use opening::Opening;
@@ -85,6 +88,7 @@ pub struct Client {
     mirror: Option<Mirror>,
     agreement: Agreement,
     queue: Queue,
+    keeping: KeepState,
     /// The reason why no events come.
     problem: Option<String>,
     outputs: VecDeque<ClientOutput>,
@@ -113,6 +117,7 @@ impl Client {
             mirror: None,
             agreement: Agreement::default(),
             queue: Queue::default(),
+            keeping: KeepState::default(),
             problem: None,
             outputs: VecDeque::new(),
         };
@@ -134,17 +139,20 @@ impl Client {
             ClientInput::Tick => {}
             ClientInput::Wake => self.wake(),
             ClientInput::Sent { request } => self.hear_sent(request),
+            ClientInput::Checked { request, head } => self.hear_checked(request, head),
             ClientInput::Head { request, head } => self.hear_head(request, head),
             ClientInput::Bytes { request, bytes } => self.hear_bytes(request, bytes),
             ClientInput::End { request, error } => self.hear_end(request, error),
             ClientInput::Resume { id, retry_ms } => self.opening.note_resume(id, retry_ms),
             ClientInput::Send { ticket, command } => self.enqueue(ticket, command.cloned()),
+            ClientInput::Written { ticket } => self.release(ticket),
             ClientInput::Cancel { ticket } => self.cancel(ticket),
             ClientInput::Close { problem } => self.close(problem.map(Into::into)),
         }
         self.expire();
         self.open();
         if self.mirror.is_some() && self.phase != Phase::Closed {
+            self.go_on_from_kept();
             self.repair_slice();
             self.follow();
             self.ask_for_definitions();

@@ -47,6 +47,36 @@ impl Follower {
         (self.client, self.has_views) = (client, has_views);
     }
 
+    /// Lets a client that has just begun keep, and go on from a kept head and its events if there
+    /// are some. Returns false if they cannot be used: it has to begin again then.
+    pub fn keep(&mut self, engine: &mut Engine, head: Option<String>, events: Vec<String>) -> bool {
+        self.client.keep();
+        let Some(head) = head else { return true };
+        let is_read = self.client.resume(&head, &events);
+        let bytes = events.into_iter().map(|text| text.len()).sum();
+        // The only output has the definitions.
+        let is_resumed = is_read
+            && self.client.next_output().is_some_and(|it| self.carry_out(engine, it).is_ok())
+            && self.receive(engine, bytes).is_ok();
+        if !is_resumed {
+            let _ = engine.take(|engine| engine.rewind(Position::START));
+        }
+        is_resumed
+    }
+
+    /// Returns the parts of [`Client::kept`] as a list, if there are any.
+    pub fn kept(&mut self) -> JsValue {
+        self.client.kept().map_or(JsValue::UNDEFINED, |kept| {
+            list(&[kept.head.into(), exact(kept.count).into(), kept.unchanged.map(exact).into()])
+        })
+    }
+
+    /// Returns [`Client::kept_events`].
+    #[wasm_bindgen(js_name = keptEvents)]
+    pub fn kept_events(&self, engine: &Engine, from: u32, to: u32) -> Option<String> {
+        self.client.kept_events(&engine.inner, from.into()..to.into())
+    }
+
     /// Handles an input: its kind, the number of its request or ticket, a text and another value.
     /// Returns the state, followed by the outputs. Throws `argument-invalid` for a command.
     pub fn step(&mut self, engine: &mut Engine, now: f64, input: &Array) -> Result<Array, JsValue> {
@@ -55,16 +85,13 @@ impl Follower {
         let bytes = value.dyn_ref().map(Uint8Array::to_vec).unwrap_or_default();
         let (text, count, command) =
             (text.as_deref(), value.as_f64().map(|it| moment(it).millis()), &mut None);
+        let status = count.and_then(|it| it.try_into().ok()).unwrap_or_default();
+        let head = AnswerHead { status, headers: text.unwrap_or("") };
         let input = match &*input.get(0).as_string().unwrap_or_default() {
             "wake" => ClientInput::Wake,
             "sent" => ClientInput::Sent { request },
-            "head" => {
-                let status = count.and_then(|it| it.try_into().ok()).unwrap_or_default();
-                ClientInput::Head {
-                    request,
-                    head: AnswerHead { status, headers: text.unwrap_or("") },
-                }
-            }
+            "checked" => ClientInput::Checked { request, head },
+            "head" => ClientInput::Head { request, head },
             "bytes" => ClientInput::Bytes { request, bytes: &bytes },
             "end" => ClientInput::End { request, error: text },
             "resume" => ClientInput::Resume { id: text, retry_ms: count },
@@ -81,6 +108,7 @@ impl Follower {
                 self.changes += u32::from(engine.head() > engine.confirmed());
                 ClientInput::Send { ticket: request, command: Some(command) }
             }
+            "written" => ClientInput::Written { ticket: request },
             "cancel" => ClientInput::Cancel { ticket: self.finish(engine, request) },
             "close" => ClientInput::Close { problem: text },
             _ => ClientInput::Tick,
@@ -161,7 +189,8 @@ impl Follower {
             ClientOutput::Fetch(fetch) => {
                 let headers =
                     fetch.headers.into_iter().map(|(name, it)| list(&[name.into(), it.into()]));
-                let parts = list(&[headers.collect::<Array>().into(), fetch.body.into()]);
+                let headers = headers.collect::<Array>().into();
+                let parts = list(&[headers, fetch.body.into(), fetch.check.into()]);
                 ("fetch", fetch.request, fetch.address.into(), parts)
             }
             ClientOutput::Abort(request) => ("abort", request, JsValue::NULL, JsValue::NULL),
@@ -216,6 +245,7 @@ impl Follower {
             client.problem().into(),
             client.reloads().into(),
             (*changes).into(),
+            client.identity().name.as_deref().into(),
         ])
     }
 }

@@ -24,6 +24,12 @@ function addressOf(url) {
   return address.origin + address.pathname + address.search;
 }
 
+/** Returns headers as the client reads them. */
+function linesOf(headers) {
+  const seconds = (value) => (/^\d+$/.test(value) ? value : Math.ceil((Date.parse(value) - Date.now()) / 1000));
+  return Array.from(headers, ([name, value]) => `${name}: ${name === "retry-after" ? seconds(value) : value}`).join("\n");
+}
+
 /** Checks the arguments of `connect`, and returns them as the options of `follow`. */
 export function target(url, options) {
   const addresses = (Array.isArray(url) && url.length > 0 ? url : [url]).map(addressOf);
@@ -82,6 +88,10 @@ class Connection {
   #parts = [];
   /** The last error of `fetch`. */
   #cause;
+  /** The last token for which a node has named the user of the commands. */
+  #checked;
+  /** True if kept events were there at the start, so that it needs no token to begin. */
+  #isResumed = false;
   wake = () => this.#step("wake");
 
   constructor(engine, follower, options) {
@@ -105,9 +115,30 @@ class Connection {
     return this.#follower?.serverPosition(position);
   }
 
+  /** The name of the user, as a node has told it. */
+  get user() {
+    return this.#parts[8];
+  }
+
+  kept() {
+    return this.#follower?.kept();
+  }
+
+  keptEvents(from, to) {
+    return this.#follower?.keptEvents(this.#engine, from, to);
+  }
+
   begin() {
-    const { addresses, hasViews, signal, messages } = this.#options;
-    this.#follower.begin(addresses, hasViews, messages !== undefined, performance.now());
+    const { addresses, hasViews, signal, messages, keeping } = this.#options;
+    const begin = (head, events = []) => {
+      this.#follower.begin(addresses, hasViews, messages !== undefined, performance.now());
+      this.#isResumed = head !== undefined;
+      return !keeping || this.#follower.keep(this.#engine, head, events);
+    };
+    if (!begin(...(keeping?.take() ?? []))) {
+      keeping.refuse();
+      begin();
+    }
     for (const name of WAKING) globalThis.addEventListener?.(name, this.wake);
     return this.#wait(0, signal, "tick");
   }
@@ -115,7 +146,9 @@ class Connection {
   /** Queues a command, and shows the `expected` events or those of its decider. */
   async send(command, options, expected) {
     if (!/^[!-~]+$/.test(command?.key)) throw invalid("letters, digits and signs of ASCII", "key", command?.key);
-    return this.#wait((this.#tickets += 1), options?.signal, "send", expected, command);
+    const ticket = (this.#tickets += 1);
+    if (this.#options.keeping) options.written.then(() => this.#step("written", ticket));
+    return this.#wait(ticket, options?.signal, "send", expected, command);
   }
 
   /** Waits for the events that the server has now, among which should be those of the command with this key. */
@@ -175,6 +208,7 @@ class Connection {
       else if (kind === "thrown") wait?.reject(one);
       else if (kind === "messages") isFirst = one;
       else wait?.resolve(one);
+      if (kind === "failed" && one === "user-changed") this.#options.keeping.disown();
       if (kind === "done" && one === true && this.#follower) this.#options.found?.();
     }
     this.#update(parts);
@@ -192,7 +226,7 @@ class Connection {
   }
 
   /** Makes a request, and passes on what becomes of it. */
-  async #fetch(number, address, sent, data) {
+  async #fetch(number, address, sent, data, check) {
     const request = new AbortController();
     this.#requests.set(number, request);
     let reason;
@@ -202,6 +236,14 @@ class Connection {
         const all = token ? [...sent, ["authorization", `Bearer ${token}`]] : sent;
         const options = { headers: Object.fromEntries(all), ...(data !== undefined && { method: "POST", body: data, redirect: "manual" }) };
         this.#step("sent", number);
+        // Without a token, a cookie may say who the user is.
+        if (check && !(token && token === this.#checked)) {
+          const answer = await fetch(check, { headers: all.slice(sent.length), cache: "no-store", signal: request.signal });
+          await answer.arrayBuffer();
+          this.#step("checked", number, linesOf(answer.headers), answer.status);
+          request.signal.throwIfAborted();
+          this.#checked = token;
+        }
         return fetch(address, { ...options, cache: "no-store", signal: request.signal });
       };
       const mayBeOld = ({ status }) => status === 401 && typeof this.#options.token === "function";
@@ -210,9 +252,7 @@ class Connection {
       const { headers, body } = answer;
       // Once the function has given a good token, it may do so again. So the follower gets a status that is not final.
       const status = mayBeOld(answer) && !this.#waits.has(0) ? 503 : answer.status;
-      const seconds = (value) => (/^\d+$/.test(value) ? value : Math.ceil((Date.parse(value) - Date.now()) / 1000));
-      const lines = Array.from(headers, ([name, value]) => `${name}: ${name === "retry-after" ? seconds(value) : value}`);
-      this.#step("head", number, lines.join("\n"), status);
+      this.#step("head", number, linesOf(headers), status);
       const reader = body?.getReader();
       for (let read = await reader?.read(); read && !read.done; read = await reader.read()) this.#step("bytes", number, undefined, read.value);
     } catch (error) {
@@ -230,7 +270,7 @@ class Connection {
       // The request leaves after the step that asked for it.
       return typeof (await token) === "function" ? await token() : token;
     } catch (error) {
-      this.#waits.get(0)?.reject(error);
+      if (!this.#isResumed) this.#waits.get(0)?.reject(error);
       throw new Error(`the function for the token has failed: ${error?.message ?? error}`);
     }
   }

@@ -5,8 +5,19 @@ use alloc::vec::Vec;
 use everview_core::{Position, Timestamp};
 
 use super::{Context, Follower, FollowerOutput, GiveUpReason, Link};
+use crate::Cursor;
 
 impl Follower {
+    /// Lets a new follower go on from the cursor of an earlier one, whose events the caller has.
+    pub fn resume_from(&mut self, cursor: Cursor) {
+        Cursor {
+            history: self.history,
+            position: self.position,
+            event_id: self.event_id,
+            base: self.base,
+        } = cursor;
+    }
+
     /// Returns true during the pause before it asks a node again.
     pub const fn is_pausing(&self) -> bool {
         matches!(self.link, Link::Waiting { .. })

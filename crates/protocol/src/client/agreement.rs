@@ -28,7 +28,7 @@ const RELOAD_MS: i64 = 600_000;
 #[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub(super) struct Agreement {
     /// The server's definitions, and what they say if they can be read.
-    text: String,
+    pub(super) text: String,
     theirs: Option<Rc<Definitions>>,
     /// The last of the server's definitions that the engine had.
     shared: Option<Rc<Definitions>>,

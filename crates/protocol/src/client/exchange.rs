@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use everview_core::json::Json;
 
 use super::{AnswerHead, Client, ClientError, ClientOutput, Fetch, Phase, STALE_MS};
-use crate::wire::{LONE_SUSPICION_MS, SUSPICION_MS};
+use crate::wire::{LONE_SUSPICION_MS, SUSPICION_MS, USER_HEADER};
 
 /// The time for a token, and for another server to begin its answer, in milliseconds. Some send
 /// their headers only with their first message.
@@ -107,7 +107,8 @@ impl Client {
             retry_ms: None,
             body: Vec::new(),
         });
-        let fetch = Fetch { request: self.requests, address, headers, body };
+        let check = self.check_address(purpose, node);
+        let fetch = Fetch { request: self.requests, address, headers, body, check };
         self.outputs.push_back(ClientOutput::Fetch(fetch));
     }
 
@@ -153,8 +154,25 @@ impl Client {
         }
     }
 
+    pub(super) fn hear_checked(&mut self, request: u64, head: AnswerHead<'_>) {
+        let Some(at) = self.place_of(request) else { return };
+        self.exchanges[at].alive = self.now;
+        if head.get(USER_HEADER).is_some() {
+            return self.check_user(head, false);
+        }
+        let exchange = self.take_away(at);
+        self.conclude(&exchange, Some("it names no user for the token, which may have expired"));
+    }
+
     pub(super) fn hear_head(&mut self, request: u64, head: AnswerHead<'_>) {
         let Some(at) = self.place_of(request) else { return };
+        let kind = head.get("content-type").and_then(|kind| kind.get(..17));
+        let is_stream = head.status == 200
+            && kind.is_some_and(|kind| kind.eq_ignore_ascii_case("text/event-stream"));
+        self.check_user(head, is_stream && self.mirror.is_some());
+        if self.phase == Phase::Closed {
+            return;
+        }
         self.hear_identity(head);
         let exchange = &mut self.exchanges[at];
         let purpose = exchange.purpose;
@@ -163,14 +181,10 @@ impl Client {
             self.line.note_answer(self.now - exchange.alive);
         }
         let seconds = head.get("retry-after").and_then(|seconds| seconds.parse::<u32>().ok());
-        let kind = head.get("content-type").and_then(|kind| kind.get(..17));
         (exchange.status, exchange.alive) = (Some(head.status), self.now);
         exchange.retry_ms = seconds.map(|seconds| i64::from(seconds.min(LONGEST_RETRY_S)) * 1_000);
-        exchange.is_stream = head.status == 200
-            && matches!(purpose, Purpose::Source | Purpose::Events(_))
-            && kind.is_some_and(|kind| kind.eq_ignore_ascii_case("text/event-stream"));
+        exchange.is_stream = is_stream && matches!(purpose, Purpose::Source | Purpose::Events(_));
         if purpose == Purpose::Source {
-            let is_stream = exchange.is_stream;
             self.hear_source(head, is_stream);
         }
     }
@@ -279,6 +293,7 @@ impl Client {
             Purpose::Events(request) => self.lose_events(request, node, setback),
             Purpose::Command(ticket) => self.hear_decision((ticket, node), json, setback),
             Purpose::Source => self.lose_opening(setback),
+            Purpose::Cluster if self.mirror.is_some() && is_read => self.hear_nodes(node, json),
             _ if self.mirror.is_some() && is_read => self.hear_views(purpose, &text, json),
             // They are asked for again as long as there is a reason to.
             _ if self.mirror.is_some() => {}

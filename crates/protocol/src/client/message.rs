@@ -39,6 +39,13 @@ pub enum ClientInput<'a> {
         /// The number of the request.
         request: u64,
     },
+    /// The answer to [`Fetch::check`] has come. The request may leave unless this aborts it.
+    Checked {
+        /// The number of the request.
+        request: u64,
+        /// The status and headers of that answer.
+        head: AnswerHead<'a>,
+    },
     /// An answer has begun.
     Head {
         /// The number of the request.
@@ -74,6 +81,11 @@ pub enum ClientInput<'a> {
         /// The command, with an idempotency key. Without one, the ticket only waits for the events
         /// that the server has now.
         command: Option<&'a Command>,
+    },
+    /// A command of a client that [keeps](super::Client::keep) is in the storage, and may be sent.
+    Written {
+        /// Its ticket.
+        ticket: u64,
     },
     /// Stop sending a command. If it was sent already, it may still be carried out.
     Cancel {
@@ -155,6 +167,9 @@ pub struct Fetch {
     /// The body of a `POST`, which must not follow redirects: they would lose the token. None for a
     /// `GET`.
     pub body: Option<String>,
+    /// An address to `GET` first with the same token, unless that token has passed such a check.
+    /// See [`ClientInput::Checked`].
+    pub check: Option<String>,
 }
 
 /// The reason why a server cannot be followed, or a command has no decision.
@@ -163,7 +178,7 @@ pub struct Fetch {
 #[non_exhaustive]
 pub struct ClientError {
     /// The code of the server's answer, or `server-refused`, `server-unreachable`,
-    /// `argument-invalid` or `closed`.
+    /// `argument-invalid`, `user-changed` or `closed`.
     pub code: String,
     /// The reason in words.
     pub message: String,

@@ -211,12 +211,7 @@ impl Client {
     fn hear_cluster(&mut self, node: usize, report: Json<'_>) {
         self.abort(&|_| true);
         self.nodes.swap(0, node);
-        let members = report.get("nodes").into_iter().flat_map(Json::elements);
-        let mut addresses = members.map(|member| text_at(member, "address").unwrap_or_default());
-        // Behind a balancer, the addresses of the nodes are not those that clients reach.
-        if addresses.next().is_some_and(|own| own.trim_end_matches('/') == self.nodes[0]) {
-            addresses.for_each(|address| add(&mut self.nodes, &address));
-        }
+        add_members(&mut self.nodes, report);
         (self.opening.is_found, self.opening.setback, self.problem) = (true, None, None);
         self.signal(Signal::Answer);
         self.get(Purpose::Definitions, 0, "/definitions");
@@ -251,6 +246,7 @@ impl Client {
 
     /// Notes a setback. Returns false if the client gives up because of it.
     pub(super) fn bear(&mut self, setback: Setback) -> bool {
+        self.show_kept();
         let opening = &mut self.opening;
         opening.setbacks += 1;
         let retry_ms = setback.retry_ms.unwrap_or_default();
@@ -279,7 +275,17 @@ pub(super) fn position_in(views: Json<'_>) -> Option<Position> {
     views.get("position")?.as_i64()?.try_into().ok().map(Position::new)
 }
 
-fn add(nodes: &mut Vec<String>, node: &str) {
+/// Adds the members in the report of the first node.
+pub(super) fn add_members(nodes: &mut Vec<String>, report: Json<'_>) {
+    let members = report.get("nodes").into_iter().flat_map(Json::elements);
+    let mut addresses = members.map(|member| text_at(member, "address").unwrap_or_default());
+    // Behind a balancer, the addresses of the nodes are not those that clients reach.
+    if addresses.next().is_some_and(|own| own.trim_end_matches('/') == nodes[0]) {
+        addresses.for_each(|address| add(nodes, &address));
+    }
+}
+
+pub(super) fn add(nodes: &mut Vec<String>, node: &str) {
     let node = node.trim_end_matches('/');
     if !node.is_empty() && nodes.len() < MOST_NODES && !nodes.iter().any(|known| known == node) {
         nodes.push(node.into());

@@ -46,6 +46,8 @@ pub(super) struct Queue {
 struct Queued {
     ticket: u64,
     command: Option<Command>,
+    /// True until the driver has written it.
+    is_held: bool,
     /// The time since which it waits.
     since: i64,
     /// The outcome of an accepted command, the last position of its events, and the time of the answer.
@@ -73,9 +75,16 @@ impl Client {
         if self.queue.current().is_none() {
             self.begin_next();
         }
-        self.queue.all.push_back(Queued { ticket, command, since: self.now, accepted: None });
+        let (is_held, since) = (self.keeping.is_on && command.is_some(), self.now);
+        self.queue.all.push_back(Queued { ticket, command, is_held, since, accepted: None });
         if self.phase == Phase::Closed {
             self.end_queue();
+        }
+    }
+
+    pub(super) fn release(&mut self, ticket: u64) {
+        if let Some(queued) = self.queue.all.iter_mut().find(|queued| queued.ticket == ticket) {
+            queued.is_held = false;
         }
     }
 
@@ -135,7 +144,7 @@ impl Client {
     /// Tells the outcomes whose events have arrived, and makes the attempt that is due.
     pub(super) fn send(&mut self) {
         self.finish_accepted();
-        let Some(ticket) = self.queue.current().map(|current| current.ticket) else { return };
+        let Some(&Queued { ticket, is_held: false, .. }) = self.queue.current() else { return };
         if !self.is_due(self.queue.due) {
             return;
         }
@@ -202,7 +211,9 @@ impl Client {
         };
         // A decider that fails would do so again, and keep all later commands waiting.
         let is_final = setback.is_final() || setback.error.code == "command-undecided";
-        if outcome.is_none() && !is_final {
+        // A kept command waits for the next login.
+        let is_expired = self.keeping.is_on && setback.status == Some(401);
+        if outcome.is_none() && (!is_final || is_expired) {
             return self.try_again(node, setback);
         }
         self.begin_next();

@@ -231,7 +231,7 @@ pub(super) fn bits(text: &str) -> Option<u128> {
     is_hex.then(|| u128::from_str_radix(text, 16).ok()).flatten()
 }
 
-fn number(json: Json<'_>, field: &str) -> Option<u64> {
+pub(super) fn number(json: Json<'_>, field: &str) -> Option<u64> {
     json.get(field)?.as_i64()?.try_into().ok()
 }
 
@@ -239,7 +239,7 @@ fn lineage(json: Json<'_>) -> Option<Lineage> {
     bits(&json.get("lineage")?.as_str()?).map(Lineage::new)
 }
 
-fn history(json: Json<'_>) -> Option<History> {
+pub(super) fn history(json: Json<'_>) -> Option<History> {
     let term = |term: Json<'_>| {
         Some(Term {
             lineage: lineage(term)?,

@@ -3,6 +3,7 @@
 //! The link decides which address to request, and what to do with the answer. It has no network,
 //! clock or views.
 
+mod kept;
 mod part;
 
 use alloc::format;

@@ -6,6 +6,7 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use everview_core::{Engine, Epoch, Format, Limits, Mapping, Position, Reader};
 
@@ -97,6 +98,22 @@ impl Merger {
         engine.rewind(rewound);
         self.put(engine, engine.log().epoch(), events);
         rewound
+    }
+
+    /// Returns the positions in the engine of the events in a range of the log, which has `count`
+    /// events. The range counts from 0.
+    pub(super) fn places(&self, range: Range<u64>, count: u64) -> Vec<u64> {
+        let mut places = Vec::new();
+        for arrival in range.clone() {
+            places.push(arrival + 1);
+        }
+        for (place, (_, arrival)) in (0..=count).rev().zip(self.order.iter().rev()) {
+            let at = usize::try_from(arrival.wrapping_sub(range.start + 1)).ok();
+            if let Some(known) = at.and_then(|at| places.get_mut(at)) {
+                *known = place;
+            }
+        }
+        places
     }
 
     /// Takes the events from a place in `order` on out of the engine.

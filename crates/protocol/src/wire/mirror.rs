@@ -2,7 +2,9 @@
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
+use core::ops::Range;
 
+use everview_core::json::Json;
 use everview_core::{Engine, Epoch, Position, Timestamp};
 
 use super::link::{Action, Splice, Spliced};
@@ -31,6 +33,8 @@ pub struct Mirror {
     /// The changes that are not applied to the engine yet.
     changes: Vec<Action>,
     merger: Option<Merger>,
+    /// The number of events before the first one that was removed or moved, in the order of arrival.
+    pub(crate) unchanged: Option<Position>,
 }
 
 /// The next actions for the program that runs a mirror.
@@ -88,7 +92,7 @@ impl Mirror {
     }
 
     pub(crate) const fn over(link: Link) -> Self {
-        Self { link, changes: Vec::new(), merger: None }
+        Self { link, changes: Vec::new(), merger: None, unchanged: None }
     }
 
     /// Returns the connection, which knows how current the log is.
@@ -103,6 +107,18 @@ impl Mirror {
     /// Removes all events, and goes on with a link that has none.
     pub(crate) fn start_over(&mut self, link: Link) {
         (self.link, self.changes) = (link, alloc::vec![Action::Link(LinkOutput::Forget)]);
+    }
+
+    /// Gives a new mirror a kept cursor and its events. Returns none if they do not fit.
+    pub(crate) fn resume(&mut self, head: Json<'_>, events: &[String]) -> Option<()> {
+        self.changes = self.link.resume(head, events)?;
+        Some(())
+    }
+
+    /// Returns the positions in the engine of the events in a range of their arrival, from 0.
+    pub(crate) fn places(&self, range: Range<u64>) -> Vec<u64> {
+        let merger = self.merger.as_ref();
+        merger.map_or_else(Vec::new, |merger| merger.places(range, self.link.count()))
     }
 
     /// Handles an input at the time `now`.
@@ -136,12 +152,16 @@ impl Mirror {
         let merger = self.merger.get_or_insert_with(|| Merger::new(engine.limits()));
         let mut mirrored = Mirrored::default();
         let mut lines = Lines::default();
+        let mut note = |kept| self.unchanged = Some(self.unchanged.unwrap_or(kept).min(kept));
         // A splice is applied by itself. It moves events, so it would hide which ones are new.
         let splice = self.changes.iter().position(|it| matches!(it, Action::Splice(_)));
         for action in self.changes.drain(..splice.map_or(self.changes.len(), |at| at.max(1))) {
             let change = match action {
                 Action::Link(change) => change,
-                Action::Splice(splice) => return rearrange(engine, merger, splice),
+                Action::Splice(splice) => {
+                    note(splice.kept);
+                    return rearrange(engine, merger, splice);
+                }
             };
             match change {
                 LinkOutput::Apply { epoch, position, json } => {
@@ -159,6 +179,7 @@ impl Mirror {
                         LinkOutput::Rewind(position) => position,
                         _ => Position::START,
                     };
+                    note(position);
                     mirrored.note_rewind(Some(merger.rewind(engine, position)));
                     check(engine)?;
                     mirrored.has_events = mirrored.rewound < Some(engine.head());

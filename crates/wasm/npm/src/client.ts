@@ -8,6 +8,10 @@ import type { AtTime, Cell, Decider, Outcome, ReadOptions, Signal, Why } from ".
 import type { Added, Connection, Expected, News } from "./host.js";
 import { partsOf } from "./input.js";
 import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./inquiries.js";
+import type { Keep } from "./keep/option.js";
+import type { Keeping, PendingCommand, RejectedCommand, StorageState } from "./keep/state.js";
+import { Store } from "./keep/store.js";
+import { witness } from "./keep/witness.js";
 import { Listeners } from "./listeners.js";
 import { type LiveQuery, LiveRows } from "./live.js";
 import { planOf } from "./plan.js";
@@ -38,6 +42,8 @@ export interface OpenOptions {
    * refuses workers from a `blob:` can start one from the file `everview/worker.js`, and pass it.
    */
   worker?: boolean | PageWorker | undefined;
+  /** The user for whom the events of an Everview server and unsent commands are kept, so that the page works offline. */
+  keep?: Keep | undefined;
 }
 
 /** Which rows of a view are wanted. */
@@ -79,7 +85,9 @@ const WAKING = ["online", "visibilitychange"];
 /** Live tables over events, at any position of them. */
 export class Everview<Types extends AppTypes = any> {
   #engine!: Running;
-  #state: Omit<News, "queries" | "tokens"> = { position: 0, head: 0, reloads: 0, connection: undefined };
+  #state: Omit<News, "queries" | "tokens" | "keeping"> = { position: 0, head: 0, reloads: 0, connection: undefined };
+  #keep: Keep | undefined;
+  #keeping: Keeping = { pending: [], rejected: [], storage: undefined, removals: 0 };
   #listeners = new Listeners();
   #queries = new Map<number, LiveRows<any>>();
   /** The last number of a query, an input or a wait. */
@@ -107,15 +115,28 @@ export class Everview<Types extends AppTypes = any> {
   ): Promise<Everview<Opened<Types, Given, GivenApp>>>;
   static async open(options: OpenOptions = {}): Promise<Everview> {
     const { definitions, deciders, worker } = planOf(options);
+    const { keep } = options;
     const opened = new Everview();
     opened.#engine = await start(worker, (news) => opened.#take(news));
     try {
       await opened.#engine.call("open", definitions, deciders);
+      opened.#keep = keep;
+      if (keep !== undefined) await opened.#engine.call("keep", keep, await witness(keep));
     } catch (error) {
       opened.close();
       throw error;
     }
     return opened;
+  }
+
+  /**
+   * Deletes all that is kept for a user, also commands that were not sent. Pages that are open go on in memory.
+   *
+   * Throws `argument-invalid`, and the error of the storage.
+   */
+  static async forget(keep: Keep): Promise<void> {
+    await Store.forget(keep);
+    await witness(keep, 0);
   }
 
   /** The position that the rows show, or are about to show. */
@@ -143,7 +164,27 @@ export class Everview<Types extends AppTypes = any> {
     return this.#state.reloads;
   }
 
-  /** Calls a function when `position`, `head`, `reloads` or `connection` has changed. Returns a function that ends this. */
+  /** The commands that wait for the server, in order. With `keep`, also those of earlier visits and other tabs. */
+  get pending(): readonly PendingCommand[] {
+    return this.#keeping.pending;
+  }
+
+  /** The kept commands that have failed while no `send` waited for them. Each stays until `dismiss` gets its key. */
+  get rejected(): readonly RejectedCommand[] {
+    return this.#keeping.rejected;
+  }
+
+  /** The state of the storage of `keep`, once it has been opened. */
+  get storage(): StorageState | undefined {
+    return this.#keeping.storage;
+  }
+
+  /** Removes a command from `rejected`, in all tabs. */
+  dismiss(key: string): Promise<void> {
+    return this.#engine.call("dismiss", key);
+  }
+
+  /** Calls a function when one of the properties above has changed. Returns a function that ends this. */
   readonly subscribe = (listener: () => void): (() => void) => this.#listeners.add(listener);
 
   /**
@@ -425,7 +466,9 @@ export class Everview<Types extends AppTypes = any> {
     await this.#engine.call("giveToken", number, answer).catch(() => undefined);
   }
 
-  #take({ queries, tokens, ...state }: News): void {
+  #take({ queries, tokens, keeping, ...state }: News): void {
+    if (keeping) this.#keeping = keeping;
+    if (keeping?.storage) void witness(this.#keep!, keeping.storage.held + keeping.pending.filter(({ isKept }) => isKept).length);
     for (const number of tokens) void this.#giveToken(number);
     const before = this.#state;
     const [one, other] = [before.connection, state.connection];
@@ -435,7 +478,7 @@ export class Everview<Types extends AppTypes = any> {
     const changed = queries.map(([number, watch]) => this.#queries.get(number)?.take(watch));
     if (before.head !== state.head) this.#warnings.expect();
     const isSame = before.position === state.position && before.head === state.head && before.reloads === state.reloads && one === state.connection;
-    if (!isSame) this.#listeners.call();
+    if (!isSame || keeping) this.#listeners.call();
     changed.forEach((tell) => tell?.());
   }
 }

@@ -3,6 +3,8 @@ export { Everview, type OpenOptions, type RowQuery, type SendOptions, type SentC
 export type { Clause, Column, SqlView, TableView, Upcaster, Upcasters, Views } from "./definitions.js";
 export type { EventInput } from "./events.js";
 export type { Added, Connection, Expected } from "./host.js";
+export type { Keep } from "./keep/option.js";
+export type { PendingCommand, RejectedCommand, StorageState } from "./keep/state.js";
 export type { LiveQuery } from "./live.js";
 export type { Condition, Sql } from "./condition.js";
 export { type SqlValue, sql } from "./sql.js";

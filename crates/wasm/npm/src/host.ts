@@ -9,6 +9,9 @@ import { Engine, Reader } from "./exports.js";
 import type { Answer, AtTime, Command, Decider, Intake, Live, Outcome, Query, ReadOptions } from "./exports.js";
 import { type Inquiries, inquiries } from "./inquiries.js";
 import { complete, isPartial } from "./load.js";
+import { Keeper, type KeptConnection } from "./keep/keeper.js";
+import type { Keep } from "./keep/option.js";
+import type { Keeping } from "./keep/state.js";
 import { Messages } from "./messages.js";
 import { withImported } from "./plan.js";
 import type { Module } from "./platform.js";
@@ -40,6 +43,8 @@ export interface News {
   queries: (readonly [number, Watch])[];
   /** The numbers of new requests for a token, which `giveToken` answers. A function cannot be passed to a worker. */
   tokens: number[];
+  /** The commands and the storage, if they have changed. */
+  keeping: Keeping | undefined;
 }
 
 type Asked = Omit<Query, "where"> & { where?: Condition | undefined };
@@ -49,10 +54,9 @@ export type Added = Pick<Intake, "accepted" | "duplicates" | "refused" | "refusa
 
 /** An engine with the connection of `live.js`. */
 type Following = Live & {
-  __connection: {
+  __connection: KeptConnection & {
     wake(): void;
     sync(key: string, signal: AbortSignal): Promise<unknown>;
-    send(command: Command, options: object, expected: string | undefined): Promise<Outcome>;
   };
 };
 
@@ -83,6 +87,7 @@ export class Host {
   #untoldTokens: number[] = [];
   #lastToken = 0;
   #isClosed = false;
+  #keeper: Keeper;
 
   get #node(): Following | undefined {
     return this.#following === this.#engine ? this.#following : undefined;
@@ -90,6 +95,7 @@ export class Host {
 
   constructor(changed: () => void) {
     this.#changed = changed;
+    this.#keeper = new Keeper(changed);
   }
 
   news(): News {
@@ -100,14 +106,23 @@ export class Host {
     });
     const state = this.#following?.state;
     const node = this.#node && { node: this.#node.state.node };
+    const keeping = this.#keeper.news();
     const tokens = this.#untoldTokens.splice(0);
     const reloads = state?.reloads ?? 0;
-    return { position, head, reloads, connection: state && { status: state.status, problem: state.problem, ...node }, queries, tokens };
+    return { position, head, reloads, connection: state && { status: state.status, problem: state.problem, ...node }, queries, tokens, keeping };
   }
 
   open(definitions: Definitions, deciders: readonly Decider[]): void {
     [this.#definitions, this.#deciders] = definitions.imported ? withImported(definitions, this.app) : [definitions, deciders];
     this.#prepare(this.#engine);
+  }
+
+  keep(keep: Keep, expected: number): void {
+    this.#keeper.keep(keep, expected);
+  }
+
+  dismiss(key: string): Promise<void> {
+    return this.#keeper.outbox.dismiss(key);
   }
 
   watch(number: number, query: Asked): void {
@@ -204,17 +219,28 @@ export class Host {
     const found = () => {
       this.#engine.free();
       this.#engine = engine;
+      this.#keeper.follow(engine.__connection);
+    };
+    const watch = () => {
+      this.#keeper.changed();
+      this.#changed();
     };
     const hasViews = this.#definitions.text !== undefined;
-    const options = { addresses: [url].flat(), hasViews, token, watch: this.#changed, found };
+    const options = { addresses: [url].flat(), hasViews, token, watch, found };
     this.#following = engine;
-    const opening = this.#during(wait, (signal) => followWith(engine, { ...options, signal, messages: Array.isArray(url) ? undefined : read }));
+    const opening = this.#during(wait, async (signal) => {
+      const loading = this.#keeper.load(options.addresses);
+      const keeping = loading && (await loading);
+      if (this.#following !== engine) throw coded("closed", "the server is not followed any more");
+      return followWith(engine, { ...options, keeping, signal, messages: Array.isArray(url) ? undefined : read });
+    });
     this.#early ??= [];
     await opening.finally(() => {
       if (this.#following !== engine) return;
       this.#early?.forEach((send) => send());
       this.#early = undefined;
     });
+    await this.#keeper.save();
   }
 
   /** Answers a request for a token, with one or with the reason why there is none. */
@@ -228,8 +254,9 @@ export class Host {
   /** Lets the followed server decide a command. */
   send(wait: number, command: Command, expected: string | undefined): Promise<Outcome> {
     const send = async (signal: AbortSignal) => {
-      if (!this.#node) throw coded("not-following", "expected `post`, or an Everview server that is followed");
-      return this.#node.__connection.send(command, { signal }, expected);
+      const outcome = this.#keeper.send(command, expected, signal);
+      if (!outcome) throw coded("not-following", "expected `post`, or an Everview server that is followed");
+      return outcome;
     };
     const later = (signal: AbortSignal) => new Promise<Outcome>((resolve) => this.#early?.push(() => resolve(send(signal))));
     return this.#during(wait, this.#early ? later : send);
@@ -237,12 +264,15 @@ export class Host {
 
   /** Shows a command that the program posts itself. Returns why it is rejected, if it is. */
   show(command: Command, expected: string | undefined): string | undefined {
-    return showPosted(this.#engine, command, expected);
+    const reason = showPosted(this.#engine, command, expected);
+    if (reason === undefined) this.#keeper.outbox.list(command);
+    return reason;
   }
 
   /** Notes that its server has accepted it. Resolves when the views have its events, or show them ahead. */
   async accept(wait: number, key: string): Promise<void> {
     const node = this.#node;
+    this.#keeper.outbox.unlist(key);
     const isShown = this.#note(key, node ? ACCEPTED : ANSWERED);
     // A key that opens only some streams cannot ask the node how far it is.
     const arrived = node && this.#during(wait, (signal) => node.__connection.sync(key, signal)).catch(() => undefined);
@@ -251,6 +281,7 @@ export class Host {
   }
 
   refuse(key: string): void {
+    this.#keeper.outbox.unlist(key);
     this.#note(key, DONE);
   }
 
@@ -259,11 +290,14 @@ export class Host {
   }
 
   wake(): void {
-    this.#following?.__connection.wake();
+    this.#following?.__connection?.wake();
+    // A frozen tab misses the messages of the others.
+    this.#keeper.outbox.read();
   }
 
   close(): void {
     this.#unfollow();
+    this.#keeper.close();
     this.#engine.free();
     this.#isClosed = true;
   }
@@ -299,6 +333,7 @@ export class Host {
   #unfollow(): void {
     // Late answers may have tokens for the next server.
     this.#tokens.clear();
+    this.#keeper.unfollow();
     if (this.#node) this.#node.close();
     else this.#following?.free();
     this.#following = undefined;

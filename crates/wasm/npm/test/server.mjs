@@ -1,6 +1,6 @@
 // Runs the `everview` command (EVERVIEW) as a server, with its log in a new folder.
 
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -47,6 +47,11 @@ export class Server {
   /** Deletes the log, so that the next start begins a new one. */
   forget() {
     rmSync(this.#folder, { recursive: true });
+  }
+
+  /** Runs another subcommand on its log. */
+  run(...words) {
+    execFileSync(process.env.EVERVIEW, [...words, "--data", this.#folder], { stdio: "pipe" });
   }
 
   async post(...events) {

@@ -22,6 +22,7 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
         ["package", "border", "live", "everview", "network", "sources", "predictions", "tokens"];
     test.args(names.map(|name| format!("test/{name}.test.mjs")));
     test.args(["app", "deciders", "types"].map(|name| format!("test/{name}.test.mjs")));
+    test.args(["test/keep/folder.test.mjs", "test/keep/chromium.test.mjs"]);
     gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
 }
 

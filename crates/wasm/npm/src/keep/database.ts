@@ -1,7 +1,7 @@
 // A shelf in IndexedDB.
 
 import { coded } from "../border.js";
-import { type Bytes, CIPHER, FORMAT, type Shelf, USES, newer } from "./shelf.js";
+import { type Bytes, CIPHER, FORMAT, newer, type Shelf, USES } from "./shelf.js";
 
 const RECORDS = "records";
 const KEY = "key";
@@ -18,7 +18,10 @@ function result<Value>(request: IDBRequest<Value>): Promise<Value> {
 
 function soon<Value>(wait: Promise<Value>): Promise<Value> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error("IndexedDB does not answer: close the other tabs of this site")), BLOCKED_MS);
+    const timer = setTimeout(
+      () => reject(new Error("IndexedDB does not answer: close the other tabs of this site")),
+      BLOCKED_MS,
+    );
     wait.then(resolve, reject).finally(() => clearTimeout(timer));
   });
 }
@@ -27,16 +30,20 @@ export async function deleteDatabase(name: string): Promise<void> {
   await soon(result(indexedDB.deleteDatabase(`everview-${name}`)));
 }
 
-export async function openDatabase(name: string): Promise<Shelf> {
+export async function openDatabase(name: string, end: (error: Error) => void): Promise<Shelf> {
   const request = indexedDB.open(`everview-${name}`, FORMAT);
   let ended: Error | undefined;
   request.onupgradeneeded = () => request.result.createObjectStore(RECORDS);
   const opening = result(request).then((opened) => {
     opened.onversionchange = ({ newVersion }) => {
-      ended = newVersion ? newer() : coded("keep-forgotten", "the storage of this user was deleted");
+      ended = newVersion ? newer() : coded("keep-forgotten", "it was deleted");
       opened.close();
+      end(ended);
     };
-    opened.onclose = () => (ended = coded("keep-evicted", "the browser has removed the storage"));
+    opened.onclose = () => {
+      ended = coded("keep-evicted", "the browser has removed it");
+      end(ended);
+    };
     return opened;
   });
   const database = await soon(opening);
@@ -51,7 +58,8 @@ export async function openDatabase(name: string): Promise<Shelf> {
     return (await Promise.all([run(transaction.objectStore(RECORDS)), end]))[0];
   };
   const under = (prefix: string) => IDBKeyRange.bound(prefix, `${prefix}~`);
-  const names = (records: IDBObjectStore, prefix: string) => result(records.getAllKeys(under(prefix))) as Promise<string[]>;
+  const names = (records: IDBObjectStore, prefix: string) =>
+    result(records.getAllKeys(under(prefix))) as Promise<string[]>;
 
   let key = await within("readonly", (records) => result(records.get(KEY)));
   if (!(key instanceof CryptoKey)) {

@@ -1,7 +1,7 @@
 // A shelf in a folder, with a file for each record.
 
 import { coded } from "../border.js";
-import { type Bytes, CIPHER, FORMAT, type Shelf, USES, newer } from "./shelf.js";
+import { type Bytes, CIPHER, FORMAT, newer, type Shelf, USES } from "./shelf.js";
 
 interface Handle {
   writeFile(content: Bytes | string): Promise<void>;
@@ -22,7 +22,9 @@ interface Files {
 
 function files(): Files {
   // Bundlers for browsers would stumble over an import.
-  const found = (globalThis as { process?: { getBuiltinModule?(name: string): Files } }).process?.getBuiltinModule?.("fs/promises");
+  const found = (globalThis as { process?: { getBuiltinModule?(name: string): Files } }).process?.getBuiltinModule?.(
+    "fs/promises",
+  );
   if (!found) throw new Error("a folder needs Node.js 20.16 or later");
   return found;
 }
@@ -37,7 +39,7 @@ export function deleteFolder(path: string): Promise<void> {
   return files().rm(path, { recursive: true, force: true, maxRetries: 3 });
 }
 
-export async function openFolder(path: string): Promise<Shelf> {
+export async function openFolder(path: string, end: (error: Error) => void): Promise<Shelf> {
   const { mkdir, open, readdir, readFile, rename, link, rm } = files();
   const at = (name: string) => `${path}/${name}`;
   const remove = (name: string) => rm(at(name), { force: true });
@@ -56,7 +58,12 @@ export async function openFolder(path: string): Promise<Shelf> {
   // A link fails if the file is there, so processes that start together end with the same content.
   const first = async (name: string, content: Bytes | string) => {
     const known = await readFile(at(name)).catch(unless("ENOENT"));
-    return known ?? put(name, content, link).catch(unless("EEXIST")).then(() => readFile(at(name)));
+    return (
+      known ??
+      put(name, content, link)
+        .catch(unless("EEXIST"))
+        .then(() => readFile(at(name)))
+    );
   };
 
   await mkdir(path, { recursive: true, mode: 0o700 });
@@ -67,7 +74,11 @@ export async function openFolder(path: string): Promise<Shelf> {
 
   const names = async (prefix: string) => {
     const present = await readFile(at("key")).catch(unless("ENOENT"));
-    if (present?.join() !== secret.join()) throw coded("keep-forgotten", "the storage of this user was deleted");
+    if (present?.join() !== secret.join()) {
+      const error = coded("keep-forgotten", "it was deleted");
+      end(error);
+      throw error;
+    }
     return (await readdir(path)).filter((name) => name.startsWith(prefix)).sort();
   };
   return {
@@ -85,11 +96,15 @@ export async function openFolder(path: string): Promise<Shelf> {
       const missing = [...wanted.keys()].filter((name) => !wanted.get(name) && !found.has(name));
       if (missing.length > 0) return missing;
       // In order, so that the last record may name the others. A draft that is removed fails only its own writer.
-      for (const [name, bytes] of wanted) if (bytes) await put(name, bytes).catch(found.has(name) ? unless("ENOENT") : undefined);
+      for (const [name, bytes] of wanted)
+        if (bytes) await put(name, bytes).catch(found.has(name) ? unless("ENOENT") : undefined);
       for (const name of found) if (!wanted.has(name)) await remove(name);
       // Windows cannot open a folder.
       const folder = await open(path, "r").catch(() => undefined);
-      await folder?.sync().catch(unless("EPERM")).finally(() => folder.close());
+      await folder
+        ?.sync()
+        .catch(unless("EPERM"))
+        .finally(() => folder.close());
       return [];
     },
     close() {},

@@ -25,5 +25,8 @@ export interface Shelf {
 
 /** Returns the error for a storage that a later release has written. */
 export function newer(): Error {
-  return coded("keep-newer", `expected format ${FORMAT}, found a newer one, which stays as it is: reload the page, or update everview`);
+  return coded(
+    "keep-newer",
+    `expected format ${FORMAT}, found a newer one, which stays as it is: reload the page, or update everview`,
+  );
 }

@@ -22,8 +22,12 @@ export async function nameOf(text: string): Promise<string> {
 /** Returns the parts of the option `keep`. Throws `argument-invalid`. */
 export function placeOf(keep: Keep): { user: string; folder: string | undefined } {
   const { user, folder } = typeof keep === "object" && keep ? keep : { user: keep, folder: undefined };
-  if (typeof user === "string" && user && (folder === undefined || (typeof folder === "string" && folder))) return { user, folder };
-  throw coded("argument-invalid", `expected the id of a user or { user, folder } for \`keep\`, found ${JSON.stringify(keep)}`);
+  if (typeof user === "string" && user && (folder === undefined || (typeof folder === "string" && folder)))
+    return { user, folder };
+  throw coded(
+    "argument-invalid",
+    `expected the id of a user or { user, folder } for \`keep\`, found ${JSON.stringify(keep)}`,
+  );
 }
 
 /**
@@ -37,11 +41,12 @@ export class Store {
     this.#shelf = shelf;
   }
 
-  static async open(keep: Keep): Promise<Store> {
+  /** Opens the store of a user. `end` is called if it is deleted or gets a newer format meanwhile. */
+  static async open(keep: Keep, end: (error: Error) => void = () => {}): Promise<Store> {
     const { user, folder } = placeOf(keep);
     if (!globalThis.crypto?.subtle) throw new Error("only pages from https or localhost can encrypt");
     const name = await nameOf(user);
-    return new Store(await (folder ? openFolder(`${folder}/${name}`) : openDatabase(name)));
+    return new Store(await (folder ? openFolder(`${folder}/${name}`, end) : openDatabase(name, end)));
   }
 
   /** Deletes all that is kept for a user, with its key. Stores that are open write nothing afterwards. */
@@ -55,7 +60,9 @@ export class Store {
   /** Returns the texts of a part by their names, or only one. A damaged text is undefined. */
   async read(part: string, name = ""): Promise<Map<string, string | undefined>> {
     const records = await this.#shelf.read(`${part}.${name}`);
-    const opened = records.map(async ([whole, bytes]) => [whole.slice(part.length + 1), await this.#decrypt(whole, bytes)] as const);
+    const opened = records.map(
+      async ([whole, bytes]) => [whole.slice(part.length + 1), await this.#decrypt(whole, bytes)] as const,
+    );
     return new Map(await Promise.all(opened));
   }
 
@@ -88,7 +95,11 @@ export class Store {
 
   async #encrypt(name: string, text: string): Promise<Bytes> {
     const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
-    const sealed = await crypto.subtle.encrypt({ ...CIPHER, iv, additionalData: encode(name) }, this.#shelf.key, encode(text));
+    const sealed = await crypto.subtle.encrypt(
+      { ...CIPHER, iv, additionalData: encode(name) },
+      this.#shelf.key,
+      encode(text),
+    );
     const bytes = new Uint8Array(NONCE_BYTES + sealed.byteLength);
     bytes.set(iv);
     bytes.set(new Uint8Array(sealed), NONCE_BYTES);
@@ -98,7 +109,9 @@ export class Store {
   async #decrypt(name: string, bytes: Bytes): Promise<string | undefined> {
     try {
       const cipher = { ...CIPHER, iv: bytes.subarray(0, NONCE_BYTES), additionalData: encode(name) };
-      return new TextDecoder().decode(await crypto.subtle.decrypt(cipher, this.#shelf.key, bytes.subarray(NONCE_BYTES)));
+      return new TextDecoder().decode(
+        await crypto.subtle.decrypt(cipher, this.#shelf.key, bytes.subarray(NONCE_BYTES)),
+      );
     } catch {
       return undefined;
     }

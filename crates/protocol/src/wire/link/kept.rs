@@ -1,0 +1,66 @@
+//! The cursor and the events of a link, as texts that outlive a program.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt::Write as _;
+
+use everview_cluster::Cursor;
+use everview_core::Position;
+use everview_core::json::{Json, quote};
+
+use super::{Action, Link, LinkOutput, event_from};
+use crate::wire::decode::{history, number};
+use crate::wire::write_history;
+
+impl Link {
+    /// Returns the number of events that have arrived.
+    pub(crate) fn count(&self) -> u64 {
+        self.part.as_ref().map_or(self.position().get(), |part| part.positions.len() as u64)
+    }
+
+    /// Appends the cursor as members of a JSON object. The epoch is left out: a server that is
+    /// restored meanwhile may have an earlier one.
+    pub(crate) fn write_cursor(&self, out: &mut String) {
+        let cursor = self.follower.cursor();
+        // Writing to a String cannot fail.
+        let _ = write!(out, "\"position\":{},", cursor.position.get());
+        write_history(&cursor.history, out);
+        if let Some(id) = &cursor.event_id {
+            out.push_str(",\"event_id\":");
+            quote(id, out);
+        }
+    }
+
+    /// Gives a new link a cursor and its events. Returns their changes, or none if they do not fit.
+    pub(in crate::wire) fn resume(
+        &mut self,
+        head: Json<'_>,
+        texts: &[String],
+    ) -> Option<Vec<Action>> {
+        let cursor = Cursor {
+            history: history(head)?,
+            position: Position::new(number(head, "position")?),
+            event_id: head.get("event_id").and_then(Json::as_str).map(Into::into),
+            base: Position::START,
+        };
+        let (mut changes, mut last) = (Vec::new(), Position::START);
+        for text in texts {
+            for line in text.lines() {
+                let (position, json) = line.split_once(' ')?;
+                let (mut position, mut json) = (Position::new(position.parse().ok()?), json.into());
+                if position <= last || cursor.position < position {
+                    return None;
+                }
+                last = position;
+                let epoch = cursor.history.terms().iter().rfind(|term| term.first <= last)?.epoch;
+                if let Some(part) = &mut self.part {
+                    let event = event_from(json, part.slice.is_some())?;
+                    (position, json) = (part.push(position, &event.subject), event.data);
+                }
+                changes.push(Action::Link(LinkOutput::Apply { epoch, position, json }));
+            }
+        }
+        self.follower.resume_from(cursor);
+        (self.count() == changes.len() as u64).then_some(changes)
+    }
+}

@@ -1,0 +1,159 @@
+// The kept events of one address, in blocks. A block is named after its content, and a head lists those of the log.
+// So tabs at different cursors need no lock: each writes the blocks that are missing with its own head, and removes all
+// others.
+
+import { EVENTS, type Storage } from "./storage.js";
+import { nameOf, type Store } from "./store.js";
+
+/** The number of events in each block but the last. */
+const BLOCK = 512;
+
+/** The pause between two writes, in milliseconds. Removals do not wait. */
+const PAUSE_MS = 1_000;
+
+const HEAD = "head";
+
+const DAMAGED = "the kept events were damaged, so they are loaded from the server again";
+
+/** The connection of `live.js`. */
+export interface Source {
+  state: { status: string; rewinds: number };
+  kept(): [head: string, count: number, unchanged: number | undefined] | undefined;
+  keptEvents(from: number, to: number): string | undefined;
+}
+
+interface Head {
+  client: string;
+  count: number;
+  blocks: string[];
+}
+
+export class KeptLog {
+  source: Source | undefined;
+  #storage: Storage;
+  #addresses: string;
+  #part = "";
+  #loaded: [string, string[]] | undefined;
+  /** The last head that was read or written. Its count ends before the first event that has changed since. */
+  #head: Head = { client: "", count: 0, blocks: [] };
+  /** True if the storage may have something that the engine no longer has. */
+  #hasRemoved = true;
+  /** True once the storage has had no room. Trying again would take it from the commands. */
+  #isGivenUp = false;
+  #rewinds = 0;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #isQueued = false;
+
+  constructor(storage: Storage, addresses: string[]) {
+    [this.#storage, this.#addresses] = [storage, addresses.join(" ")];
+  }
+
+  async load(): Promise<void> {
+    await this.#storage.run(undefined, async (store) => {
+      this.#part = `${EVENTS}.${await nameOf(this.#addresses)}`;
+      // In a folder, another process may be in the middle of a write.
+      if (this.#read(await store.read(this.#part)) || this.#read(await store.read(this.#part))) return;
+      this.#storage.note(DAMAGED);
+      await this.#remove(store);
+    });
+  }
+
+  /** Hands over the head of the client and the blocks, if there are any. */
+  take(): [string, string[]] | undefined {
+    const loaded = this.#loaded;
+    this.#loaded = undefined;
+    return loaded;
+  }
+
+  /** Notes that the client cannot use them. */
+  refuse(): void {
+    [this.#head, this.#hasRemoved] = [{ client: "", count: 0, blocks: [] }, true];
+    this.#storage.note(DAMAGED);
+    void this.#storage.run(undefined, (store) => this.#remove(store));
+  }
+
+  /** Notes that the connection has changed. */
+  changed(): void {
+    const rewinds = this.source?.state.rewinds ?? 0;
+    if (rewinds !== this.#rewinds && !this.#isQueued) void this.save();
+    else this.#timer ??= setTimeout(() => void this.save(), PAUSE_MS);
+    this.#rewinds = rewinds;
+  }
+
+  /** Writes the events that the engine has now. */
+  async save(): Promise<void> {
+    clearTimeout(this.#timer);
+    [this.#timer, this.#isQueued] = [undefined, true];
+    await this.#storage.run(undefined, (store) => {
+      this.#isQueued = false;
+      return this.#prepare()?.(store) ?? Promise.resolve();
+    });
+  }
+
+  /** Writes them for the last time. The engine may be freed when this returns. */
+  end(): void {
+    clearTimeout(this.#timer);
+    const write = this.#storage.isEnded ? undefined : this.#prepare();
+    this.source = undefined;
+    if (write) void this.#storage.run(undefined, write);
+  }
+
+  #read(texts: Map<string, string | undefined>): boolean {
+    if (texts.size === 0) return true;
+    const head: Head | null = JSON.parse(texts.get(HEAD) ?? "null");
+    const blocks = head?.blocks.map((name) => texts.get(name));
+    if (!head || !blocks?.every((block) => block !== undefined)) return false;
+    [this.#head, this.#loaded, this.#hasRemoved] = [head, [head.client, blocks], false];
+    // A process that was killed in the middle of a write has left blocks behind.
+    if (texts.size > blocks.length + 1) this.#hasRemoved = true;
+    return true;
+  }
+
+  async #remove(store: Store): Promise<void> {
+    await store.remove(this.#part);
+    await this.#storage.removeRows(store);
+  }
+
+  /** Takes the changed blocks from the engine, and returns the task that writes them. */
+  #prepare(): ((store: Store) => Promise<void>) | undefined {
+    const [source, known] = [this.source, this.#head];
+    const [client, count = 0, unchanged] = source?.kept() ?? [];
+    if (!source || client === undefined) return undefined;
+    if (unchanged !== undefined) [known.count, this.#hasRemoved] = [Math.min(known.count, unchanged), true];
+    const hasRemoved = this.#hasRemoved;
+    // A tab without a connection may have events that another one has removed for good.
+    const isNews = source.state.status === "live" && (client !== known.client || count !== known.count);
+    if (!hasRemoved && !isNews) return undefined;
+    this.#hasRemoved = false;
+    if (this.#isGivenUp) return hasRemoved ? (store) => this.#remove(store) : undefined;
+    const blocks = known.blocks.slice(0, Math.floor(known.count / BLOCK));
+    const texts: (string | undefined)[] = [];
+    for (let from = blocks.length * BLOCK; from < count; from += BLOCK)
+      texts.push(source.keptEvents(from, Math.min(from + BLOCK, count)));
+
+    return async (store) => {
+      try {
+        if (hasRemoved) await this.#storage.removeRows(store);
+        const records = new Map<string, string | undefined>(blocks.map((name) => [name, undefined]));
+        for (const text of texts) {
+          if (text === undefined) throw new Error("the engine cannot read its events");
+          records.set(await nameOf(text), text);
+        }
+        const head = { client, count, blocks: [...records.keys()] };
+        const [missing] = await store.replace(this.#part, records.set(HEAD, JSON.stringify(head)));
+        if (missing === undefined) {
+          this.#head = head;
+          return;
+        }
+        // Another tab has written other blocks.
+        [known.client, known.count, this.#hasRemoved] = ["", blocks.indexOf(missing) * BLOCK, hasRemoved];
+        await (this.#prepare()?.(store) ?? (hasRemoved ? this.#remove(store) : undefined));
+      } catch (error) {
+        this.#isGivenUp = true;
+        // An earlier copy is still good to start from, unless it has something that must go.
+        if (hasRemoved) await this.#remove(store);
+        throw error;
+      }
+    };
+  }
+}

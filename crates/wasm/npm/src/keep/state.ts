@@ -1,0 +1,38 @@
+/** A command that the server has not decided, or whose events have not arrived. */
+export interface PendingCommand {
+  readonly type: string;
+  readonly stream: string;
+  readonly data: unknown;
+  /** Its idempotency key. */
+  readonly key: string;
+  /** The time at which `send` was called, as from `Date.now()`. */
+  readonly time: number;
+  /** True once it is in the storage, so that it outlives this page. */
+  readonly isKept: boolean;
+}
+
+/** A command that has failed while no `send` waited for it, as after a reload. */
+export interface RejectedCommand extends Omit<PendingCommand, "isKept"> {
+  /** The code that `send` would have thrown. With `command-lost`, the storage has lost it, and its type and stream are empty. */
+  readonly code: string;
+  readonly reason: string;
+}
+
+/** The state of the storage of `keep`. */
+export interface StorageState {
+  /** `memory` means that some or all of the data is not in the storage. */
+  readonly status: "kept" | "memory";
+  /** The cause of that, or of a reload from the server. */
+  readonly problem: string | undefined;
+  /** The number of kept commands that wait for `follow` with their own server and user. */
+  readonly held: number;
+}
+
+/** The commands and the storage of an engine. */
+export interface Keeping {
+  pending: readonly PendingCommand[];
+  rejected: readonly RejectedCommand[];
+  storage: StorageState | undefined;
+  /** The number of times that the kept rows were deleted. Those of live queries have to be written again then. */
+  removals: number;
+}

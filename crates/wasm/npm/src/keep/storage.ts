@@ -1,0 +1,79 @@
+// The store of an engine, with all that has gone wrong with it.
+
+import type { Keep } from "./option.js";
+import { ROWS, Store } from "./store.js";
+
+/** The beginning of the parts with events. */
+export const EVENTS = "events";
+
+/** Runs the tasks of one engine on its store, one after the other. */
+export class Storage {
+  /** The causes for which something is only in memory, by its part. */
+  #failures = new Map<string, string>();
+  /** The last cause of a reload from the server. */
+  #notice: string | undefined;
+  #store: Store | undefined;
+  #last: Promise<unknown>;
+  #changed: () => void;
+  /** True once the store is refused or deleted. It is not opened again, since the user may have logged out. */
+  isEnded = false;
+  removals = 0;
+
+  constructor(keep: Keep, changed: () => void) {
+    this.#changed = changed;
+    const end = (error: Error) => {
+      [this.#store, this.isEnded] = [undefined, true];
+      this.#failures.clear();
+      this.#fail("", error);
+    };
+    this.#last = Store.open(keep, end).then((store) => (this.#store = store), end);
+  }
+
+  get failure(): string | undefined {
+    return [...this.#failures.values()][0];
+  }
+
+  get problem(): string | undefined {
+    return this.failure ?? this.#notice;
+  }
+
+  note(problem: string): void {
+    this.#notice = problem;
+    this.#changed();
+  }
+
+  /** Runs a task after all earlier ones. Resolves to undefined if it fails, which is told until one for that part succeeds. */
+  run<Result>(part: string | undefined, task: (store: Store) => Promise<Result>): Promise<Result | undefined> {
+    const result = this.#last.then(async () => {
+      try {
+        const value = this.#store && (await task(this.#store));
+        if (part && this.#failures.delete(part)) this.#changed();
+        return value;
+      } catch (error) {
+        if (!this.isEnded) this.#fail(part ?? EVENTS, error as Error);
+        return undefined;
+      }
+    });
+    this.#last = result;
+    return result;
+  }
+
+  async removeRows(store: Store): Promise<void> {
+    await store.remove(ROWS);
+    this.removals += 1;
+    this.#changed();
+  }
+
+  close(): void {
+    void this.#last.then(() => this.#store?.close());
+  }
+
+  #fail(part: string, error: Error & { code?: unknown }): void {
+    const isFull = error?.name === "QuotaExceededError" || error?.code === "ENOSPC" || error?.code === "EDQUOT";
+    this.#failures.set(
+      part,
+      isFull ? "the storage is full" : `the storage cannot be used: ${error?.message || error?.name}`,
+    );
+    this.#changed();
+  }
+}

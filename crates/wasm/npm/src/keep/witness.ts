@@ -1,0 +1,18 @@
+// The number of kept commands, in `localStorage`. A browser that evicts IndexedDB leaves no other trace of them.
+
+import type { Keep } from "./option.js";
+import { nameOf, placeOf } from "./store.js";
+
+/** Returns the number of a user, after setting it if one is given. It is 0 where there is no such storage. */
+export async function witness(keep: Keep, count?: number): Promise<number> {
+  try {
+    const name = `everview-${await nameOf(placeOf(keep).user)}`;
+    // Node.js warns about its own `localStorage`.
+    const { localStorage } = window;
+    if (count) localStorage.setItem(name, String(count));
+    else if (count === 0) localStorage.removeItem(name);
+    return Number(localStorage.getItem(name));
+  } catch {
+    return 0;
+  }
+}
