@@ -10,6 +10,7 @@ pub mod client;
 pub mod definitions;
 #[cfg(feature = "javascript")]
 pub mod javascript;
+pub mod number;
 pub mod proposal;
 pub mod session;
 pub mod wire;

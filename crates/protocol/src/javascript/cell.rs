@@ -2,13 +2,12 @@
 
 use std::fmt;
 
-use everview_core::{Decimal, Value};
+use everview_core::Value;
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use tsify::Tsify;
 
-/// The largest integer up to which JavaScript numbers are exact.
-const MAX_SAFE_INTEGER: i64 = (1 << 53) - 1;
+use crate::number::{exact_float, is_safe};
 
 /// A value of a row. It is never rounded. An integer is a `number` if that is exact, otherwise a
 /// `bigint`. A decimal is a `number` if that prints the same digits, as with up to 15 of them,
@@ -26,7 +25,7 @@ impl From<&Value> for Cell {
 impl Cell {
     /// Returns true if a JavaScript number holds the integer exactly.
     pub const fn is_safe(integer: i64) -> bool {
-        integer.unsigned_abs() <= MAX_SAFE_INTEGER.unsigned_abs()
+        is_safe(integer)
     }
 }
 
@@ -45,20 +44,6 @@ impl Serialize for Cell {
             Value::Text(text) => serializer.serialize_str(text),
         }
     }
-}
-
-/// Returns the float that prints the same digits. There is none if the next decimal with as many
-/// digits has the same nearest float.
-#[expect(clippy::cast_precision_loss, reason = "both are below 2^53, or a power of ten")]
-fn exact_float(number: Decimal) -> Option<f64> {
-    let mantissa = i64::try_from(number.mantissa()).ok()?;
-    if mantissa.unsigned_abs() >= MAX_SAFE_INTEGER.unsigned_abs() || number.exponent() > 0 {
-        return None;
-    }
-    // Both are exact, so the quotient is the float nearest to the number.
-    let float = |mantissa: i64| mantissa as f64 / 10_i64.pow(number.scale()) as f64;
-    let nearest = float(mantissa);
-    (float(mantissa - 1) < nearest && nearest < float(mantissa + 1)).then_some(nearest)
 }
 
 impl<'de> Deserialize<'de> for Cell {

@@ -1,5 +1,7 @@
 //! The address that sends the rows of a view, and then their changes.
 
+mod list;
+
 use std::convert::Infallible;
 use std::fmt::Write as _;
 use std::future::ready;
@@ -10,7 +12,7 @@ use axum::body::Body;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
-use everview_core::{Batch, Digest, Engine, Position, Read, Value};
+use everview_core::{Answer, Batch, Digest, Engine, Position, Read, Value};
 use futures_util::{StreamExt as _, stream};
 use serde::Deserialize;
 use serde_json::json;
@@ -18,6 +20,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 use utoipa::IntoParams;
 
+use self::list::List;
 use super::guard::{Limited, Within};
 use super::{Problem, event_stream, group_rows};
 use crate::command_line::output::json::push_value;
@@ -39,6 +42,15 @@ pub(super) struct ChangesQuery {
     #[serde(rename = "where")]
     #[param(example = "region = 'north'")]
     filter: Option<String>,
+    /// The columns to sort by, as in `ORDER BY`. The events are then `rows`.
+    #[param(example = "region DESC")]
+    order: Option<String>,
+    /// The most rows. The events are then `rows`.
+    #[param(example = 10)]
+    limit: Option<usize>,
+    /// True for `rows` events also without `order` and `limit`.
+    #[param(example = true)]
+    list: Option<bool>,
     /// The time between two comments that keep the connection alive, in milliseconds.
     #[param(example = 15_000)]
     heartbeat: Option<u64>,
@@ -46,6 +58,7 @@ pub(super) struct ChangesQuery {
 
 /// Returns all rows of a view, and then each change, as server-sent events. An event with all rows
 /// has `reset` and the `columns`. A slow client gets the net changes since its last event.
+/// Events with the name `changes` have rows by their keys, and those named `rows` a list in order.
 #[utoipa::path(
     get,
     path = "/views/{view}/changes",
@@ -58,7 +71,7 @@ pub(super) struct ChangesQuery {
 pub(super) async fn changes(
     State(node): State<Arc<Node>>,
     Path(view): Path<String>,
-    Query(ChangesQuery { filter, heartbeat }): Query<ChangesQuery>,
+    Query(ChangesQuery { filter, order, limit, list, heartbeat }): Query<ChangesQuery>,
     (headers, limited, within): (HeaderMap, Limited, Within),
 ) -> Result<Response, Problem> {
     if let Some(id) = headers.get(event_stream::LAST_EVENT_ID) {
@@ -69,9 +82,16 @@ pub(super) async fn changes(
             node.writer.in_cluster(ClusterJob::CatchUp).await?;
         }
     }
-    let states = node.views.states();
-    let read = Read { view, filter, ..Read::default() };
-    let asked = Arc::new(AskedRows { read, slice: within.slice(&node)? });
+    let mut states = node.views.states();
+    let is_list = list == Some(true) || order.is_some() || limit.is_some();
+    if is_list {
+        // Clients take the first list as current.
+        let folded = states.wait_for(|state| state.is_current || state.failure.is_some());
+        folded.await.map(drop).map_err(|_| Stopped)?;
+        check_current(&node)?;
+    }
+    let read = Read { view, filter, order, limit, after: None };
+    let asked = Arc::new(AskedRows { read, slice: within.slice(&node)?, is_list });
     let (subscription, rows) = Subscription::open(&node.views, asked).await?;
     let pause = Duration::from_millis(heartbeat.unwrap_or(15_000).clamp(100, 60_000));
     let (check, heartbeat) = (Instant::now(), Instant::now() + pause);
@@ -136,6 +156,14 @@ impl ChangeStream {
 struct AskedRows {
     read: Read,
     slice: Option<Slice>,
+    is_list: bool,
+}
+
+/// The result of a poll.
+enum Polled {
+    Changes(Batch),
+    /// All rows in order.
+    Rows(Answer),
 }
 
 impl AskedRows {
@@ -146,12 +174,19 @@ impl AskedRows {
         Ok((read, columns.unwrap_or_default()))
     }
 
-    fn poll(&self, engine: &mut Engine, number: u64) -> Result<Batch, Problem> {
+    fn poll(&self, engine: &mut Engine, number: u64, read: &Read) -> Result<Polled, Problem> {
+        if self.is_list {
+            return Ok(Polled::Rows(engine.query(read, None)?));
+        }
         let mut batch = engine.poll(number, None)?;
         if self.slice.is_some() {
             batch.as_of.digest = Digest::default();
         }
-        Ok(batch)
+        Ok(Polled::Changes(batch))
+    }
+
+    fn has_news(&self, engine: &mut Engine, number: u64) -> Result<bool, Problem> {
+        Ok(engine.has_news(number)? && (!self.is_list || engine.poll_changed(number)?))
     }
 }
 
@@ -162,6 +197,7 @@ struct Subscription {
     asked: Arc<AskedRows>,
     /// The read that is subscribed, and the columns that the client was told.
     shape: Arc<(Read, Vec<String>)>,
+    list: List,
 }
 
 impl Subscription {
@@ -172,12 +208,15 @@ impl Subscription {
             let shape = Arc::new(asked.shape(engine)?);
             let number = engine.subscribe(&shape.0)?;
             // Created here, so that it also ends if the client has hung up meanwhile.
-            let subscription = Self { views: own, number, asked, shape };
-            let rows = subscription.asked.poll(engine, number)?;
+            let subscription = Self { views: own, number, asked, shape, list: List::default() };
+            let rows = subscription.asked.poll(engine, number, &subscription.shape.0)?;
             Ok::<_, Problem>((subscription, rows))
         });
-        let (subscription, rows) = opened.await??;
-        let text = event(&rows, Some(&subscription.shape.1));
+        let (mut subscription, rows) = opened.await??;
+        let text = match rows {
+            Polled::Changes(batch) => event(&batch, Some(&subscription.shape.1)),
+            Polled::Rows(answer) => subscription.list.event(&answer).unwrap_or_default(),
+        };
         Ok((subscription, text))
     }
 
@@ -186,12 +225,16 @@ impl Subscription {
     async fn poll(&mut self) -> Result<Option<String>, Problem> {
         let (number, asked, told) = (self.number, Arc::clone(&self.asked), Arc::clone(&self.shape));
         let polled = self.views.run(move |engine| {
-            let batch = engine.has_news(number)?.then(|| asked.poll(engine, number)).transpose()?;
-            Ok::<_, Problem>((batch, asked.shape(engine)? == *told))
+            let has_news = asked.has_news(engine, number)?;
+            let news = has_news.then(|| asked.poll(engine, number, &told.0)).transpose()?;
+            Ok::<_, Problem>((news, asked.shape(engine)? == *told))
         });
-        let (batch, has_same_shape) = polled.await??;
+        let (news, has_same_shape) = polled.await??;
         if has_same_shape {
-            return Ok(batch.filter(|it| !it.deltas.is_empty()).map(|batch| event(&batch, None)));
+            return Ok(news.and_then(|news| match news {
+                Polled::Changes(batch) => (!batch.deltas.is_empty()).then(|| event(&batch, None)),
+                Polled::Rows(answer) => self.list.event(&answer),
+            }));
         }
         let (subscription, rows) = Self::open(&self.views, Arc::clone(&self.asked)).await?;
         *self = subscription;

@@ -102,3 +102,23 @@ fn a_quiet_view_is_kept_alive_while_the_log_is_busy() {
 
     assert!(alive.join().unwrap());
 }
+
+#[test]
+fn a_list_keeps_its_order_and_limit_and_sends_only_new_rows() {
+    let (node, mut events) = followed("/views/orders/changes?order=region%20DESC&limit=3");
+    let place = |id: &str, region: &str| {
+        let placed = event(id, "OrderPlaced", &format!(r#"{{"region":"{region}"}}"#));
+        node.post("/events", &placed.replace("o-1", &format!("o-{id}")));
+    };
+    let mut next = || events.next().map(|(name, data)| (name, data["rows"].clone())).unwrap();
+    let same = |from, to| json!({ "from": from, "to": to });
+
+    place("2", "south");
+    assert_eq!(next(), ("rows".into(), json!([["o-2", "south", null], same(0, 1)])));
+    place("3", "east");
+    assert_eq!(next().1, json!([same(0, 2), ["o-3", "east", null]]));
+    // This one is beyond the limit.
+    place("4", "alps");
+    place("5", "rim");
+    assert_eq!(next().1, json!([same(0, 1), ["o-5", "rim", null], same(1, 2)]));
+}

@@ -1,0 +1,74 @@
+//! The events that keep a client's list of rows in the order of its query.
+
+use std::collections::HashMap;
+use std::ops::Range;
+
+use everview_core::{Answer, Value};
+use everview_protocol::number::{exact_float, is_safe};
+use serde_json::json;
+
+use crate::command_line::output::json::push_value;
+
+/// The rows that a client has, as JSON. None before its first event.
+#[derive(Debug, Default)]
+pub(super) struct List(Option<Vec<String>>);
+
+/// A part of a new list.
+enum Part<'r> {
+    Row(&'r str),
+    /// These places of the previous list.
+    Same(Range<usize>),
+}
+
+impl List {
+    /// Returns the event that gives the client these rows, unless it has them.
+    pub(super) fn event(&mut self, answer: &Answer) -> Option<String> {
+        let rows: Vec<String> = answer.rows.iter().map(|row| written(row)).collect();
+        let (reset, before) = match &self.0 {
+            Some(before) if *before == rows => return None,
+            Some(before) => (String::new(), &before[..]),
+            None => (format!("\"reset\":true,\"columns\":{},", json!(*answer.columns)), &[][..]),
+        };
+        let part = |part| match part {
+            Part::Row(row) => row.to_owned(),
+            Part::Same(places) => format!("{{\"from\":{},\"to\":{}}}", places.start, places.end),
+        };
+        let list = parts(before, &rows).into_iter().map(part).collect::<Vec<_>>().join(",");
+        self.0 = Some(rows);
+        let position = answer.as_of.position.get();
+        Some(format!(
+            "event: rows\nid: {position}\ndata: {{\"position\":{position},{reset}\"rows\":[{list}]}}\n\n"
+        ))
+    }
+}
+
+fn parts<'r>(before: &[String], rows: &'r [String]) -> Vec<Part<'r>> {
+    // Of equal rows, the first one counts.
+    let places: HashMap<&String, usize> =
+        before.iter().enumerate().rev().map(|(at, row)| (row, at)).collect();
+    let mut parts = Vec::new();
+    for row in rows {
+        match parts.last_mut() {
+            Some(Part::Same(same)) if before.get(same.end) == Some(row) => same.end += 1,
+            _ => parts.push(places.get(row).map_or(Part::Row(row), |&at| Part::Same(at..at + 1))),
+        }
+    }
+    parts
+}
+
+/// Returns a row as JSON in which no reader rounds a number.
+fn written(row: &[Value]) -> String {
+    let mut out = String::from("[");
+    for (index, value) in row.iter().enumerate() {
+        let (before, after) = match value {
+            Value::Int(number) if !is_safe(*number) => ("{\"integer\":\"", "\"}"),
+            Value::Decimal(number) if exact_float(*number).is_none() => ("\"", "\""),
+            _ => ("", ""),
+        };
+        out.push_str(if index == 0 { "" } else { "," });
+        out.push_str(before);
+        push_value(value, &mut out);
+        out.push_str(after);
+    }
+    out + "]"
+}
