@@ -54,6 +54,8 @@ const MODULES: [PackageModule; 2] = [
             "worker.ts",
             "app.ts",
             "bin.ts",
+            "whole.ts",
+            "rows/index.ts",
         ],
     },
     PackageModule {

@@ -1,10 +1,10 @@
 import type { App } from "./app.js";
 import { coded } from "./border.js";
-import { notLoaded } from "./compile.js";
 import type { Condition } from "./condition.js";
 import { type Upcasters, type Views, definitionsOf } from "./definitions.js";
 import { type EventInput, newId } from "./events.js";
 import type { AtTime, Cell, Decider, Outcome, ReadOptions, Signal, Why } from "./exports.js";
+import { type SavedRows, firstOf } from "./first.js";
 import type { Added, Connection, Expected, News } from "./host.js";
 import { partsOf } from "./input.js";
 import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./inquiries.js";
@@ -12,12 +12,16 @@ import type { Keep } from "./keep/option.js";
 import type { Keeping, PendingCommand, RejectedCommand, StorageState } from "./keep/state.js";
 import { Store } from "./keep/store.js";
 import { witness } from "./keep/witness.js";
+import { LastRows } from "./last.js";
+import { later } from "./later.js";
 import { Listeners } from "./listeners.js";
-import { type LiveQuery, LiveRows } from "./live.js";
+import type { LiveQuery } from "./live.js";
 import { planOf } from "./plan.js";
 import type { PageWorker } from "./platform.js";
-import { applied } from "./rows.js";
-import { type Running, start } from "./start.js";
+import { Queries } from "./queries.js";
+import { applied } from "./change.js";
+import { type Running, complete, start } from "./start.js";
+import { keyOf } from "./table.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./typing.js";
 import type { Found, Opened, RowOf, RowsOf, Sent, ViewName } from "./typing.js";
 import { Warnings } from "./warnings.js";
@@ -44,6 +48,8 @@ export interface OpenOptions {
   worker?: boolean | PageWorker | undefined;
   /** The user for whom the events of an Everview server and unsent commands are kept, so that the page works offline. */
   keep?: Keep | undefined;
+  /** The rows that came with the page, from `fetchRows` of `everview/rows`. They show until the engine has caught up. */
+  rows?: readonly SavedRows[] | undefined;
 }
 
 /** Which rows of a view are wanted. */
@@ -85,11 +91,11 @@ const WAKING = ["online", "visibilitychange"];
 /** Live tables over events, at any position of them. */
 export class Everview<Types extends AppTypes = any> {
   #engine!: Running;
-  #state: Omit<News, "queries" | "tokens" | "keeping"> = { position: 0, head: 0, reloads: 0, connection: undefined };
+  #state: Omit<News, "queries" | "tokens" | "keeping"> = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, reloads: 0, connection: undefined };
   #keep: Keep | undefined;
   #keeping: Keeping = { pending: [], rejected: [], storage: undefined, removals: 0 };
   #listeners = new Listeners();
-  #queries = new Map<number, LiveRows<any>>();
+  #queries!: Queries;
   /** The last number of a query, an input or a wait. */
   #last = 0;
   /** Settles when an input that is read in parts is complete. */
@@ -108,24 +114,36 @@ export class Everview<Types extends AppTypes = any> {
   /**
    * Starts an engine with views. Their types are inferred, or are those of `npx everview types`: `open<Types>(…)`.
    *
-   * Throws `definitions-invalid`, `argument-invalid` and `not-loaded`.
+   * Throws `definitions-invalid`, `argument-invalid` and `not-loaded`. With `keep` or `rows`, it resolves before the
+   * engine has loaded; calls wait for the engine then, and throw these errors.
    */
   static open<Types extends AppTypes = never, const Given extends OpenOptions["views"] = OpenOptions["views"], GivenApp extends App | undefined = App | undefined>(
     options?: OpenOptions & { views?: Given; app?: GivenApp },
   ): Promise<Everview<Opened<Types, Given, GivenApp>>>;
   static async open(options: OpenOptions = {}): Promise<Everview> {
     const { definitions, deciders, worker } = planOf(options);
-    const { keep } = options;
+    const { keep, rows } = options;
+    const rendered = rows === undefined ? undefined : firstOf(rows);
+    const last = keep === undefined ? undefined : new LastRows(keep, definitions.text ?? "");
     const opened = new Everview();
-    opened.#engine = await start(worker, (news) => opened.#take(news));
-    try {
-      await opened.#engine.call("open", definitions, deciders);
-      opened.#keep = keep;
-      if (keep !== undefined) await opened.#engine.call("keep", keep, await witness(keep));
-    } catch (error) {
-      opened.close();
-      throw error;
-    }
+    opened.#keep = keep;
+    opened.#queries = new Queries(definitions.text !== undefined || definitions.projectors.length > 0, rendered, last);
+    const begin = async () => {
+      const engine = await start(worker, (news) => opened.#take(news));
+      try {
+        await engine.call("open", definitions, deciders);
+        if (keep !== undefined) await engine.call("keep", keep, await witness(keep));
+      } catch (error) {
+        engine.end(error as Error);
+        throw error;
+      }
+      return engine;
+    };
+    // A worker of the program is running already, and its errors must not be missed.
+    const isNow = typeof worker === "object";
+    opened.#engine = rendered || last ? later(begin, isNow, (error) => opened.#end(error.message)) : await begin();
+    await last?.ready();
+    if (last) opened.#wake();
     return opened;
   }
 
@@ -199,8 +217,11 @@ export class Everview<Types extends AppTypes = any> {
     while (this.#reading) await this.#reading;
     const number = (this.#last += 1);
     const { first, rest, format } = partsOf(events);
-    const read = (part: string | Uint8Array, isLast: boolean) =>
-      this.#engine.call("read", number, part, isLast, { ...format, ...options });
+    const read = async (part: string | Uint8Array, isLast: boolean) => {
+      const added = await this.#engine.call("read", number, part, isLast, { ...format, ...options });
+      if (isLast) this.#queries.loaded();
+      return added;
+    };
     if (!rest) return read(first, true);
     const reading = (async () => {
       for await (const part of rest) await read(part, false);
@@ -217,12 +238,10 @@ export class Everview<Types extends AppTypes = any> {
   ): LiveQuery<Found<Types, Row, Name, Dates>>;
   live<Row extends object>({ dates = [], ...query }: RowQuery<Row, Condition>): LiveQuery<Row> {
     const number = (this.#last += 1);
-    const live = new LiveRows<Row>(dates, () => {
-      if (this.#queries.delete(number)) void this.#engine.call("unwatch", number).catch(() => undefined);
-    });
-    this.#queries.set(number, live);
+    const unwatch = () => void this.#engine.call("unwatch", number).catch(() => undefined);
+    const live = this.#queries.open<Row>(number, keyOf(query), dates, unwatch);
     // Its errors come with its rows.
-    void this.#engine.call("watch", number, query).catch(() => undefined);
+    void this.#engine.call("watch", number, query).catch((error) => this.#queries.fail(number, error));
     return live;
   }
 
@@ -304,6 +323,8 @@ export class Everview<Types extends AppTypes = any> {
     if (text === undefined || projectors.length > 0) {
       throw coded("argument-invalid", "expected a text or an object without functions for `views`: those of `open` stay");
     }
+    // The next visit opens with the first definitions, which later rows may not fit.
+    this.#queries.stopKeeping();
     await this.#engine.call("define", text);
     return this as never;
   }
@@ -350,7 +371,7 @@ export class Everview<Types extends AppTypes = any> {
     for (const name of WAKING) globalThis.addEventListener?.(name, this.#wake);
     return this.#during(signal, (wait) => {
       this.#token = token;
-      return this.#engine.call("follow", wait, address, typeof token === "function" || token);
+      return this.#queries.follow(address, this.#engine.call("follow", wait, address, typeof token === "function" || token));
     });
   }
 
@@ -413,6 +434,8 @@ export class Everview<Types extends AppTypes = any> {
     this.#warnings.end();
     for (const name of WAKING) globalThis.removeEventListener?.(name, this.#wake);
     this.#engine.end(coded("closed", "this Everview was closed"));
+    this.#queries.stopKeeping();
+    if (this.connection) this.#end(undefined);
   }
 
   [Symbol.dispose](): void {
@@ -447,8 +470,7 @@ export class Everview<Types extends AppTypes = any> {
 
   async #complete(): Promise<void> {
     if (!(await this.#engine.call("isPartial"))) return;
-    const { compiled } = await import("./complete.js").catch((cause) => Promise.reject(notLoaded(cause)));
-    await this.#engine.call("complete", await compiled());
+    await this.#engine.call("complete", await complete());
   }
 
   async #seek(): Promise<void> {
@@ -466,7 +488,16 @@ export class Everview<Types extends AppTypes = any> {
     await this.#engine.call("giveToken", number, answer).catch(() => undefined);
   }
 
+  /** Tells that there is no engine, and so no connection. */
+  #end(problem: string | undefined): void {
+    this.#state = { ...this.#state, connection: { status: "closed", problem } };
+    const tell = this.#queries.take([], this.#state);
+    this.#listeners.call();
+    tell();
+  }
+
   #take({ queries, tokens, keeping, ...state }: News): void {
+    if (keeping && keeping.removals !== this.#keeping.removals) this.#queries.saveAgain();
     if (keeping) this.#keeping = keeping;
     if (keeping?.storage) void witness(this.#keep!, keeping.storage.held + keeping.pending.filter(({ isKept }) => isKept).length);
     for (const number of tokens) void this.#giveToken(number);
@@ -474,11 +505,10 @@ export class Everview<Types extends AppTypes = any> {
     const [one, other] = [before.connection, state.connection];
     if (one?.status === other?.status && one?.problem === other?.problem && one?.node === other?.node) state.connection = one;
     this.#state = state;
-    // All rows are of the same position before anybody sees them.
-    const changed = queries.map(([number, watch]) => this.#queries.get(number)?.take(watch));
+    const tell = this.#queries.take(queries, state);
     if (before.head !== state.head) this.#warnings.expect();
     const isSame = before.position === state.position && before.head === state.head && before.reloads === state.reloads && one === state.connection;
     if (!isSame || keeping) this.#listeners.call();
-    changed.forEach((tell) => tell?.());
+    tell();
   }
 }

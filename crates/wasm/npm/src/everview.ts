@@ -5,6 +5,8 @@ export type { EventInput } from "./events.js";
 export type { Added, Connection, Expected } from "./host.js";
 export type { Keep } from "./keep/option.js";
 export type { PendingCommand, RejectedCommand, StorageState } from "./keep/state.js";
+export type { LiveResult, SavedRows } from "./first.js";
+export type { ConnectionState } from "./source.js";
 export type { LiveQuery } from "./live.js";
 export type { Condition, Sql } from "./condition.js";
 export { type SqlValue, sql } from "./sql.js";

@@ -37,6 +37,9 @@ export interface Connection {
 export interface News {
   position: number;
   head: number;
+  /** The position of the last event that is not predicted, and its position in the log of a followed node. */
+  confirmed: number;
+  serverPosition: number | undefined;
   reloads: number;
   connection: Connection | undefined;
   /** Changes by the numbers of queries. */
@@ -99,7 +102,8 @@ export class Host {
   }
 
   news(): News {
-    const { position, head } = this.#engine;
+    const { position, head, confirmed } = this.#engine;
+    const serverPosition = this.#node && (this.#node.serverPosition(confirmed) ?? 0);
     const queries = [...this.#queries].flatMap(([number, watched]) => {
       const change = watched.changed(this.#engine);
       return change ? [[number, change] as const] : [];
@@ -109,7 +113,7 @@ export class Host {
     const keeping = this.#keeper.news();
     const tokens = this.#untoldTokens.splice(0);
     const reloads = state?.reloads ?? 0;
-    return { position, head, reloads, connection: state && { status: state.status, problem: state.problem, ...node }, queries, tokens, keeping };
+    return { position, head, confirmed, serverPosition, reloads, connection: state && { status: state.status, problem: state.problem, ...node }, queries, tokens, keeping };
   }
 
   open(definitions: Definitions, deciders: readonly Decider[]): void {

@@ -3,6 +3,7 @@ import { part as inquired } from "./inquired.js";
 import { loadOnce } from "./load.js";
 import { part as seldom } from "./seldom.js";
 import { unpack } from "./unpack.js";
+import * as wasm from "./wasm.js";
 
 export type { Input };
 export * from "./exports.js";
@@ -14,5 +15,5 @@ export * from "./exports.js";
  * @param input the WebAssembly module, if the one inside the package is not to be used
  */
 export function init(input?: Input | Promise<Input>): Promise<void> {
-  return loadOnce(() => whole.compile(() => input ?? unpack({ inquired, seldom })));
+  return loadOnce(() => whole.compile(() => input ?? unpack(wasm, { inquired, seldom })));
 }

@@ -1,7 +1,9 @@
 import { coded } from "./border.js";
 import type { Cell } from "./exports.js";
+import { type First, LOADING, type LiveResult } from "./first.js";
 import { Listeners } from "./listeners.js";
-import { applied } from "./rows.js";
+import { type Change, applied, changeOf } from "./change.js";
+import type { Table } from "./table.js";
 import type { Watch } from "./watched.js";
 
 /** The rows of a query, which follow the events. */
@@ -14,37 +16,108 @@ export interface LiveQuery<Row = Record<string, Cell>> {
   readonly rows: readonly Row[];
   /** False until the first answer. */
   readonly isReady: boolean;
-  /** Calls a function whenever `rows` has changed. Returns a function that ends this. */
+  /** True while it is not known which rows there are. Otherwise an empty `rows` means that there are none. */
+  readonly isLoading: boolean;
+  /** False for rows that were kept or came with the page, and while a followed server is not `live`. */
+  readonly isCurrent: boolean;
+  /** Calls a function whenever `rows`, `isLoading` or `isCurrent` has changed. Returns a function that ends this. */
   readonly subscribe: (listener: () => void) => () => void;
   /** Ends the query. Its rows stay as they are. */
   close(): void;
 }
 
-/** A live query, as the engine's changes make it. */
+/** How far the source of a query's answers is. */
+export type Standing =
+  /** Its answers are not shown yet. */
+  | "held"
+  /** They are shown, but lack events that are on their way. */
+  | "partial"
+  | "stale"
+  | "current";
+
+/** A live query, as the changes from an engine or a node make it. */
 export class LiveRows<Row> implements LiveQuery<Row> {
-  isReady = false;
+  isReady: boolean;
   readonly close: () => void;
-  #rows: readonly Row[] = [];
+  /** The result that a server has rendered the page with. */
+  readonly rendered: LiveResult<Row>;
+  /** The last answer, which may not be shown yet. */
+  answer: Table | undefined;
+  #failure: Error | undefined;
+  /** The change from the shown rows to the answer, if it is known. */
+  #change: Change | undefined;
+  #shown: Table | undefined;
+  #result: LiveResult<Row>;
   #problem: Error | undefined;
   #listeners = new Listeners();
   #dates: ReadonlySet<string>;
 
-  constructor(dates: readonly string[], close: () => void) {
+  constructor(dates: readonly string[], close: () => void, first?: First, rendered?: First) {
     [this.#dates, this.close] = [new Set(dates), close];
+    this.rendered = rendered?.result(this.#dates) ?? LOADING;
+    [this.#result, this.#shown] = [first?.result(this.#dates) ?? LOADING, first?.table];
+    this.isReady = first !== undefined;
   }
 
   get rows(): readonly Row[] {
     if (this.#problem) throw this.#problem;
-    return this.#rows;
+    return this.#result.rows;
+  }
+
+  get isLoading(): boolean {
+    return this.#result.isLoading;
+  }
+
+  get isCurrent(): boolean {
+    return this.#result.isCurrent;
+  }
+
+  /** The same object until something has changed. While it is loading, the views may still come, so nothing is thrown. */
+  get result(): LiveResult<Row> {
+    if (this.#problem && !this.isLoading) throw this.#problem;
+    return this.#result;
   }
 
   readonly subscribe = (listener: () => void): (() => void) => this.#listeners.add(listener);
 
-  /** Takes over a change. Returns the function that tells the listeners. */
-  take(watch: Watch): () => void {
-    this.isReady = true;
-    this.#problem = "message" in watch ? coded(watch.code ?? "failed", watch.message) : undefined;
-    if (!("message" in watch)) this.#rows = applied(this.#rows, watch, this.#dates);
-    return () => this.#listeners.call();
+  /** Notes a change of the answer. */
+  take(watch: Watch): void {
+    this.#failure = "message" in watch ? coded(watch.code ?? "failed", watch.message) : undefined;
+    if ("message" in watch) return;
+    const before = this.answer;
+    let next = 0;
+    const rows = Array.from(watch.places, (place) => (place < 0 ? watch.added[next++] : before!.rows[place]));
+    this.answer = { columns: watch.columns, rows };
+    this.#change = before === this.#shown && !watch.places.every((place) => place < 0) ? watch : undefined;
+  }
+
+  /** Takes back first rows that are still shown. */
+  forget(first: First): void {
+    if (this.#shown === first.table) [this.#shown, this.isReady] = [undefined, false];
+  }
+
+  /** Shows the answer unless it is held. Returns the function that tells the listeners, if something has changed. */
+  show(standing: Standing): (() => void) | undefined {
+    const [before, problem, wasReady] = [this.#result, this.#problem, this.isReady];
+    const isShown = standing !== "held" && (this.answer ?? this.#failure) !== undefined;
+    let rows = this.#shown ? before.rows : LOADING.rows;
+    if (isShown) {
+      [this.isReady, this.#problem] = [true, this.#failure];
+      if (this.answer && this.answer !== this.#shown) rows = this.#rowsOf(this.answer, rows);
+    }
+    const isLoading = !this.isReady || standing === "partial";
+    const isCurrent = isShown && standing === "current" && !this.#problem;
+    if (rows !== before.rows || isLoading !== before.isLoading || isCurrent !== before.isCurrent) {
+      this.#result = { rows, isLoading, isCurrent };
+    }
+    const isSame = before === this.#result && problem === this.#problem && wasReady === this.isReady;
+    return isSame ? undefined : () => this.#listeners.call();
+  }
+
+  #rowsOf(answer: Table, rows: readonly Row[]): readonly Row[] {
+    const known = this.#shown?.columns.join("\0") === answer.columns.join("\0") ? this.#shown.rows : undefined;
+    const change = this.#change ?? changeOf(known ?? [], answer.rows, answer.columns);
+    [this.#shown, this.#change] = [answer, undefined];
+    return change ? applied(rows, change, this.#dates) : known ? rows : LOADING.rows;
   }
 }

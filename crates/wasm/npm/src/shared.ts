@@ -1,20 +1,24 @@
-import type { Everview, RowQuery } from "./client.js";
-import type { Condition } from "./condition.js";
-import type { LiveQuery } from "./live.js";
+import type { LiveResult } from "./first.js";
+import type { LiveRows } from "./live.js";
+import { type Source, liveOf } from "./source.js";
+import type { Asked } from "./table.js";
 
-const all = new WeakMap<Everview, Map<string, Shared<any>>>();
+const all = new WeakMap<Source, Map<string, Shared<any>>>();
+
+/** The time for which a query stays open for a component that is rendered, but may never be shown, in milliseconds. */
+const UNUSED_MS = 5_000;
 
 /**
  * Returns a live query for components: equal queries are one object, which costs nothing once nobody listens to it.
  */
-export function shared<Row extends object>(everview: Everview, query: RowQuery<Row, Condition>): Shared<Row> {
-  const known = all.get(everview) ?? new Map<string, Shared<any>>();
-  all.set(everview, known);
+export function shared<Row>(source: Source, query: Asked): Shared<Row> {
+  const known = all.get(source) ?? new Map<string, Shared<any>>();
+  all.set(source, known);
   const key = JSON.stringify(query);
   const found =
     known.get(key) ??
     new Shared<Row>(
-      () => everview.live(query),
+      () => liveOf(source, query),
       () => known.delete(key),
     );
   known.set(key, found);
@@ -22,17 +26,23 @@ export function shared<Row extends object>(everview: Everview, query: RowQuery<R
 }
 
 export class Shared<Row> {
-  #open: () => LiveQuery<Row>;
+  #open: () => LiveRows<Row>;
   #ended: () => void;
-  #live: LiveQuery<Row>;
+  #live: LiveRows<Row>;
   #listeners = 0;
-  #isOpen = true;
+  #isOpen: boolean;
 
-  constructor(open: () => LiveQuery<Row>, ended: () => void) {
+  constructor(open: () => LiveRows<Row>, ended: () => void) {
     [this.#open, this.#ended, this.#live] = [open, ended, open()];
+    // A server renders without ever listening.
+    this.#isOpen = globalThis.document !== undefined;
+    if (this.#isOpen) (setTimeout(() => this.#rest(), UNUSED_MS) as { unref?(): void }).unref?.();
+    else this.#live.close();
   }
 
   readonly rows = (): readonly Row[] => this.#live.rows;
+  readonly result = (): LiveResult<Row> => this.#live.result;
+  readonly rendered = (): LiveResult<Row> => this.#live.rendered;
 
   readonly subscribe = (listener: () => void): (() => void) => {
     if (!this.#isOpen) this.#live = this.#open();

@@ -1,15 +1,19 @@
 // Starts the engine of an `Everview`: in a worker, or where there is none, beside the page.
 
-import { Host, loadOnce } from "./beside.js";
 import { coded } from "./border.js";
-import { Compiled, whole } from "./compile.js";
-import type { News } from "./host.js";
+import { Compiled, notLoaded, whole } from "./compile.js";
+import type { Host, News } from "./host.js";
+import { parts } from "./parts.js";
+import type { Module } from "./platform.js";
 import { type Port, type Remote, connected, remote, serve } from "./port.js";
-import { script } from "./script.js";
 import { unpack } from "./unpack.js";
 
-const common = new Compiled();
-const compiled = () => whole.module ?? common.compile(unpack);
+const [common, completed] = [new Compiled(), new Compiled()];
+const compiled = () => whole.module ?? common.compile(async () => unpack(await parts.wasm()));
+
+/** Returns the module with the code for inquiries. */
+export const complete = (): Promise<Module> =>
+  completed.compile(async () => unpack(await parts.wasm(), { inquired: (await parts.inquired()).part }));
 
 /** A running engine. */
 export interface Running {
@@ -20,8 +24,11 @@ export interface Running {
 
 /** Starts an engine. `take` is called with what has changed. */
 export async function start(inWorker: boolean | Worker, take: (news: News) => void): Promise<Running> {
+  // The module and the script are fetched side by side. A failure is met again below.
+  compiled().catch(() => undefined);
   const worker = typeof inWorker === "object" ? await prepared(inWorker) : inWorker && (await startWorker());
   if (!worker) {
+    const { Host, loadOnce } = await parts.beside().catch((cause) => Promise.reject(notLoaded(cause)));
     await loadOnce(compiled);
     const [port, other] = connected();
     const close = serve(other, (changed) => new Host(changed), queueMicrotask);
@@ -44,6 +51,7 @@ function running(port: Port, take: (news: News) => void, close: () => void): Run
 /** Returns a worker that is ready, or undefined where there is none or the page's policy refuses it. */
 async function startWorker(): Promise<Worker | undefined> {
   if (typeof Worker === "undefined" || typeof Blob === "undefined") return undefined;
+  const { script } = await parts.script().catch((cause) => Promise.reject(notLoaded(cause)));
   const url = URL.createObjectURL(new Blob([script], { type: "text/javascript" }));
   try {
     return await prepared(new Worker(url, { name: "everview" }));

@@ -1,5 +1,9 @@
-import type { Everview, RowQuery } from "./client.js";
-import type { Condition } from "./condition.js";
+import type { Everview } from "./client.js";
+import type { LiveResult } from "./first.js";
+import type { LiveRows } from "./live.js";
+import type { Rows } from "./rows/index.js";
+import { type ConnectionState, type Source, connectionOf, liveOf } from "./source.js";
+import type { Asked } from "./table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./typing.js";
 
@@ -10,21 +14,25 @@ export interface Readable<Value> {
 
 /** Returns a store with the rows of a query. */
 export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
-  everview: Everview<Types>,
+  source: Everview<Types> | Rows<Types>,
   query: Checked<Types, Row, Name, Dates, Order>,
 ): Readable<readonly Found<Types, Row, Name, Dates>[]>;
-export function useLive(
-  everview: Everview,
-  query: RowQuery<any, Condition>,
-): Readable<readonly unknown[]> {
-  return {
-    subscribe(run) {
-      const live = everview.live(query);
-      live.subscribe(() => run(live.rows));
-      run(live.rows);
-      return live.close;
-    },
-  };
+export function useLive(source: Source, query: Asked): Readable<readonly unknown[]> {
+  return storeOf(source, query, ({ rows }) => rows);
+}
+
+/** Returns a store with the rows of a query, `isLoading` and `isCurrent`. */
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+  source: Everview<Types> | Rows<Types>,
+  query: Checked<Types, Row, Name, Dates, Order>,
+): Readable<LiveResult<Found<Types, Row, Name, Dates>>>;
+export function useLiveQuery(source: Source, query: Asked): Readable<LiveResult<unknown>> {
+  return storeOf(source, query, ({ result }) => result);
+}
+
+/** Returns the state of the connection, and the number of pending commands. */
+export function useConnection(source: Everview | Rows): Readable<ConnectionState> {
+  return { subscribe: (run) => told(source, () => connectionOf(source), run) };
 }
 
 /** Returns a store with the position that the rows show, the last one, and whether the rows follow new events. */
@@ -36,4 +44,22 @@ export function useTimeline(everview: Everview): Readable<Timeline> {
       return stop;
     },
   };
+}
+
+function storeOf<Value>(source: Source, query: Asked, read: (live: LiveRows<unknown>) => Value): Readable<Value> {
+  return {
+    subscribe(run) {
+      const live = liveOf(source, query);
+      const stop = told(live, () => read(live), run);
+      return () => (stop(), live.close());
+    },
+  };
+}
+
+/** Passes a value on now, and whenever it is another one. Returns a function that ends this. */
+function told<Value>(changing: Pick<Source, "subscribe">, read: () => Value, run: (value: Value) => void): () => void {
+  let value = read();
+  const stop = changing.subscribe(() => value === read() || run((value = read())));
+  run(value);
+  return stop;
 }

@@ -3,8 +3,6 @@
 // Each frequent byte is one letter, and each other byte is two. Unlike base64, this leaves a text that
 // gzip and Brotli make as small as the module itself.
 
-import { gaps, part } from "./wasm.js";
-
 /** Bytes as text. */
 export interface Part {
   size: number;
@@ -21,7 +19,7 @@ const END = 0x0b;
 const PARTIAL = [0, 8, 7, 112, 97, 114, 116, 105, 97, 108];
 
 /** Returns the bytes of the module. Without both further parts, it serves only an `Everview`. */
-export function unpack(parts: { inquired?: Part; seldom?: Part } = {}): Uint8Array<ArrayBuffer> {
+export function unpack({ gaps, part }: typeof import("./wasm.js"), parts: { inquired?: Part; seldom?: Part } = {}): Uint8Array<ArrayBuffer> {
   const [common, mark] = [bytesOf(part), parts.inquired ? [] : PARTIAL];
   const functions = { inquired: parts.inquired && bytesOf(parts.inquired), seldom: parts.seldom && bytesOf(parts.seldom) };
   const size = gaps.reduce((sum, [start, end]) => sum + end - start, common.length);

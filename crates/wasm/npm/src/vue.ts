@@ -1,28 +1,38 @@
-import { type MaybeRefOrGetter, type ShallowRef, onScopeDispose, shallowRef, toValue, watchEffect } from "vue";
+import type { MaybeRefOrGetter, ShallowRef } from "vue";
+import { computed, getCurrentInstance, onMounted, onScopeDispose, shallowRef, toValue, watchEffect } from "vue";
 
-import type { Everview, RowQuery } from "./client.js";
-import type { Condition } from "./condition.js";
+import type { Everview } from "./client.js";
+import { LOADING, type LiveResult } from "./first.js";
+import type { LiveRows } from "./live.js";
+import type { Rows } from "./rows/index.js";
+import { CONNECTING, type ConnectionState, type Source, connectionOf, liveOf } from "./source.js";
+import type { Asked } from "./table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./typing.js";
 
 /** Returns a ref with the rows of a query. The query may be a ref or a getter. */
 export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
-  everview: Everview<Types>,
+  source: Everview<Types> | Rows<Types>,
   query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order>>,
 ): Readonly<ShallowRef<readonly Found<Types, Row, Name, Dates>[]>>;
-export function useLive(
-  everview: Everview,
-  query: MaybeRefOrGetter<RowQuery<any, Condition>>,
-): Readonly<ShallowRef<readonly unknown[]>> {
-  const rows = shallowRef<readonly unknown[]>([]);
-  watchEffect((onCleanup) => {
-    const live = everview.live(toValue(query));
-    const take = () => (rows.value = live.rows);
-    live.subscribe(take);
-    onCleanup(live.close);
-    take();
-  });
-  return rows;
+export function useLive(source: Source, query: MaybeRefOrGetter<Asked>): Readonly<ShallowRef<readonly unknown[]>> {
+  return refOf(source, query, ({ rows }) => rows);
+}
+
+/** Returns a ref with the rows of a query, `isLoading` and `isCurrent`. */
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+  source: Everview<Types> | Rows<Types>,
+  query: MaybeRefOrGetter<Checked<Types, Row, Name, Dates, Order>>,
+): Readonly<ShallowRef<LiveResult<Found<Types, Row, Name, Dates>>>>;
+export function useLiveQuery(source: Source, query: MaybeRefOrGetter<Asked>): Readonly<ShallowRef<LiveResult<unknown>>> {
+  return refOf(source, query, ({ result }) => result);
+}
+
+/** Returns the state of the connection, and the number of pending commands. */
+export function useConnection(source: Everview | Rows): Readonly<ShallowRef<ConnectionState>> {
+  const [state, isHydrating] = [shallowRef(connectionOf(source)), useHydrating()];
+  onScopeDispose(source.subscribe(() => (state.value = connectionOf(source))));
+  return computed(() => (isHydrating.value ? CONNECTING : state.value));
 }
 
 /** Returns a ref with the position that the rows show, the last one, and whether the rows follow new events. */
@@ -30,4 +40,29 @@ export function useTimeline(everview: Everview): Readonly<ShallowRef<Timeline>> 
   const timeline = shallowRef(timelineOf(everview));
   onScopeDispose(everview.subscribe(() => (timeline.value = timelineOf(everview))));
   return timeline;
+}
+
+function refOf<Value>(
+  source: Source,
+  query: MaybeRefOrGetter<Asked>,
+  read: (live: Pick<LiveRows<unknown>, "rows" | "result">) => Value,
+): Readonly<ShallowRef<Value>> {
+  const [value, isHydrating] = [shallowRef(read({ rows: LOADING.rows, result: LOADING })) as ShallowRef<Value>, useHydrating()];
+  watchEffect((onCleanup) => {
+    const live = liveOf(source, toValue(query));
+    const take = () => (value.value = read(isHydrating.value ? { rows: live.rendered.rows, result: live.rendered } : live));
+    live.subscribe(take);
+    onCleanup(live.close);
+    take();
+  });
+  return value;
+}
+
+/** Returns a ref that is true while a component must look as a server renders it. */
+function useHydrating(): ShallowRef<boolean> {
+  const instance = getCurrentInstance();
+  // Only a component that is hydrated has an element before it is mounted.
+  const isHydrating = shallowRef(Boolean(instance?.vnode.el && !instance.isMounted));
+  if (isHydrating.value) onMounted(() => (isHydrating.value = false));
+  return isHydrating;
 }

@@ -1,5 +1,5 @@
 import type { Cell, Engine, Query } from "./exports.js";
-import { type Change, changeOf } from "./rows.js";
+import { type Change, changeOf } from "./change.js";
 
 /** A change of the answer to a query, or its error. */
 export type Watch = Change | { code: string | undefined; message: string };

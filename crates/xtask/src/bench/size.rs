@@ -23,6 +23,7 @@ pub(super) fn of_package(report: &mut Report) -> Result<()> {
         let others = ["seldom.js", "inquired.js", "everview_bg.js", "exports.js"];
         let command = ["bin.js", "origin.js", "generate.js"];
         others.iter().chain(&command).any(|name| file.ends_with(name))
+            || file.starts_with(package.join("rows"))
     };
     engine.retain(|file| !is_for_engine(file));
     add("page", &engine, report)?;

@@ -21,14 +21,16 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
     let names =
         ["package", "border", "live", "everview", "network", "sources", "predictions", "tokens"];
     test.args(names.map(|name| format!("test/{name}.test.mjs")));
-    test.args(["app", "deciders", "types"].map(|name| format!("test/{name}.test.mjs")));
+    test.args(
+        ["app", "deciders", "types", "first", "rows"].map(|name| format!("test/{name}.test.mjs")),
+    );
     test.args(["test/keep/folder.test.mjs", "test/keep/chromium.test.mjs"]);
     gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
 }
 
 pub(super) fn in_bundlers(gate: &mut Gate) -> Result<()> {
     let mut test = in_consumer(gate, &format!("{}/test/setups", npm::SOURCES))?;
-    gate.run(Runner::Node, test.arg("setups.test.mjs"))
+    gate.run(Runner::Node, test.arg("setups.test.mjs").env("EVERVIEW", rust::server()?))
 }
 
 /// Runs the tests of clusters, with the package as their client.

@@ -4,13 +4,16 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { extname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, before, test } from "node:test";
+import { gzipSync } from "node:zlib";
 
 import { chromium } from "playwright-core";
+
+import { tokenOf, tracker } from "../tracker.mjs";
 
 const here = import.meta.dirname;
 const types = { ".html": "text/html; charset=utf-8", ".js": "text/javascript", ".mjs": "text/javascript" };
@@ -54,12 +57,13 @@ async function resultAt(url) {
     .catch(() => failures.push("no result"));
   assert.deepEqual(failures, []);
   const result = await page.evaluate(() => globalThis.result);
+  assert.deepEqual(failures, []);
   await page.close();
   return result;
 }
 
-/** Returns the result of a page whose files any server has. */
-async function resultOf(folder, path = "/index.html", headers = {}) {
+/** Starts a server for the files of a folder. */
+async function served(folder, headers = {}) {
   const server = createServer(({ url }, answer) => {
     const file = join(folder, new URL(url, "http://localhost").pathname);
     const isThere = existsSync(file) && extname(file) in types;
@@ -67,6 +71,12 @@ async function resultOf(folder, path = "/index.html", headers = {}) {
     answer.end(isThere ? readFileSync(file) : "");
   });
   await new Promise((resolve) => server.listen(0, "localhost", resolve));
+  return server;
+}
+
+/** Returns the result of a page whose files any server has. */
+async function resultOf(folder, path = "/index.html", headers = {}) {
+  const server = await served(folder, headers);
   try {
     return await resultAt(`http://localhost:${server.address().port}${path}`);
   } finally {
@@ -137,8 +147,93 @@ test("bundlers leave out the second part of the module unless `init` is used", a
     const [esbuild, vite] = [await import("esbuild"), await import("vite8")];
     const { outputFiles } = await esbuild.build({ entryPoints: [join(root, "main.js")], bundle: true, write: false });
     const { output } = await vite.build({ root, logLevel: "error", build: { write: false } });
-    const found = [outputFiles[0].text, output[0].code].map((code) => code.includes(part.text));
+    const built = output.map(({ code, source }) => code ?? Buffer.from(source)).join();
+    const found = [outputFiles[0].text, built].map((code) => code.includes(part.text));
     assert.deepEqual(found, [name === "init", name === "init"], name);
+  }
+});
+
+const visited = { first: { subject: "o-1" }, isSame: true, now: 2, past: 1 };
+const page = (type) => `<!doctype html><script type="${type}" src="main.js"></script>`;
+
+/** Bundlers that split scripts. Each builds `main.js` or the page of a folder into `dist`. */
+const splitting = {
+  ...Object.fromEntries(sample(["vite5", "vite7", "vite8"]).map((version) => [version, async (root) => {
+    await (await import(version)).build({ root, logLevel: "warn" });
+  }])),
+  async esbuild(root) {
+    const options = { bundle: true, minify: true, splitting: true, format: "esm", outdir: join(root, "dist") };
+    await (await import("esbuild")).build({ ...options, entryPoints: [join(root, "main.js")] });
+    writeFileSync(join(root, "dist/index.html"), page("module"));
+  },
+  async webpack(context) {
+    const { default: webpack } = await import("webpack");
+    const options = { context, output: { path: join(context, "dist") }, entry: "./main.js", mode: "production", performance: false };
+    await new Promise((resolve, reject) => webpack(options, (error) => (error ? reject(error) : resolve())));
+    writeFileSync(join(context, "dist/index.html"), page("text/javascript"));
+  },
+  async rollup(root, browser = true, format = "es") {
+    const [{ rollup }, { default: resolve }] = [await import("rollup"), await import("@rollup/plugin-node-resolve")];
+    const bundle = await rollup({ input: join(root, "main.js"), plugins: [resolve({ browser })] });
+    await bundle.write({ dir: join(root, "dist"), format, name: "page" });
+    writeFileSync(join(root, "dist/index.html"), page("module"));
+  },
+};
+
+for (const [name, build] of Object.entries(splitting)) {
+  test(`${name} puts the engine behind the first rows`, async () => {
+    const root = project(`first-${name}`, "first");
+    await build(root);
+    const dist = join(root, "dist");
+    assert.deepEqual(await resultOf(dist), visited);
+
+    // Without the engine's files, the page still shows its first rows.
+    const files = readdirSync(dist, { recursive: true }).filter((file) => file.endsWith(".js"));
+    const isLarge = (file) => gzipSync(readFileSync(join(dist, file))).length > 20_000;
+    files.filter(isLarge).forEach((file) => rmSync(join(dist, file)));
+    assert.deepEqual(await resultOf(dist), { rows: [visited.first], code: "not-loaded", status: "closed" });
+  });
+}
+
+test("a program with only `Everview` fits into one file of Rollup, and into a worker of Vite", async () => {
+  const root = project("first-whole", "first");
+  await splitting.rollup(root, false, "iife");
+  assert.deepEqual(await resultOf(join(root, "dist")), visited);
+  for (const version of sample(["vite8", "vite7", "vite5"])) {
+    const root = project(`first-worker-${version}`, "first");
+    writeFileSync(join(root, "worker.js"), `${readFileSync(join(root, "main.js"))}globalThis.result.then(postMessage);`);
+    const worker = 'new Worker(new URL("./worker.js", import.meta.url), { type: "module" })';
+    writeFileSync(join(root, "main.js"), `${worker}.onmessage = ({ data }) => (globalThis.result = data);`);
+    await (await import(version)).build({ root, logLevel: "warn" });
+    assert.deepEqual(await resultOf(join(root, "dist")), visited);
+  }
+});
+
+test("React and Vue hydrate the rows that a server has rendered, and go on from them", async (context) => {
+  const folder = project("rendering", "rendering");
+  const site = await served(folder);
+  context.after(() => site.close());
+  const origin = `http://localhost:${site.address().port}`;
+  const [{ url, save }, token] = [await tracker(context, "--allow-origin", origin), tokenOf("ann")];
+  const names = ["everview", "everview/rows", "react-dom/server", "vue/server-renderer", join(folder, "pages.js")];
+  const [{ Everview }, { Rows, fetchRows, serializeRows }, react, vue, pages] = await Promise.all(names.map((name) => import(name)));
+  const rows = [
+    ...(await fetchRows(url, [pages.ISSUES], { token: tokenOf("staff", "viewer") })),
+    ...(await fetchRows(url, [pages.TOTALS], { token })),
+  ];
+  const sources = [await Everview.open({ rows }), new Rows("/everview", { rows })];
+  const rendered = [react.renderToString(pages.inReact(...sources)), await vue.renderToString(pages.inVue(...sources))];
+  assert.deepEqual(rendered, Array(2).fill("<p>[x,b,a]? loading [2]? 3 connecting 0</p>"));
+  const body = `<div id="react">${rendered[0]}</div><div id="vue">${rendered[1]}</div>`;
+  const scripts = `<script id="rows" type="application/json">${serializeRows(rows)}</script><script src="bundle.js"></script>`;
+  writeFileSync(join(folder, "index.html"), `<!doctype html><body data-url="${url}" data-token="${token}">${body}${scripts}`);
+  const options = { bundle: true, outfile: join(folder, "bundle.js"), define: { "process.env.NODE_ENV": '"development"' } };
+  await (await import("esbuild")).build({ ...options, entryPoints: [join(folder, "main.js")] });
+  await save("c", 4);
+
+  for (const when of ["", "#late"]) {
+    const line = "[c,b,a] [] [3] 3 live 0";
+    assert.deepEqual(await resultAt(`${origin}/index.html${when}`), [line, line, ["[x,b,a]?", "[c,b,a]", "live"]]);
   }
 });
 

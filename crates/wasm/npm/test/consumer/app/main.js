@@ -2,7 +2,7 @@ import { Everview } from "everview";
 
 import app from "../tracker.js";
 
-const chunks = () => performance.getEntriesByType("resource").filter(({ name }) => name.includes("/complete")).length;
+const chunks = () => performance.getEntriesByType("resource").filter(({ name }) => name.includes("/inquired")).length;
 
 async function exercise() {
   const db = await Everview.open({

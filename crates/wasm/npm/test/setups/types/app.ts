@@ -1,7 +1,8 @@
 // Compiled, never run: a program that uses the types of the package.
 
 import { type Cell, type Live, type LiveQuery, Engine, Everview, connect } from "everview";
-import { useLive as useLiveInReact } from "everview/react";
+import { useConnection, useLive as useLiveInReact, useLiveQuery } from "everview/react";
+import { Rows, fetchRows } from "everview/rows";
 import { Simulation } from "everview/simulator";
 import { useLive as useLiveInSvelte } from "everview/svelte";
 import { useLive as useLiveInVue } from "everview/vue";
@@ -34,6 +35,13 @@ const status: number = await shop.send("ShipOrder", "o-1", {}, { post: async ({ 
 const rows: readonly Order[] = useLiveInReact<Order>(shop, { view: "orders" });
 useLiveInVue<Order>(shop, () => ({ view: "orders", limit })).value.map(({ cents }) => cents);
 useLiveInSvelte<Order>(shop, { view: "orders" }).subscribe((rows) => rows.length)();
+
+const first = await fetchRows("http://localhost:4300", [{ view: "orders", limit }]);
+const node = new Rows<{ views: { orders: Order }; commands: object }>("http://localhost:4300", { rows: first });
+useLiveQuery(node, { view: "orders" }).rows.map(({ cents }) => cents + useConnection(node).pending);
+useLiveQuery(await Everview.open({ rows: first }), { view: "orders" }).isLoading satisfies boolean;
+// @ts-expect-error: a view is one of the types'
+useLiveQuery(node, { view: "odrers" });
 
 const engine = new Engine();
 engine.query({ view: "orders", limit });

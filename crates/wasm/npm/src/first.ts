@@ -1,0 +1,56 @@
+// The rows that a query shows before it has an answer.
+
+import { coded } from "./border.js";
+import { applied } from "./change.js";
+import { fromJson, type JsonCell, type Table } from "./table.js";
+
+/** The rows of a live query, with what is known about them. */
+export interface LiveResult<Row> {
+  readonly rows: readonly Row[];
+  /** True while it is not known which rows there are. Otherwise an empty `rows` means that there are none. */
+  readonly isLoading: boolean;
+  /** False for rows that were kept or came with the page, and while a followed server is not `live`. */
+  readonly isCurrent: boolean;
+}
+
+export const LOADING: LiveResult<never> = { rows: [], isLoading: true, isCurrent: false };
+
+/** The answer to a query at a position of a server, as plain JSON. */
+export interface SavedRows {
+  readonly query: string;
+  readonly position: number;
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly JsonCell[])[];
+}
+
+/** Saved rows that can be shown. */
+export class First {
+  readonly position: number;
+  readonly table: Table;
+  #results = new Map<string, LiveResult<unknown>>();
+
+  constructor({ position, columns, rows }: SavedRows) {
+    this.position = position;
+    this.table = { columns, rows: rows.map(fromJson) };
+  }
+
+  /** Returns the rows as objects, the same ones each time. */
+  result<Row>(dates: ReadonlySet<string>): LiveResult<Row> {
+    const key = JSON.stringify([...dates]);
+    if (!this.#results.has(key)) {
+      const { columns, rows } = this.table;
+      const all = applied([], { columns, places: new Int32Array(rows.length).fill(-1), added: [...rows] }, dates);
+      this.#results.set(key, { rows: all, isLoading: false, isCurrent: false });
+    }
+    return this.#results.get(key) as LiveResult<Row>;
+  }
+}
+
+/** Returns the rows that came with a page by their queries. Throws `argument-invalid`. */
+export function firstOf(saved: readonly SavedRows[] = []): Map<string, First> {
+  try {
+    return new Map(saved.map((one) => [one.query, new First(one)]));
+  } catch (cause) {
+    throw coded("argument-invalid", `expected the result of \`fetchRows\` for \`rows\`, found ${typeof saved}`, cause);
+  }
+}

@@ -1,0 +1,164 @@
+// Keeps one query supplied, from whichever node answers.
+
+import { coded } from "../border.js";
+import type { Change } from "../change.js";
+import type { Cell } from "../exports.js";
+import type { Connection } from "../host.js";
+import { type Asked, fromJson } from "../table.js";
+import type { Watch } from "../watched.js";
+import { currentOf, type Failure, HEARTBEAT_MS, type List, listsOf, type Token } from "./request.js";
+
+/** The silence after which rows are not current. */
+const STALE_MS = 3 * HEARTBEAT_MS;
+
+/** The first silence after which a node is left, and the first pause after all have failed. Both double. */
+const [SILENCE_MS, PAUSE_MS, LONGEST_MS] = [5_000, 500, 30_000];
+
+const HINT = "without HTTP/2, a browser opens only 6 connections to a host, and each query needs one";
+
+export interface Options {
+  nodes: readonly string[];
+  token: Token | undefined;
+  /** Is called with each change of the rows, and without one if only `connection` has changed. */
+  changed(watch?: Watch): void;
+}
+
+export class Feed {
+  /** Undefined while the first attempt is young. */
+  connection: Connection | undefined;
+  #query: Asked;
+  #options: Options;
+  #position: number;
+  #columns: readonly string[] = [];
+  /** The attempts that have failed since the rows last came steadily, and the refusals in a row. */
+  #failures = 0;
+  #refusals = 0;
+  /** The times before which nodes do not want to be asked. */
+  #resting = new Map<string, number>();
+  #isClosed = false;
+  /** Ends the request or the pause. */
+  #interrupt: (() => void) | undefined;
+
+  constructor(query: Asked, position: number, options: Options) {
+    this.#query = query;
+    this.#position = position;
+    this.#options = options;
+    // A server that renders a page closes its queries before this.
+    queueMicrotask(() => void this.#run());
+  }
+
+  /** Ends a pause, since the network may be back. */
+  wake: () => void = () => undefined;
+
+  close(): void {
+    this.#isClosed = true;
+    this.#interrupt?.();
+  }
+
+  async #run(): Promise<void> {
+    const { nodes, token } = this.#options;
+    for (let turn = 0; !this.#isClosed; turn += 1) {
+      const node = nodes[turn % nodes.length];
+      const soonest = Math.min(...nodes.map((one) => this.#resting.get(one) ?? 0));
+      if ((this.#resting.get(node) ?? 0) > Math.max(soonest, performance.now())) continue;
+      if (soonest > performance.now()) await this.#pause(soonest - performance.now(), false);
+      if (this.#isClosed) return;
+      const failure = await this.#attempt(node);
+      if (this.#isClosed) return;
+      const { code, message, status = 0, pause = 0 } = failure;
+      const mayPass = status < 400 || status === 429 || status > 500 || (status === 401 && typeof token === "function");
+      this.#failures += 1;
+      this.#refusals = mayPass ? 0 : this.#refusals + 1;
+      this.#resting.set(node, performance.now() + Math.min(pause, 3_600_000));
+      // It is asked again all the same, since definitions and rights change.
+      const watch = this.#refusals >= nodes.length ? { code, message } : undefined;
+      this.#tell({ status: "reconnecting", problem: message }, watch);
+      const isRound = this.#failures % nodes.length === 0;
+      const backOff = isRound ? this.#doubled(PAUSE_MS, this.#failures - 1) : PAUSE_MS / 2;
+      await this.#pause(backOff * (0.5 + Math.random() / 2), true);
+    }
+  }
+
+  #doubled(first: number, failures: number): number {
+    return Math.min(first * 2 ** Math.floor(failures / this.#options.nodes.length), LONGEST_MS);
+  }
+
+  #pause(milliseconds: number, mayWake: boolean): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, this.#isClosed ? 0 : milliseconds);
+      const end = () => resolve(clearTimeout(timer));
+      this.#interrupt = end;
+      if (mayWake) this.wake = end;
+    });
+  }
+
+  /** Follows a node until that fails. */
+  async #attempt(node: string): Promise<Failure> {
+    const request = new AbortController();
+    const patience = this.#doubled(SILENCE_MS, this.#failures);
+    let timers: ReturnType<typeof setTimeout>[] = [];
+    let [length, since] = [-1, 0];
+    const expect = (problem?: string) => {
+      timers.forEach(clearTimeout);
+      if (!problem) return;
+      const status = length < 0 ? "reconnecting" : "stale";
+      timers = [setTimeout(() => this.#tell({ status, problem, node }), STALE_MS)];
+      timers.push(setTimeout(() => request.abort(coded("server-unreachable", problem)), patience));
+    };
+    const aborted = new Promise<never>((_, reject) => {
+      request.signal.onabort = () => reject(request.signal.reason);
+    });
+    this.#interrupt = () => request.abort();
+    try {
+      expect("the function for the token has not answered");
+      const token = await Promise.race([currentOf(this.#options.token), aborted]);
+      expect(`${node} does not answer${node.startsWith("http:") && globalThis.document ? ` (${HINT})` : ""}`);
+      for await (const list of listsOf(node, this.#query, { token, after: this.#position, signal: request.signal })) {
+        const change = list && this.#changeOf(list, length);
+        if (change) length = change.places.length;
+        if (length >= 0) {
+          since ||= performance.now();
+          // A node that fails after each first list must not be asked ever faster.
+          if (performance.now() - since > HEARTBEAT_MS / 2) this.#failures = 0;
+          this.#refusals = 0;
+          this.#tell({ status: "live", problem: undefined, node }, change);
+        }
+        expect(`${node} is silent`);
+      }
+      throw coded("server-unreachable", `${node} has ended its answer`);
+    } catch (error) {
+      return (request.signal.aborted ? request.signal.reason : error) as Failure;
+    } finally {
+      expect();
+      request.abort();
+    }
+  }
+
+  /** Returns the change that a list makes to one with `length` rows; -1 stands for none. */
+  #changeOf({ position, columns, rows }: List, length: number): Change {
+    const [places, added]: [number[], Cell[][]] = [[], []];
+    const known = columns ? 0 : length;
+    const wrong = () => coded("server-refused", "expected changes of the rows that were sent, found others");
+    if (known < 0 || !Array.isArray(rows)) throw wrong();
+    this.#columns = columns ?? this.#columns;
+    for (const part of rows) {
+      if (Array.isArray(part)) {
+        if (part.length !== this.#columns.length) throw wrong();
+        added.push(fromJson(part));
+        places.push(-1);
+      } else {
+        if (!(part?.from >= 0 && part.to <= known)) throw wrong();
+        for (let place = part.from; place < part.to; place += 1) places.push(place);
+      }
+    }
+    this.#position = position;
+    return { columns: this.#columns, places: Int32Array.from(places), added };
+  }
+
+  #tell(connection: Connection, watch?: Watch): void {
+    const isSame = JSON.stringify(connection) === JSON.stringify(this.connection);
+    if (this.#isClosed || (isSame && !watch)) return;
+    this.connection = connection;
+    this.#options.changed(watch);
+  }
+}

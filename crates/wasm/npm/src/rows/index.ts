@@ -1,0 +1,117 @@
+// `everview/rows`: the live rows of a node, without an engine.
+
+import { coded } from "../border.js";
+import type { RowQuery } from "../client.js";
+import type { Condition } from "../condition.js";
+import { type First, firstOf, type SavedRows } from "../first.js";
+import type { Connection } from "../host.js";
+import { Listeners } from "../listeners.js";
+import { type LiveQuery, LiveRows } from "../live.js";
+import { keyOf } from "../table.js";
+import type { AnyRow, AppTypes, Checked, Found } from "../typing.js";
+import type { Watch } from "../watched.js";
+import { Feed } from "./feed.js";
+import { addressesOf, type Nodes, type Token } from "./request.js";
+
+export type { LiveResult, SavedRows } from "../first.js";
+export { sql } from "../sql.js";
+export { fetchRows, serializeRows } from "./render.js";
+export type { Connection, LiveQuery, RowQuery };
+
+export interface RowsOptions {
+  /** An API key or a signed token. A function is called before each request, so it can renew one. */
+  token?: Token | undefined;
+  /** The rows that came with the page, from `fetchRows`. */
+  rows?: readonly SavedRows[] | undefined;
+}
+
+/** The events of a page after which the network may be back. */
+const WAKING = ["online", "visibilitychange"];
+
+/** The rows of a node's views, as they change. Each live query has a connection. */
+// biome-ignore lint/suspicious/noExplicitAny: it allows every name, as for `Everview`
+export class Rows<Types extends AppTypes = any> {
+  #nodes: string[];
+  #token: Token | undefined;
+  #rendered: Map<string, First>;
+  /** The queries whose rows from the page are outdated. */
+  #answered = new Set<string>();
+  #feeds = new Map<Feed, Pick<LiveRows<unknown>, "show" | "close">>();
+  #connection: Connection | undefined;
+  #listeners = new Listeners();
+  #wake = () => {
+    for (const feed of this.#feeds.keys()) feed.wake();
+  };
+
+  /** Throws `argument-invalid`. */
+  constructor(nodes: Nodes, { token, rows }: RowsOptions = {}) {
+    this.#nodes = addressesOf(nodes);
+    this.#token = token;
+    this.#rendered = firstOf(rows);
+  }
+
+  /** The state of the connections: `live` only if all are. Undefined without a query, and before their first news. */
+  get connection(): Connection | undefined {
+    return this.#connection;
+  }
+
+  /** Calls a function when `connection` has changed. Returns a function that ends this. */
+  readonly subscribe = (listener: () => void): (() => void) => this.#listeners.add(listener);
+
+  /**
+   * Returns the rows of a query, which follow the node until its `close` is called.
+   *
+   * Throws `closed`.
+   */
+  live<
+    Row extends object = AnyRow,
+    Name extends string = string,
+    Dates extends string = string,
+    Order extends string = string,
+  >(query: Checked<Types, Row, Name, Dates, Order>): LiveQuery<Found<Types, Row, Name, Dates>>;
+  live<Row extends object>({ dates = [], ...query }: RowQuery<Row, Condition>): LiveQuery<Row> {
+    if (this.#connection?.status === "closed") throw coded("closed", "these Rows were closed");
+    const key = keyOf(query);
+    const rendered = this.#rendered.get(key);
+    const close = () => {
+      feed.close();
+      if (this.#feeds.delete(feed)) this.#update();
+    };
+    const live = new LiveRows<Row>(dates, close, this.#answered.has(key) ? undefined : rendered, rendered);
+    const changed = (watch?: Watch) => {
+      if (watch) live.take(watch);
+      if (watch && rendered) this.#answered.add(key);
+      const tell = live.show(feed.connection?.status === "live" ? "current" : "stale");
+      this.#update();
+      tell?.();
+    };
+    const feed = new Feed(query, rendered?.position ?? 0, { nodes: this.#nodes, token: this.#token, changed });
+    this.#feeds.set(feed, live);
+    for (const name of WAKING) globalThis.addEventListener?.(name, this.#wake);
+    return live;
+  }
+
+  /** Ends all queries. Rows stay as they are. */
+  close(): void {
+    this.#connection = { status: "closed", problem: undefined };
+    for (const live of [...this.#feeds.values()]) {
+      live.close();
+      live.show("stale")?.();
+    }
+    this.#listeners.call();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  #update(): void {
+    if (this.#feeds.size === 0) for (const name of WAKING) globalThis.removeEventListener?.(name, this.#wake);
+    const all = Array.from(this.#feeds.keys(), (feed) => feed.connection);
+    // A query that has just begun is loading, and says nothing about the connection yet.
+    const worst = all.find((one) => one && one.status !== "live") ?? all.find((one) => one);
+    if (this.#connection?.status === "closed" || JSON.stringify(worst) === JSON.stringify(this.#connection)) return;
+    this.#connection = worst;
+    this.#listeners.call();
+  }
+}

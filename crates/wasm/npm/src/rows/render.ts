@@ -1,0 +1,63 @@
+// Gets the rows that a server renders a page with.
+
+import { coded } from "../border.js";
+import type { Signal } from "../exports.js";
+import type { SavedRows } from "../first.js";
+import { type Asked, type JsonCell, keyOf } from "../table.js";
+import { addressesOf, currentOf, listsOf, type Nodes, type Token } from "./request.js";
+
+/** The time for which a silent node is waited for, in milliseconds. */
+const PATIENCE_MS = 5_000;
+
+/**
+ * Returns the present rows of queries as plain JSON, for the option `rows`. Nodes are asked in turn, each once.
+ *
+ * Throws `server-unreachable`, `view-unknown`, `query-invalid`, `aborted`, or the code of the node's answer.
+ */
+export async function fetchRows(
+  nodes: Nodes,
+  queries: readonly Asked[],
+  { token, signal }: { token?: Token | undefined; signal?: Signal | undefined } = {},
+): Promise<SavedRows[]> {
+  const [addresses, current] = [addressesOf(nodes), await currentOf(token)];
+  const fetched = async (query: Asked) => {
+    let failure: unknown;
+    for (const node of addresses) {
+      const request = new AbortController();
+      const abort = () => request.abort(coded("aborted", "the wait was aborted", signal?.reason));
+      const silent = () =>
+        setTimeout(() => request.abort(coded("server-unreachable", `${node} is silent`)), PATIENCE_MS);
+      let timer = silent();
+      signal?.addEventListener("abort", abort);
+      if (signal?.aborted) abort();
+      try {
+        for await (const list of listsOf(node, query, { token: current, after: 0, signal: request.signal })) {
+          clearTimeout(timer);
+          timer = silent();
+          if (!list?.columns) continue;
+          return {
+            query: keyOf(query),
+            position: list.position,
+            columns: list.columns,
+            rows: list.rows as JsonCell[][],
+          };
+        }
+        failure = coded("server-unreachable", `${node} has ended its answer`);
+      } catch (error) {
+        failure = request.signal.reason ?? error;
+      } finally {
+        clearTimeout(timer);
+        signal?.removeEventListener("abort", abort);
+        request.abort();
+      }
+    }
+    throw failure;
+  };
+  return Promise.all(queries.map(fetched));
+}
+
+/** Returns rows as JSON that is safe inside a `<script>` element, whatever their texts are. */
+export function serializeRows(rows: readonly SavedRows[]): string {
+  const escaped = (sign: string) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return JSON.stringify(rows).replace(/[<>&\u2028\u2029]/g, escaped);
+}

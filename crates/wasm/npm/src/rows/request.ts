@@ -1,0 +1,117 @@
+// One request for the rows of a query and their changes.
+
+import { coded } from "../border.js";
+import { textOf } from "../condition.js";
+import type { Asked, JsonCell } from "../table.js";
+
+/** An API key or a signed token, or a function that returns the current one. */
+export type Token = string | (() => string | null | undefined | Promise<string | null | undefined>);
+
+/** The address of a node, or those of a cluster's nodes. */
+export type Nodes = string | URL | readonly (string | URL)[];
+
+/** The data of a `rows` event. With `columns`, it has all rows. */
+export interface List {
+  position: number;
+  columns?: string[];
+  rows: (JsonCell[] | { from: number; to: number })[];
+}
+
+/** An error of a request. */
+export interface Failure extends Error {
+  code: string;
+  /** The status of a node's own refusal. */
+  status?: number | undefined;
+  /** The milliseconds for which the node does not want to be asked. */
+  pause?: number;
+}
+
+export const HEARTBEAT_MS = 1_000;
+
+/** The most characters of an event. */
+const LONGEST = 64 << 20;
+
+/** Returns absolute addresses without a last slash. Throws `argument-invalid`. */
+export function addressesOf(nodes: Nodes): string[] {
+  const all: unknown[] = Array.isArray(nodes) && nodes.length > 0 ? nodes : [nodes];
+  return all.map((node) => {
+    const here = globalThis.location?.href;
+    // A server that renders a page has no address of its own, and asks for nothing.
+    if (!here && typeof node === "string" && node.startsWith("/")) return node;
+    const url = (typeof node === "string" || node instanceof URL) && urlOf(node, here);
+    if (url && /^https?:$/.test(url.protocol) && !url.search) return url.origin + url.pathname.replace(/\/+$/, "");
+    throw coded("argument-invalid", `expected the address of a node, such as http://localhost:4300, found ${node}`);
+  });
+}
+
+function urlOf(address: string | URL, base: string | undefined): URL | undefined {
+  try {
+    return new URL(address, base);
+  } catch {
+    return undefined;
+  }
+}
+
+export async function currentOf(token: Token | undefined): Promise<string | null | undefined> {
+  try {
+    return typeof token === "function" ? await token() : token;
+  } catch (cause) {
+    throw coded("token-failed", `the function for the token has failed: ${(cause as Error)?.message ?? cause}`, cause);
+  }
+}
+
+/**
+ * Yields the lists of a node, and undefined for other signs of life. `after` is the position of the rows that the client
+ * has. Throws a `Failure`.
+ */
+export async function* listsOf(
+  node: string,
+  { view, where, orderBy, limit }: Asked,
+  { token, after, signal }: { token: string | null | undefined; after: number; signal: AbortSignal },
+): AsyncGenerator<List | undefined> {
+  const all = { list: true, where: textOf(where), order: orderBy, limit, heartbeat: HEARTBEAT_MS };
+  const given = Object.entries(all).flatMap(([name, value]) =>
+    value === undefined || value === null ? [] : [[name, `${value}`]],
+  );
+  const headers = { "last-event-id": `${after}`, ...(token && { authorization: `Bearer ${token}` }) };
+  try {
+    const address = `${node}/views/${encodeURIComponent(view)}/changes?${new URLSearchParams(given)}`;
+    const answer = await fetch(address, { headers, signal, cache: "no-store" });
+    const kind = answer.headers.get("content-type") ?? "";
+    if (!answer.ok || !answer.body || !kind.startsWith("text/event-stream")) {
+      const problem = kind.includes("json") ? await answer.json().catch(() => undefined) : undefined;
+      const wait = answer.headers.get("retry-after") ?? "0";
+      const pause = Number(wait) * 1_000 || Date.parse(wait) - Date.now();
+      const detail = `expected rows from ${node}, found the status ${answer.status} with ${kind || "no type"}`;
+      throw Object.assign(refusal(problem, detail), { pause: Math.max(pause || 0, 0) });
+    }
+    const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
+    let [begun, name] = ["", ""];
+    for (let read = await reader.read(); !read.done; read = await reader.read()) {
+      const lines = read.value.split("\n");
+      lines[0] = begun + lines[0];
+      begun = lines.pop() ?? "";
+      if (begun.length > LONGEST) throw coded("server-refused", `expected at most ${LONGEST} characters: set a limit`);
+      // A node writes the data of an event on one line.
+      for (const line of lines) {
+        if (line.startsWith("event: ")) name = line.slice(7).trim();
+        if (!line.startsWith("data: ")) continue;
+        if (name === "problem") throw refusal(JSON.parse(line.slice(6)), `${node} has ended its answer`);
+        if (name === "rows") yield JSON.parse(line.slice(6));
+      }
+      yield;
+    }
+  } catch (error) {
+    const { code, message, cause } = error as Error & { code?: unknown; cause?: Error };
+    if (typeof code === "string") throw error;
+    // In Node.js, only the cause has the reason.
+    throw coded("server-unreachable", `${node} cannot be read: ${cause?.message || message}`, error);
+  }
+}
+
+function refusal(problem: { code?: unknown; detail?: string; status?: number } | undefined, otherwise: string): Error {
+  if (typeof problem?.code !== "string") return coded("server-refused", otherwise);
+  // The engine has this code for it.
+  const code = problem.code === "not-found" ? "view-unknown" : problem.code;
+  return Object.assign(coded(code, problem.detail ?? otherwise), { status: problem.status });
+}
