@@ -10,6 +10,7 @@ mod report;
 mod simulator;
 mod size;
 mod timeline;
+pub(crate) mod visit;
 
 use std::path::PathBuf;
 
@@ -61,6 +62,8 @@ enum Bench {
     Seek,
     /// The speed of the simulator, and the length of its failovers.
     Simulator,
+    /// A page's scripts, second visit and clicks in Chromium, beside two other programs.
+    Visit,
     /// The download size of the npm package.
     Package,
     /// The download size of the dashboard.
@@ -127,6 +130,9 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     if options.wants(Bench::Simulator) && options.wants_who("everview-native") {
         simulator::run(size, &mut report)?;
     }
+    if options.wants(Bench::Visit) && options.wants_who("everview-chromium") {
+        visit::run(size, &mut report)?;
+    }
     if options.wants(Bench::Package) {
         size::of_package(&mut report)?;
     }
@@ -143,12 +149,13 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     Ok(())
 }
 
-/// Checks that the downloads are as large as the document says.
+/// Checks that the downloads are as large as the document says, and within their limits.
 pub(crate) fn check_sizes() -> Result<()> {
     let mut report = Report::default();
     size::of_package(&mut report)?;
     size::of_dashboard(&mut report)?;
     report.print();
+    visit::check_sizes(&crate::project::target("npm/everview"))?;
     document::check_sizes(&report)
 }
 

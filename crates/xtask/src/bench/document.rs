@@ -8,7 +8,7 @@ use std::thread;
 use anyhow::{Context as _, Result, ensure};
 
 use super::report::{Report, Row};
-use super::{Size, simulator, timeline};
+use super::{Size, simulator, timeline, visit};
 use crate::{project, shell};
 
 const FILE: &str = "docs/measured.md";
@@ -18,13 +18,17 @@ const END: &str = "<!-- The end of what is written. -->\n";
 /// Returns the text of a section, which is empty if the report has none of its figures.
 type Body = fn(&Report) -> String;
 
+/// The section whose number of events is always the same.
+const VISIT: &str = "A page in Chromium";
+
 /// The sections, in order.
-const SECTIONS: [(&str, Body); 6] = [
+const SECTIONS: [(&str, Body); 7] = [
     ("Order events into the four order views", folding),
     ("The same views declared and written in Rust", declared),
     ("Keeping derived views up, nanoseconds a changed row", derived),
     ("Reading the past", timeline),
     ("Simulated clusters", simulator),
+    (VISIT, visit),
     ("Sizes", sizes),
 ];
 
@@ -33,9 +37,10 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
     let text = project::read(FILE)?;
     let (before, rest) = text.split_once(BEGIN).context("the begin marker is missing")?;
     let (written, after) = rest.split_once(END).context("the end marker is missing")?;
-    let how = how(size)?;
+    let (how, how_visited) = (how(size)?, how(Size { events: 20_000, ..size })?);
     let sections = SECTIONS.map(|(title, body)| match body(report) {
         body if body.is_empty() => section(written, title).to_owned(),
+        body if title == VISIT => format!("## {title}\n\n{how_visited}\n\n{body}\n"),
         body => format!("## {title}\n\n{how}\n\n{body}\n"),
     });
     let text = format!("{before}{BEGIN}\n{}{END}{after}", sections.concat());
@@ -155,6 +160,31 @@ fn simulator(report: &Report) -> String {
     }
     if !out.is_empty() {
         out.insert_str(0, "| what | in | natively |\n|---|---|---|\n");
+    }
+    out
+}
+
+fn visit(report: &Report) -> String {
+    let mut out = String::new();
+    let [everview, others @ ..] = visit::PROGRAMS;
+    for (bench, most, words) in visit::SCRIPTS {
+        if let Some(row) = report.get(bench, everview) {
+            let (most, found) = (most / 1000.0, row.value / 1000.0);
+            let _ = writeln!(out, "| {words} | KB, gzip | {most} | {found:.1} | – | – |");
+        }
+    }
+    for (bench, unit, goal, words) in visit::FIGURES {
+        let Some(ours) = report.get(bench, everview) else { continue };
+        let beside = |row: &Row| format!("{} ({:.2} ×)", number(row), ours.value / row.value);
+        let [tanstack, dexie] = others.map(|who| report.get(bench, who).map_or("–".into(), beside));
+        let ours = number(ours);
+        let _ = writeln!(out, "| {words} | {unit} | {goal} | {ours} | {tanstack} | {dexie} |");
+    }
+    if !out.is_empty() {
+        let head =
+            "| what | in | goal | Everview | TanStack DB | Dexie |\n|---|---|---|---|---|---|\n";
+        out.insert_str(0, head);
+        out.push_str("\nIn brackets: the time of Everview as a multiple of the other's.\n");
     }
     out
 }

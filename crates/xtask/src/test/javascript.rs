@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Result, ensure};
 
 use super::gate::Gate;
-use crate::{node, npm, project, shell};
+use crate::{bench, node, npm, project, shell};
 
 /// The folder whose `package.json` has the versions of Biome and TypeScript.
 const TOOLS: &str = "tests/analysis";
@@ -29,6 +29,7 @@ pub(super) fn run(_: &mut Gate) -> Result<()> {
     if typed.is_empty() {
         return Ok(());
     }
+    node::install(bench::visit::FOLDER)?;
     let mut compiler = tool("typescript/bin/tsc");
     compiler.args(["--strict", "--noEmit", "--target", "es2022", "--module", "preserve"]);
     compiler.args(["--types", "node", "--typeRoots", &format!("{TOOLS}/node_modules/@types")]);

@@ -1,0 +1,2 @@
+// The package has no types until it is built.
+declare module "everview";

@@ -1,0 +1,69 @@
+//! A page in Chromium: its scripts, its second visit and its clicks, beside two other programs.
+
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::{Context as _, Result, ensure};
+
+use super::Size;
+use super::contender::measured;
+use super::report::Report;
+use crate::{chromium, node, npm, project, shell};
+
+/// The folder with the pages and the script that measures them.
+pub(crate) const FOLDER: &str = "crates/xtask/bench/visit";
+
+/// The programs. The others are compared with the first one.
+pub(super) const PROGRAMS: [&str; 3] = ["everview", "tanstack", "dexie"];
+
+/// The scripts: their names, the most bytes that they may have with gzip, and what they are in words.
+pub(super) const SCRIPTS: [(&str, f64, &str); 3] = [
+    ("first-script", 20_000.0, "the script before the first rows, with React's hooks"),
+    ("rows-script", 10_000.0, "`everview/rows`, with React's hooks"),
+    ("engine-script", 700_000.0, "the engine, behind the first rows"),
+];
+
+/// The figures of a visit: their names, units and goals, and what they are in words.
+pub(super) const FIGURES: [(&str, &str, &str, &str); 7] = [
+    ("rows-online", "ms", "100", "second visit: rows on the screen"),
+    ("rows-offline", "ms", "100", "the same, offline"),
+    ("data", "bytes", "5,000", "second visit: data if nothing is new"),
+    ("engine-online", "ms", "1,000", "second visit: the engine has taken over, and is live"),
+    ("engine-offline", "ms", "1,000", "offline: the engine has taken over"),
+    ("click", "ms", "–", "from a click to its predicted row, median"),
+    ("click-p99", "ms", "16.7", "the same, p99"),
+];
+
+/// Builds the package and the server, and measures the visits.
+pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {
+    let mut script = script(&npm::build()?)?;
+    shell::run(&mut shell::cargo("build --release --package everview-server"))?;
+    script.arg(project::target("release/everview")).arg(size.rounds.to_string());
+    let visits = measured("visit", script.env("CHROMIUM", chromium::require()?.browser))?;
+    for (name, ..) in SCRIPTS {
+        report.add(name, PROGRAMS[0], visits.figure(name), "bytes");
+    }
+    for (name, unit, ..) in FIGURES {
+        for who in PROGRAMS {
+            report.add(name, who, visits.figure(&format!("{name} {who}")), unit);
+        }
+    }
+    Ok(())
+}
+
+/// Checks that the scripts of a package that was built are within their limits.
+pub(super) fn check_sizes(package: &Path) -> Result<()> {
+    let sizes = measured("visit", &mut script(package)?).context("cannot weigh the scripts")?;
+    for (name, most, words) in SCRIPTS {
+        let found = sizes.figure(name);
+        println!("{name:30} {found:>37} bytes");
+        ensure!(found <= most, "{words}: expected at most {most} bytes with gzip, found {found}");
+    }
+    Ok(())
+}
+
+fn script(package: &Path) -> Result<Command> {
+    let mut script = node::command(FOLDER, "npm")?;
+    script.args(["run", "--silent", "measure", "--"]).arg(package);
+    Ok(script)
+}
