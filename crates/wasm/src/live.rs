@@ -53,7 +53,7 @@ export interface LiveState {
      */
     readonly rewinds: number;
     /** The number of times that all events were loaded anew, because they or their rows differed from the server's. */
-    readonly reloads: number;
+    readonly reloads?: number;
     /** The address of the node that is followed, or was followed last. */
     readonly node: string;
     /** The cause of a wait for events or for a command, or what else is wrong. */

@@ -78,7 +78,7 @@ test("an engine has every event of a server, and gets the next ones", async (con
 
   assert.ok(live instanceof Engine);
   assert.deepEqual(live.rows("orders").rows, [["o-1", "north", 450]]);
-  assert.deepEqual(live.state, { status: "live", since: undefined, position: 2, rewinds: 0, node: server.url, problem: undefined });
+  assert.deepEqual(live.state, { status: "live", since: undefined, position: 2, rewinds: 0, reloads: 0, node: server.url, problem: undefined });
   await server.post(added("3", "o-1"));
   await until(live, ({ position }) => position === 3);
   assert.deepEqual(live.rows("orders").rows, [["o-1", "north", 900]]);
