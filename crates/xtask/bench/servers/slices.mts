@@ -5,7 +5,7 @@
 //     crates/xtask/bench/servers/slices.mts
 //   node target/bench/slices.mjs target/release/everview [--OPTION VALUE]...
 //
-// The first two parts share one log, which grows from size to size. `OPTIONS` has the sizes.
+// The first two parts share the long log, which grows from size to size. `OPTIONS` has the sizes.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -150,46 +150,67 @@ async function readStreams(node: Node, size: number) {
   console.log(`one stream from ${size} events: median ${ms(quantile(times, 0.5))}, at most ${ms(quantile(times, 1))}`);
 }
 
-/** Follows a slice with the npm package, until its rows are right. */
-async function readSlice(node: Node, size: number, own: string[]) {
+/** A node whose log has a length, and the events of the slice in it. */
+interface Sliced {
+  node: Node;
+  size: number;
+  own: string[];
+}
+
+/** Follows a slice with the npm package. Returns the milliseconds until its rows are right. */
+async function follow({ size, own }: Sliced, url: string) {
   const client = await import(pathToFileURL(resolve(values.package, "everview.js")).href);
   await client.init();
+  const start = performance.now();
+  const live = await client.connect(url, { token: token(`user-${size}`) });
+  const { columns, rows }: { columns: string[]; rows: number[][] } = live.rows("issues", 0, SLICE);
+  const time = performance.now() - start;
   const minutes = own.reduce((sum, line) => sum + (JSON.parse(line).data.minutes ?? 0), 0);
-  const follow = async (url: string) => {
-    const start = performance.now();
-    const live = await client.connect(url, { token: token(`user-${size}`) });
-    const { columns, rows }: { columns: string[]; rows: number[][] } = live.rows("issues", 0, SLICE);
-    const time = performance.now() - start;
-    assert.deepEqual(
-      [live.head, rows.reduce((sum, row) => sum + row[columns.indexOf("minutes")], 0)],
-      [SLICE, minutes],
-    );
-    live.free();
-    return time;
-  };
-  const times: number[] = [];
-  while (times.length < ROUNDS) times.push(await follow(node.url));
+  assert.deepEqual([live.head, rows.reduce((sum, row) => sum + row[columns.indexOf("minutes")], 0)], [SLICE, minutes]);
+  live.free();
+  return time;
+}
 
-  // One more round counts the bytes of all answers, with their headers.
+/** Returns the bytes of all answers to a follower, with their headers. */
+async function bytesOf(sliced: Sliced) {
   let bytes = 0;
   const counter = createServer((near) => {
-    const far = connect(node.port, "127.0.0.1").on("data", ({ length }) => {
+    const far = connect(sliced.node.port, "127.0.0.1").on("data", ({ length }) => {
       bytes += length;
     });
     near.on("error", () => far.destroy()).pipe(far);
     far.on("error", () => near.destroy()).pipe(near);
   }).listen(0, "127.0.0.1");
   await once(counter, "listening");
-  await follow(`http://127.0.0.1:${(counter.address() as AddressInfo).port}`);
+  await follow(sliced, `http://127.0.0.1:${(counter.address() as AddressInfo).port}`);
   counter.close();
-  const share = (bytes / gzipSync(own.join("\n")).length).toFixed(2);
-  const took = `median ${ms(quantile(times, 0.5))}, first ${ms(times[0])}`;
-  console.log(`a slice of ${SLICE} from ${size} events: ${took}; ${bytes} bytes, ${share} × its gzip`);
+  return bytes;
+}
+
+/** Reads the slices of several nodes in turns. */
+async function readSlices(all: Sliced[]) {
+  const times = all.map((): number[] => []);
+  for (const _ of range(ROUNDS)) {
+    for (const [at, sliced] of all.entries()) times[at].push(await follow(sliced, sliced.node.url));
+  }
+  for (const [at, sliced] of all.entries()) {
+    const bytes = await bytesOf(sliced);
+    const share = (bytes / gzipSync(sliced.own.join("\n")).length).toFixed(2);
+    const took = `median ${ms(quantile(times[at], 0.5))}, first ${ms(times[at][0])}`;
+    console.log(`a slice of ${SLICE} from ${sliced.size} events: ${took}; ${bytes} bytes, ${share} × its gzip`);
+  }
+}
+
+/** Keeps the node of the short log running while the long one grows. */
+async function measureLogs() {
+  const sizes = (part: "stream" | "slice") => (has(part) ? values[`${part}-logs`].split(",").map(Number) : []);
+  const [[short, long], streams] = [sizes("slice"), sizes("stream")];
+  if (!has("slice")) return grow("long", streams, [], async () => {});
+  await grow("short", [], [short], (one) => grow("long", streams, [long], (other) => readSlices([one, other])));
 }
 
 /** Lets a log grow. The events that are read at a size are spread evenly over the log up to there. */
-async function measureLog() {
-  const sizes = (part: "stream" | "slice") => (has(part) ? values[`${part}-logs`].split(",").map(Number) : []);
+async function grow(name: string, streams: number[], slices: number[], read: (sliced: Sliced) => Promise<void>) {
   const planned = new Map<number, () => object>();
   const plan = (place: number, make: () => object) => {
     while (planned.has(place)) place += 1;
@@ -198,13 +219,13 @@ async function measureLog() {
   const ofIssue = (stream: string, isFirst: boolean, project: string) =>
     isFirst ? event("Opened", stream, { project }) : event("Worked", stream, { minutes: 1 + ((events * 31) % 97) });
   const steps: [number, (node: Node) => Promise<void>][] = [];
-  for (const size of sizes("stream")) {
+  for (const size of streams) {
     for (const at of range(5 * ROUNDS)) {
       plan(Math.floor((at * size) / 5 / ROUNDS), () => ofIssue(`five-${size}-${at % ROUNDS}`, at < ROUNDS, "five"));
     }
     steps.push([size, (node) => readStreams(node, size)]);
   }
-  for (const size of sizes("slice")) {
+  for (const size of slices) {
     const [own, issues, project] = [[] as string[], Math.ceil(SLICE / ISSUE), `project-${size}`];
     plan(0, () => event("Joined", "people", { user: `user-${size}`, project }));
     for (const at of range(SLICE)) {
@@ -214,10 +235,10 @@ async function measureLog() {
         return made;
       });
     }
-    steps.push([size, (node) => readSlice(node, size, own)]);
+    steps.push([size, (node) => read({ node, size, own })]);
   }
 
-  const node = await startNode("log");
+  const node = await startNode(name);
   let [length, others] = [0, 0];
   // A thousand other issues are worked on at a time.
   const other = () => {
@@ -405,7 +426,7 @@ async function measureFailover() {
 }
 
 assert.equal(positionals.length, 1, "expected the path of the `everview` command");
-if (has("stream") || has("slice")) await measureLog();
+if (has("stream") || has("slice")) await measureLogs();
 if (has("followers")) await measureFollowers();
 if (has("failover")) await measureFailover();
 process.exit(0);
