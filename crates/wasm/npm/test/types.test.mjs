@@ -31,8 +31,10 @@ function compiled(file) {
 
 test("misspelt names do not compile, and programs with their own types do", () => {
   symlinkSync(join(modules, "vue"), join(folder, "../node_modules/vue"), "junction");
-  copyFileSync(join(import.meta.dirname, "consumer/inferred.ts"), join(folder, "inferred.ts"));
-  assert.equal(compiled("inferred.ts"), "");
+  for (const file of ["inferred.ts", "released.ts"]) {
+    copyFileSync(join(import.meta.dirname, "consumer", file), join(folder, file));
+    assert.equal(compiled(file), "");
+  }
 });
 
 test("types are generated from a module, a definitions file and a node", async (context) => {
