@@ -9,7 +9,7 @@ export type { Condition, Sql } from "./condition.js";
 export { type SqlValue, sql } from "./sql.js";
 export type { AppTypes, Cells, Schema, TypesOf } from "./typing.js";
 
-/** Who sees what. Only a server uses these queries. */
+/** The queries that give streams and users their groups. Only a server uses them. */
 export interface Slices {
   /** A `SELECT` of two columns: a stream and its group. */
   streams: string;

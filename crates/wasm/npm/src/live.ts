@@ -26,7 +26,7 @@ export interface LiveQuery<Row = Record<string, Cell>> {
   close(): void;
 }
 
-/** How far the source of a query's answers is. */
+/** The progress of the source of a query's answers. */
 export type Standing =
   /** Its answers are not shown yet. */
   | "held"
