@@ -221,7 +221,8 @@ class Run {
     for (const user of this.users) {
       for (const { address, asked, text, last } of answers.get(user.name)) {
         // The node's rights are at least those of its last heartbeat, and at most those of the next one.
-        const beats = [...text.matchAll(/"sent":(\d+)/g)];
+        // The comma shows that the line was not cut in the middle of the number.
+        const beats = [...text.matchAll(/"sent":(\d+),/g)];
         const unwritten = own.find(([mark]) => last < this.#written.get(mark))?.[1].position ?? Infinity;
         for (const { 0: mark, index } of text.matchAll(MARKS)) {
           const { subject, position = 1 } = marked.get(mark) ?? {};
