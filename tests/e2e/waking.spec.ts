@@ -23,7 +23,9 @@ const test = base.extend({
     const own = ["--headless", "--password-store=basic", "--remote-debugging-port=0", `--user-data-dir=${profile}`];
     // With slow timers and a low priority, hidden tabs would take minutes to reach their longest patience.
     own.push("--disable-background-timer-throttling", "--disable-renderer-backgrounding");
-    const chromium = new Machine([executablePath, ...args, ...own, "about:blank"], /ws:\S+\n/);
+    // The headless shell hides no tabs.
+    const whole = executablePath?.replace(/-headless-shell$/, "");
+    const chromium = new Machine([whole, ...args, ...own, "about:blank"], /ws:\S+\n/);
     await chromium.start();
     const browser = await playwright.chromium.connectOverCDP(`${chromium.said.match(/ws:\S+/)}`, { noDefaults: true });
     await use(browser.contexts()[0]);
