@@ -10,6 +10,7 @@ mod needs;
 mod outbox;
 mod past;
 mod receipt;
+mod rows;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -38,6 +39,7 @@ pub use needs::Need;
 pub use outbox::{Outbox, Pending};
 pub use past::Past;
 pub use receipt::Receipt;
+pub use rows::{FoundRow, RowAnswer};
 pub use store::{EventStore, StoreError};
 
 /// The longest idempotency key, in bytes.
@@ -247,6 +249,11 @@ impl CommandBus {
         Ok(())
     }
 
+    /// Removes the decider of a command type. Returns false if it has none.
+    pub fn unregister(&mut self, command_type: &str) -> bool {
+        self.deciders.remove(command_type).is_some()
+    }
+
     /// Adds a middleware. The first one added sees a command first and its outcome last.
     pub fn wrap(&mut self, middleware: impl Middleware + 'static) {
         self.middleware.push(Box::new(middleware));
@@ -327,7 +334,7 @@ impl CommandBus {
         now: Timestamp,
         command: &Command,
     ) -> Result<Outcome, DispatchError> {
-        self.predict(log, epoch, now, command).1
+        self.predict(log, epoch, now, (command, &[])).1
     }
 
     /// Decides a command ahead of the server, without using up its key. Also returns the command as
@@ -337,13 +344,13 @@ impl CommandBus {
         log: &mut dyn EventStore,
         epoch: Epoch,
         now: Timestamp,
-        command: &Command,
+        (command, metadata): (&Command, &[(String, String)]),
     ) -> (Option<Command>, Result<Outcome, DispatchError>) {
         let Self { deciders, middleware, .. } = self;
         let mut passed = None;
         let mut decide = |command: &Command| {
             passed = Some(command.clone());
-            Desk { log: &mut *log, epoch, now, metadata: &[], receipts: None }
+            Desk { log: &mut *log, epoch, now, metadata, receipts: None }
                 .dispatch(deciders, command)
         };
         let outcome = Next { rest: middleware, now, decide: &mut decide }.run(command);
@@ -356,9 +363,9 @@ impl CommandBus {
         log: &mut dyn EventStore,
         epoch: Epoch,
         now: Timestamp,
-        command: &Command,
+        (command, metadata): (&Command, &[(String, String)]),
     ) -> Result<Outcome, DispatchError> {
-        Desk { log, epoch, now, metadata: &[], receipts: None }.follow(&self.deciders, command)
+        Desk { log, epoch, now, metadata, receipts: None }.follow(&self.deciders, command)
     }
 }
 

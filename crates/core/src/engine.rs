@@ -562,6 +562,10 @@ impl<'a> View<'a> {
         ordered.into_iter().flatten().chain(by_key.into_iter().flatten())
     }
 
+    pub(crate) fn key_width(self) -> usize {
+        self.state.table.key_width()
+    }
+
     /// Returns the row with this key. In a derived view, the key is the group's values or the key
     /// of the source row.
     pub fn get(self, key: &[Value]) -> Option<Row> {

@@ -320,6 +320,17 @@ pub trait LogReader: Send + fmt::Debug {
         most: usize,
     ) -> Result<Vec<Record>, LogError>;
 
+    /// Returns the events of a stream after a version, however many they are.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogReader::read`].
+    fn stream_after(&mut self, stream: &str, version: u64) -> Result<Vec<Record>, LogError> {
+        let mut records = whole_stream(self, stream)?;
+        records.retain(|record| version < record.version);
+        Ok(records)
+    }
+
     /// Returns the positions of a stream's events after the first position, up to the second.
     ///
     /// # Errors
@@ -352,6 +363,18 @@ pub trait LogReader: Send + fmt::Debug {
     ///
     /// When the file exists or cannot be written, or when the log is damaged.
     fn back_up(&mut self, file: &Path) -> Result<(), LogError>;
+}
+
+fn whole_stream(log: &mut (impl LogReader + ?Sized), name: &str) -> Result<Vec<Record>, LogError> {
+    let mut records: Vec<Record> = Vec::new();
+    loop {
+        let after = records.last().map_or(Position::START, |record| record.position);
+        let page = log.stream(name, after, 1_000)?;
+        if page.is_empty() {
+            return Ok(records);
+        }
+        records.extend(page);
+    }
 }
 
 /// Creates a term with a new lineage and the next epoch, which begins after `head`.

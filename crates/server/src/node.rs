@@ -24,7 +24,7 @@ use crate::log::{ERASED_STREAM, EventLog, LogError, LogKeys, Record};
 use crate::metrics::Metrics;
 use crate::server::{NodeSetup, ServeError};
 use crate::views::{SnapshotFile, Views, ViewsState};
-use crate::writer::{LogChange, NodeLog, Writer};
+use crate::writer::{LogChange, NodeLog, Writer, WriterSetup};
 pub use ahead::TimeAhead;
 pub(crate) use audit::{Action, Audit, RefusedRequest};
 pub(crate) use definitions::{CHOSEN, DefinitionsText, ReplaceError, check_for_regions};
@@ -123,8 +123,13 @@ impl Node {
                 }
             })
         };
-        let (writer, writing) =
-            Writer::start((node_log, metrics.clone(), region), register_commands, publish)?;
+        let setup = WriterSetup {
+            metrics: metrics.clone(),
+            region,
+            views: views.clone(),
+            definitions: definitions.text().into(),
+        };
+        let (writer, writing) = Writer::start(node_log, setup, register_commands, publish)?;
         let (stopping, _) = watch::channel(false);
         let heartbeat = Mutex::default();
         let node = Self {

@@ -10,7 +10,7 @@ mod lists;
 mod relations;
 pub(crate) mod widening;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -63,6 +63,14 @@ struct State {
     followers: usize,
     /// The position that the writer has last waited for in vain.
     missed: Option<Position>,
+    /// For the types of events that the relations have folded, which of the two read them.
+    effects: BTreeMap<String, TypeEffect>,
+}
+
+#[derive(Debug)]
+struct TypeEffect {
+    on_members: bool,
+    on_streams: bool,
 }
 
 impl Slices {
@@ -120,6 +128,19 @@ impl Slice {
         }
         let index = state.index.as_ref()?;
         Some(index.has(&self.reach, stream) || is_new && index.may_begin(&self.reach, stream))
+    }
+
+    /// Returns true if events of some types may change the groups of users, or if events of the
+    /// `own` types may change the group of their stream.
+    pub(crate) fn may_change<'a>(
+        &self,
+        mut all: impl Iterator<Item = &'a str>,
+        mut own: impl Iterator<Item = &'a str>,
+    ) -> bool {
+        let state = self.slices.state();
+        let effect = |event_type| state.effects.get(event_type);
+        all.any(|it| effect(it).is_none_or(|effect| effect.on_members))
+            || own.any(|it| effect(it).is_none_or(|effect| effect.on_streams))
     }
 
     /// Begins to follow the slice. Returns the first change, or none without an index.

@@ -156,6 +156,22 @@ impl Views {
         let _ = self.messages.send(Message::Run(Box::new(task)));
     }
 
+    /// Runs a closure like [`Views::run_on_latest`], without waiting for it.
+    pub(crate) fn run_detached_on_latest(&self, task: impl FnOnce(&mut Engine) + Send + 'static) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(Message::RunOnLatest(Box::new(task)));
+    }
+
+    /// Waits until the views have folded the commits so far, and any build has taken a step. Returns
+    /// false if they cannot go on.
+    pub(crate) async fn catch_up(&self) -> bool {
+        let mut states = self.states();
+        if states.borrow().building.is_some() && states.changed().await.is_err() {
+            return false;
+        }
+        self.run_on_latest(|_| ()).await.is_ok() && self.state.borrow().failure.is_none()
+    }
+
     /// Queues a commit to be folded.
     pub(crate) fn fold(&self, commit: &Arc<Commit>) {
         let waiting = commit.last().get().saturating_sub(self.state.borrow().position.get());

@@ -7,15 +7,17 @@
 mod append;
 mod command;
 mod group;
+mod memo;
 mod own;
 mod precondition;
+mod rows;
 mod shared;
 mod user;
 
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, mpsc};
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use everview_cluster::{History, Lineage};
 use everview_core::command::{CommandBus, DispatchError, Envelope, Need, Outcome};
@@ -31,14 +33,19 @@ use crate::log::{ERASED_STREAM, Erasure, EventLog, LogError, LogReader, OWN_SOUR
 use crate::metrics::Metrics;
 use crate::region::RegionClock;
 use crate::slices::Slice;
+use crate::views::Views;
 use group::Group;
 use own::OwnLog;
 pub(crate) use precondition::{Precondition, Versions};
+use rows::WriterViews;
 pub(crate) use shared::ClusterJob;
 pub(crate) use user::with_user;
 
 /// The most events in a group. Only a single request may have more.
 const MAX_GROUP_EVENTS: usize = 4_096;
+
+/// How long a command is tried again while the views are late.
+const VIEWS_PATIENCE: Duration = Duration::from_secs(10);
 
 /// A request to append events, all of them or none.
 #[derive(Debug, Clone)]
@@ -136,9 +143,10 @@ pub enum WriteError {
     /// The stream is not among those of an end user.
     #[error("the stream `{0}` is not in this user's slice")]
     OutsideSlice(String),
-    /// The views have not folded the latest events, which may change the rights of an end user.
-    #[error("the views do not know the latest rights yet: send the same again")]
-    RightsUnknown,
+    /// The views have not folded the latest events, which may change the rights of an end user or
+    /// the rows that a decider reads.
+    #[error("the views do not have the latest events yet: send the same again")]
+    ViewsLate,
     /// Views and followers could not read an event, as when it is too long.
     #[error("an event cannot be stored: {0}")]
     Event(#[from] RefuseReason),
@@ -164,10 +172,14 @@ impl From<LogError> for WriteError {
 
 type Answer<T> = oneshot::Sender<Result<T, WriteError>>;
 
+/// A task that writes nothing, and so needs no group.
+type Aside = Box<dyn FnOnce(&mut CommandBus, &mut dyn EventLog) + Send>;
+
 enum Job {
     Append(Append, Answer<Appended>),
-    Command(Dispatch, Answer<Outcome>),
-    Bus(Box<dyn FnOnce(&mut CommandBus) + Send>),
+    Command(Arc<Dispatch>, Answer<Outcome>),
+    Memos(Vec<(String, String)>, Answer<bool>),
+    Aside(Aside),
     Erase(Erase, Answer<Option<Erasure>>),
     Cluster(ClusterJob, Answer<()>),
 }
@@ -228,10 +240,27 @@ struct WriterThread<L> {
     log: L,
     reader: Box<dyn LogReader>,
     bus: CommandBus,
+    views: WriterViews,
     /// None unless there are regions.
     clock: Option<RegionClock>,
     metrics: Metrics,
     trouble: watch::Sender<Option<String>>,
+}
+
+impl<L> WriterThread<L> {
+    /// Decides the following commands with the definitions of this text.
+    fn define(&mut self, text: &str) {
+        self.views.define(text);
+    }
+}
+
+/// The parts of a node that its writer works with.
+pub(crate) struct WriterSetup {
+    pub(crate) metrics: Metrics,
+    pub(crate) region: Option<u8>,
+    pub(crate) views: Views,
+    /// The text of the definitions that the node starts with.
+    pub(crate) definitions: String,
 }
 
 /// Sends requests to the thread that writes.
@@ -240,36 +269,33 @@ pub(crate) struct Writer {
     jobs: mpsc::Sender<Request>,
     trouble: watch::Receiver<Option<String>>,
     cluster: Option<Arc<Cluster>>,
+    views: Views,
 }
 
 impl Writer {
     /// Starts the thread. It ends when the last `Writer` is dropped.
     pub(crate) fn start(
-        (log, metrics, region): (NodeLog, Metrics, Option<u8>),
+        log: NodeLog,
+        setup: WriterSetup,
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
         publish: Publish,
     ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
         match log {
-            NodeLog::Own(log) => Self::spawn(
-                (OwnLog { log, publish }, metrics, region),
-                register,
-                WriterThread::<OwnLog>::run,
-            ),
+            NodeLog::Own(log) => {
+                Self::spawn((OwnLog { log, publish }, setup), register, WriterThread::<OwnLog>::run)
+            }
             NodeLog::Shared(mut replica) => {
                 replica.publish = publish;
                 let cluster = Some(Arc::clone(&replica.cluster));
-                let (writer, thread) = Self::spawn(
-                    (*replica, metrics, region),
-                    register,
-                    WriterThread::<Replica>::run,
-                )?;
+                let (writer, thread) =
+                    Self::spawn((*replica, setup), register, WriterThread::<Replica>::run)?;
                 Ok((Self { cluster, ..writer }, thread))
             }
         }
     }
 
     fn spawn<L: AsMut<dyn EventLog> + Send + 'static>(
-        (mut log, metrics, region): (L, Metrics, Option<u8>),
+        (mut log, WriterSetup { metrics, region, views, definitions }): (L, WriterSetup),
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
         run: fn(WriterThread<L>, &Receiver<Request>),
     ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
@@ -277,18 +303,19 @@ impl Writer {
         let is_damaged = log.as_mut().can_append().err().map(|error| error.to_string());
         let (trouble_sender, trouble) = watch::channel(is_damaged);
         let reader = log.as_mut().reader()?;
+        let writer = Self { jobs, trouble, cluster: None, views: views.clone() };
         let run = move || {
             let mut bus = CommandBus::new();
             register(&mut bus);
-            let clock = region.map(RegionClock::new);
-            run(
-                WriterThread { log, reader, bus, metrics, clock, trouble: trouble_sender },
-                &received,
-            );
+            let (clock, views) = (region.map(RegionClock::new), WriterViews::new(views));
+            let mut thread =
+                WriterThread { log, reader, bus, views, metrics, clock, trouble: trouble_sender };
+            thread.define(&definitions);
+            run(thread, &received);
         };
         let thread = thread::Builder::new().name("writer".into()).spawn(run);
         let thread = thread.map_err(|error| LogError::Other(error.into()))?;
-        Ok((Self { jobs, trouble, cluster: None }, thread))
+        Ok((writer, thread))
     }
 
     /// Appends events, and returns when they are on disk.
@@ -325,7 +352,17 @@ impl Writer {
 
     /// Decides the command of a client like [`Writer::dispatch`].
     pub(crate) async fn decide(&self, dispatch: Dispatch) -> Result<Outcome, WriteError> {
-        self.send(|answer| Job::Command(dispatch, answer)).await
+        let (dispatch, start) = (Arc::new(dispatch), Instant::now());
+        loop {
+            let decided = self.send(|answer| Job::Command(Arc::clone(&dispatch), answer)).await;
+            if !matches!(decided, Err(WriteError::ViewsLate)) || VIEWS_PATIENCE < start.elapsed() {
+                return decided;
+            }
+            // The waiting is done here, so that other writes go on.
+            if !self.views.catch_up().await {
+                return decided;
+            }
+        }
     }
 
     /// Runs a job for the cluster, if there is one.
@@ -346,8 +383,18 @@ impl Writer {
         &self,
         task: impl FnOnce(&mut CommandBus) -> T + Send + 'static,
     ) -> Result<T, WriteError> {
+        self.aside(|bus, _| task(bus)).await
+    }
+
+    async fn aside<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut CommandBus, &mut dyn EventLog) -> T + Send + 'static,
+    ) -> Result<T, WriteError> {
         // The client may have hung up.
-        self.send(|answer| Job::Bus(Box::new(|bus| drop(answer.send(Ok(task(bus))))))).await
+        let job = |answer: Answer<T>| {
+            Job::Aside(Box::new(|bus, log| drop(answer.send(Ok(task(bus, log))))))
+        };
+        self.send(job).await
     }
 
     async fn send<T>(&self, job: impl FnOnce(Answer<T>) -> Job) -> Result<T, WriteError> {

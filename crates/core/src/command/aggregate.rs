@@ -77,7 +77,7 @@ impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
     ) -> Result<Decision, DispatchError> {
         let (command, mut state) = (read_command(command_type, data)?, A::default());
         for event in context.events {
-            match read_event(event)? {
+            match read_event(event, context)? {
                 Some(event) => state.evolve(event),
                 None => check_foreign(event, A::Event::TYPES)?,
             }

@@ -1,27 +1,46 @@
-//! The circumstances of a command: its stream, its time and its metadata.
+//! The circumstances of a command: its stream, its time, its metadata and the views.
 
-use alloc::string::String;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
+use core::fmt;
 
-use super::Command;
-use crate::{Event, Timestamp};
+use super::rows::Questions;
+use super::{Command, DispatchError, Draft, EventStore, FoundRow};
+use crate::{Engine, Event, Timestamp, UpcastError, Value};
 
 /// The circumstances in which a command is decided.
-#[derive(Debug, Clone, Copy)]
+#[derive(Clone, Copy)]
 pub struct Context<'a> {
     /// The name of the stream.
     pub stream: &'a str,
     /// The time of the command, which its events get too.
     pub time: Timestamp,
-    /// The events of the stream so far.
+    /// The events of the stream so far. A decider that keeps a state may get only the last ones
+    /// ([`AnyDecider::folded`](super::AnyDecider::folded)).
     pub events: &'a [Event<'a>],
+    /// The number of the stream's events before `events`.
+    pub(super) skipped: u64,
     pub(super) metadata: &'a [(String, String)],
+    pub(super) log: Option<&'a dyn EventStore>,
+    /// None outside a bus.
+    pub(super) questions: Option<&'a Questions>,
+}
+
+impl fmt::Debug for Context<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Context")
+            .field("stream", &self.stream)
+            .field("time", &self.time)
+            .field("events", &self.events)
+            .field("metadata", &self.metadata)
+            .finish_non_exhaustive()
+    }
 }
 
 impl<'a> Context<'a> {
     /// Creates a context without events and metadata, as for a test of rules.
     pub const fn new(stream: &'a str, time: Timestamp) -> Self {
-        Self { stream, time, events: &[], metadata: &[] }
+        Self { stream, time, events: &[], skipped: 0, metadata: &[], log: None, questions: None }
     }
 
     /// Returns the context with this metadata, as names and values.
@@ -35,11 +54,63 @@ impl<'a> Context<'a> {
         self.metadata.iter().rfind(|(known, _)| known == name).map(|(_, value)| value.as_str())
     }
 
+    /// Returns the context with the rows and upcasters of an engine, as for a test of rules.
+    pub const fn with_views(self, engine: &'a Engine) -> Self {
+        Self { log: Some(engine), ..self }
+    }
+
+    /// Returns the number of events in the stream.
+    pub const fn version(&self) -> u64 {
+        self.skipped + self.events.len() as u64
+    }
+
+    /// Returns the row of a view that has this key, after all events before the command. No other
+    /// event can come between, so a rule like "this name is taken" holds under races.
+    ///
+    /// If the row cannot be read, as when there is no such view, this returns none, and the command
+    /// is [`DispatchError::Undecided`] whatever the decider returns.
+    ///
+    /// ```
+    /// use everview_core::command::Context;
+    /// use everview_core::{Timestamp, Value};
+    ///
+    /// fn may_comment(context: &Context<'_>, project: &str) -> bool {
+    ///     let Some(user) = context.metadata("identity") else { return false };
+    ///     context.row("members", &[Value::text(project), Value::text(user)]).is_some()
+    /// }
+    /// assert!(!may_comment(&Context::new("issue-1", Timestamp::from_millis(0)), "web"));
+    /// ```
+    pub fn row(&self, view: &str, key: &[Value]) -> Option<FoundRow> {
+        self.questions.unwrap_or(&Questions::default()).row(self.log?, view, key)
+    }
+
+    /// Returns the type and data that upcasters give an event, or none if no upcaster applies.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DispatchError::UnreadableEvent`] if an upcaster refuses the event.
+    pub fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, DispatchError> {
+        self.lift(event).map_err(|error| unreadable(event, &error))
+    }
+
+    pub(super) fn lift(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
+        self.log.map_or(Ok(None), |log| log.upcast(event))
+    }
+
     /// Returns the context for a caller that knows only the events: that of the last one.
     pub(crate) fn after(events: &'a [Event<'a>]) -> Self {
         let stream = events.last().map_or("", |event| event.subject);
         let time = events.last().and_then(|event| event.time);
         Self { events, ..Self::new(stream, time.unwrap_or(Timestamp::from_millis(0))) }
+    }
+}
+
+/// Returns the error for an event that a decider cannot read.
+pub(super) fn unreadable(event: &Event<'_>, problem: &dyn fmt::Display) -> DispatchError {
+    DispatchError::UnreadableEvent {
+        position: event.position,
+        event_type: event.event_type.into(),
+        problem: problem.to_string(),
     }
 }
 

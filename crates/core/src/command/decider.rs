@@ -5,6 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::fmt::Display;
 
+use super::context::unreadable;
 use super::{Context, DispatchError, Message};
 use crate::Event;
 use crate::json::Json;
@@ -112,6 +113,14 @@ pub trait AnyDecider {
     ) -> Result<Decision, DispatchError> {
         self.decide(context.events, command_type, data)
     }
+
+    /// Returns the version of a stream whose state the decider keeps. The next
+    /// [`Context::events`] may then begin with the event of that version, so that long streams cost
+    /// no more than short ones. Whoever lets a log lose or change events must have the decider drop its states.
+    fn folded(&self, stream: &str) -> u64 {
+        let _ = stream;
+        0
+    }
 }
 
 impl<D: Decider> AnyDecider for D {
@@ -141,7 +150,7 @@ impl<D: Decider> AnyDecider for D {
         let command = read_command(command_type, data)?;
         let mut state = D::State::default();
         for event in context.events {
-            if let Some(event) = read_event::<D::Event>(event)? {
+            if let Some(event) = read_event::<D::Event>(event, context)? {
                 self.evolve(&mut state, &event);
             }
         }
@@ -159,17 +168,24 @@ pub(super) fn read_command<C: Message>(
         .map_err(|error| DispatchError::InvalidCommand { command_type: command_type.into(), error })
 }
 
-/// Reads a typed event. Returns none if the decider does not know the type: others may write to the
-/// stream too.
-pub(super) fn read_event<E: Message>(event: &Event<'_>) -> Result<Option<E>, DispatchError> {
-    if !E::TYPES.contains(&event.event_type) {
-        return Ok(None);
-    }
-    let unreadable = |problem: String| DispatchError::UnreadableEvent {
-        position: event.position,
-        event_type: event.event_type.into(),
-        problem,
+/// Reads a typed event: as it was recorded, or upcast if the decider knows only the later version.
+/// Returns none if it knows neither, since others may write to the stream too.
+pub(super) fn read_event<E: Message>(
+    event: &Event<'_>,
+    context: &Context<'_>,
+) -> Result<Option<E>, DispatchError> {
+    let read = |event_type: &str, data: &str| {
+        let data = Json::parse(data).map_err(|error| unreadable(event, &error))?;
+        E::read(event_type, data).map(Some).map_err(|error| unreadable(event, &error))
     };
-    let data = Json::parse(&event.data).map_err(|error| unreadable(error.to_string()))?;
-    E::read(event.event_type, data).map(Some).map_err(|error| unreadable(error.to_string()))
+    if E::TYPES.contains(&event.event_type) {
+        return read(event.event_type, &event.data);
+    }
+    match context.lift(event) {
+        Ok(Some(Draft { event_type, data })) if E::TYPES.contains(&&*event_type) => {
+            read(&event_type, &data)
+        }
+        Err(error) if E::TYPES.contains(&&*error.to) => Err(unreadable(event, &error)),
+        _ => Ok(None),
+    }
 }

@@ -10,6 +10,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::receipt::{Receipts, fingerprint, identity};
+use super::rows::Questions;
 use super::store::{EventStore, StoreError};
 use super::{
     AnyDecider, Command, Context, Deciders, DispatchError, Draft, LONGEST_KEY, Outcome, Receipt,
@@ -50,24 +51,31 @@ impl Desk<'_> {
             Some(key) => self.known(deciders, key, command)?,
             None => KeyUse::Nothing,
         };
-        let stream = self.log.stream(&command.stream);
-        let version = self.log.version(&command.stream);
+        let (skipped, stream) = self.events(decider, command, &known);
+        let (version, questions) = (self.log.version(&command.stream), Questions::default());
         let context = Context {
             stream: &command.stream,
             time: self.now,
             events: &stream,
+            skipped,
             metadata: self.metadata,
+            log: Some(&*self.log),
+            questions: Some(&questions),
         };
         if let Some(key) = key
             && let Some(outcome) = first_outcome((decider, key, command), &context, version, known)?
         {
             return Ok(outcome);
         }
-        check_whole(&command.stream, &stream, version)?;
+        check_whole(&command.stream, &stream, version - skipped.min(version))?;
         check_version(command, version)?;
-        let decision = decider.decide_in(&context, &command.command_type, data_of(command)?)?;
+        let decision = decider.decide_in(&context, &command.command_type, data_of(command)?);
+        if let Some(problem) = questions.failure.get().cloned() {
+            let command_type = command.command_type.clone();
+            return Err(DispatchError::Undecided { command_type, problem });
+        }
         let mut last = stream.last().map(identity);
-        let outcome = match decision {
+        let outcome = match decision? {
             Err(reason) => Outcome::Rejected(reason),
             Ok(drafts) => {
                 let positions = self.append(decider.source(), command, version, drafts)?;
@@ -83,6 +91,25 @@ impl Desk<'_> {
             }
         }
         Ok(outcome)
+    }
+
+    /// Returns the events of the stream that a decision needs, after the number of those before.
+    fn events(
+        &self,
+        decider: &dyn AnyDecider,
+        Command { stream, idempotency_key, .. }: &Command,
+        known: &KeyUse,
+    ) -> (u64, Vec<Event<'_>>) {
+        // The receipt names the last event of the stream, so that one is always read.
+        let skipped = decider.folded(stream).saturating_sub(1);
+        if 0 < skipped && matches!(known, KeyUse::Nothing) {
+            let id = idempotency_key.as_deref().map(|key| keyed_id(key, 1));
+            let first = id.as_deref().map(|id| (decider.source(), id));
+            if let Some(events) = self.log.stream_after(stream, skipped, first) {
+                return (skipped, events);
+            }
+        }
+        (0, self.log.stream(stream))
     }
 
     /// Decides a command that was already sent. Events that are named after its key belong to it,
@@ -241,9 +268,12 @@ fn is_cause(
     check_whole(&command.stream, before, version)?;
     let time = after.first().and_then(|event| event.time).unwrap_or(context.time);
     let then = Context { time, events: before, ..*context };
-    let Ok(drafts) = decider.decide_in(&then, &command.command_type, data_of(command)?)? else {
-        return Ok(false);
-    };
+    let decision = decider.decide_in(&then, &command.command_type, data_of(command)?);
+    // The rows of that time are gone, so only the key can tell.
+    if context.questions.is_some_and(|questions| questions.has_read.get()) {
+        return Ok(true);
+    }
+    let Ok(drafts) = decision? else { return Ok(false) };
     let mut events = after.iter().filter(|event| is_named(event, decider, key));
     let are_they = drafts.iter().all(|draft| {
         events.next().is_some_and(|event| {

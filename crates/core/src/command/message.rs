@@ -82,6 +82,14 @@ pub enum MessageError {
         /// The field, if it is known, and the message of serde.
         problem: String,
     },
+    /// A schema refuses the data.
+    #[error("{}{problem}", if field.is_empty() { String::new() } else { ["field `", field, "`: "].concat() })]
+    Invalid {
+        /// The path of the field, such as `lines.0.quantity`. It is empty for the data as a whole.
+        field: String,
+        /// The message of the schema.
+        problem: String,
+    },
 }
 
 impl MessageError {

@@ -90,7 +90,8 @@ use crate::{Engine, Position, Timestamp};
 pub struct Outbox {
     position: Position,
     pending: Vec<Pending>,
-    user: Option<String>,
+    /// The metadata that a node would give the commands.
+    identity: Option<(String, String)>,
 }
 
 /// A command that the server has not decided yet.
@@ -118,13 +119,18 @@ impl Pending {
 impl Outbox {
     /// Creates an empty outbox for an engine whose log is as the server has it.
     pub fn new(engine: &Engine) -> Self {
-        Self { position: engine.head(), pending: Vec::new(), user: None }
+        Self { position: engine.head(), pending: Vec::new(), identity: None }
     }
 
-    /// Sets the name that predicted events get as [`Event::caused_by`](crate::Event::caused_by).
-    /// Those of pending commands get it at the next [`Outbox::confirmed`].
+    /// Sets the name that predicted events get as [`Event::caused_by`](crate::Event::caused_by),
+    /// and deciders as the metadata `identity`. Pending commands get it at the next
+    /// [`Outbox::confirmed`].
     pub fn set_user(&mut self, user: Option<String>) {
-        self.user = user;
+        self.identity = user.map(|user| ("identity".into(), user));
+    }
+
+    fn user(&self) -> Option<&str> {
+        self.identity.as_ref().map(|(_, user)| user.as_str())
     }
 
     /// Returns the last confirmed position.
@@ -159,8 +165,9 @@ impl Outbox {
             return if is_same { pending.prediction.clone() } else { reused };
         }
         let epoch = engine.log().epoch();
-        let mut store = UserStore { engine, user: self.user.as_deref() };
-        let (decided, outcome) = bus.predict(&mut store, epoch, now, command);
+        let (decided, outcome) = UserStore::decide(engine, self.user(), |store| {
+            bus.predict(store, epoch, now, (command, self.identity.as_slice()))
+        });
         let outcome = outcome?;
         if let Outcome::Accepted { positions, .. } = &outcome
             && !self.are_confirmed(positions)
@@ -202,8 +209,10 @@ impl Outbox {
                 continue;
             }
             let epoch = engine.log().epoch();
-            let mut store = UserStore { engine, user: self.user.as_deref() };
-            pending.prediction = bus.decide_again(&mut store, epoch, pending.now, &pending.decided);
+            let command = (&pending.decided, self.identity.as_slice());
+            pending.prediction = UserStore::decide(engine, self.user(), |store| {
+                bus.decide_again(store, epoch, pending.now, command)
+            });
             match &pending.prediction {
                 Ok(Outcome::Accepted { positions, .. }) if self.are_confirmed(positions) => {
                     confirmed.push(pending);

@@ -4,8 +4,9 @@ use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
 use super::store::{EventStore, StoreError};
+use super::{Draft, RowAnswer, rows};
 use crate::json::Json;
-use crate::{AppendError, Epoch, Event, Log, NewEvent, Position};
+use crate::{AppendError, Engine, Epoch, Event, Log, NewEvent, Position, UpcastError, Value};
 
 /// A log as it was at a position. Events that are decided on are kept beside the log, which stays
 /// unchanged. A fork can take them in ([`Edit::add`](crate::Edit::add)).
@@ -41,12 +42,19 @@ pub struct Past<'a> {
     log: &'a Log,
     position: Position,
     decided: Vec<(Epoch, NewEvent)>,
+    views: Option<&'a Engine>,
 }
 
 impl<'a> Past<'a> {
     /// Creates the log as it was at a position.
     pub const fn new(log: &'a Log, position: Position) -> Self {
-        Self { log, position, decided: Vec::new() }
+        Self { log, position, decided: Vec::new(), views: None }
+    }
+
+    /// Returns the log with the upcasters and rows of an engine. Rows can be read while its playhead
+    /// is at the position, and until events are decided on.
+    pub fn with_views(self, engine: &'a Engine) -> Self {
+        Self { views: Some(engine), ..self }
     }
 
     /// Returns the events that were decided on.
@@ -115,6 +123,16 @@ impl EventStore for Past<'_> {
         let first = self.position.get() + self.decided.len() as u64 + 1;
         self.decided.extend(events.iter().map(|event| (epoch, event.clone())));
         Ok((first..).take(events.len()).map(Position::new).collect())
+    }
+
+    fn row(&self, view: &str, key: &[Value]) -> RowAnswer {
+        let views =
+            self.views.filter(|it| it.position() == self.position && self.decided.is_empty());
+        rows::at_playhead(views.ok_or("the rows of that position are not at hand")?, view, key)
+    }
+
+    fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
+        self.views.map_or(Ok(None), |engine| EventStore::upcast(engine, event))
     }
 
     fn has_event(&mut self, source: &str, id: &str) -> bool {

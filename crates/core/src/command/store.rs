@@ -1,9 +1,10 @@
 //! The log as the command bus sees it.
 
 use alloc::vec::Vec;
+use core::cell::Cell;
 
-use super::Receipt;
-use crate::{AppendError, Engine, Epoch, Event, Log, NewEvent, Position};
+use super::{Draft, Receipt, RowAnswer, rows};
+use crate::{AppendError, Engine, Epoch, Event, Log, NewEvent, Position, UpcastError, Value};
 
 /// A log from which commands are decided, and to which their events are appended.
 ///
@@ -15,6 +16,39 @@ pub trait EventStore {
 
     /// Returns the events of a stream, in order.
     fn stream(&self, stream: &str) -> Vec<Event<'_>>;
+
+    /// Returns the events of a stream after a version. Returns none if the whole stream must be
+    /// read, as when the log has an event with the source and id of `first`. That is the name which
+    /// the first event of the command would get.
+    fn stream_after(
+        &self,
+        stream: &str,
+        version: u64,
+        first: Option<(&str, &str)>,
+    ) -> Option<Vec<Event<'_>>> {
+        let _ = (stream, version, first);
+        None
+    }
+
+    /// Returns the row of a view that has this key, after all events of the log.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if it cannot tell whether there is such a row.
+    fn row(&self, view: &str, key: &[Value]) -> RowAnswer {
+        let _ = (view, key);
+        Err("this log has no views to read rows from".into())
+    }
+
+    /// Returns the type and data that upcasters give an event, or none if no upcaster applies.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if an upcaster refuses the event.
+    fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
+        let _ = event;
+        Ok(None)
+    }
 
     /// Appends all events or none. They belong to one stream, which must have `expected_version`
     /// events.
@@ -130,7 +164,19 @@ impl EventStore for Engine {
         expected_version: u64,
         events: &[NewEvent],
     ) -> Result<Vec<Position>, StoreError> {
-        UserStore { engine: self, user: None }.append_all(epoch, expected_version, events)
+        UserStore::new(self, None).append_all(epoch, expected_version, events)
+    }
+
+    fn row(&self, view: &str, key: &[Value]) -> RowAnswer {
+        if self.position() != self.head() {
+            return Err("the views show the past: seek to the head".into());
+        }
+        rows::at_playhead(self, view, key)
+    }
+
+    fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
+        let lifted = self.lift(event)?;
+        Ok(lifted.map(|it| Draft { event_type: it.event_type.into(), data: it.data }))
     }
 
     fn has_event(&mut self, source: &str, id: &str) -> bool {
@@ -148,8 +194,33 @@ impl EventStore for Engine {
 
 /// An engine whose new events get the name of a user.
 pub(super) struct UserStore<'a> {
-    pub(super) engine: &'a mut Engine,
-    pub(super) user: Option<&'a str>,
+    engine: &'a mut Engine,
+    user: Option<&'a str>,
+    has_read: Cell<bool>,
+}
+
+impl<'a> UserStore<'a> {
+    const fn new(engine: &'a mut Engine, user: Option<&'a str>) -> Self {
+        Self { engine, user, has_read: Cell::new(false) }
+    }
+
+    /// Runs a decision. If it needs rows while the views show the past, it is run again at the head.
+    pub(super) fn decide<T>(
+        engine: &'a mut Engine,
+        user: Option<&'a str>,
+        mut decide: impl FnMut(&mut Self) -> T,
+    ) -> T {
+        let (playhead, head) = (engine.position(), engine.head());
+        let mut store = Self::new(engine, user);
+        let decided = decide(&mut store);
+        if playhead == head || !store.has_read.get() {
+            return decided;
+        }
+        store.engine.seek(head);
+        let decided = decide(&mut store);
+        store.engine.seek(playhead);
+        decided
+    }
 }
 
 impl EventStore for UserStore<'_> {
@@ -179,6 +250,15 @@ impl EventStore for UserStore<'_> {
 
     fn has_event(&mut self, source: &str, id: &str) -> bool {
         self.engine.has_event(source, id)
+    }
+
+    fn row(&self, view: &str, key: &[Value]) -> RowAnswer {
+        self.has_read.set(true);
+        self.engine.row(view, key)
+    }
+
+    fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
+        EventStore::upcast(&*self.engine, event)
     }
 
     fn receipt(&self, key: &str) -> Option<Receipt> {

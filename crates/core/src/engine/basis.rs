@@ -7,7 +7,8 @@ use alloc::vec::Vec;
 use super::{Engine, Fold, Timeline, ViewState, Views};
 use crate::log::Seen;
 use crate::table::{Clock, Slot};
-use crate::{DefineError, Epoch, EvaluateError, Key, Log, Position, Value};
+use crate::upcast::Lifted;
+use crate::{DefineError, Epoch, EvaluateError, Event, Key, Log, Position, UpcastError, Value};
 
 /// Some views and all that they read, directly or through other views and nested SELECTs.
 #[derive(Debug, Clone)]
@@ -44,6 +45,10 @@ impl Engine {
         Some(engine)
     }
 
+    pub(crate) fn lift(&self, event: &Event<'_>) -> Result<Option<Lifted>, UpcastError> {
+        self.views.upcasters.lift(event)
+    }
+
     /// Returns true if it has views or upcasters beside those of its definitions.
     pub fn has_code(&self) -> bool {
         !self.program.projectors.is_empty() || !self.program.upcasters.is_empty()
@@ -73,6 +78,16 @@ impl<'a> Basis<'a> {
 
     fn tables(&self) -> impl Iterator<Item = &'a ViewState> {
         self.views().filter(|view| !view.is_derived())
+    }
+
+    /// Returns true if an event of this type may change one of the views.
+    pub fn reads(&self, event_type: &str) -> bool {
+        let mut types = self.engine.views.upcasters.ends(event_type);
+        types.push(event_type);
+        // Every event moves the clock by which rows are retained.
+        self.tables().any(|view| {
+            view.table.retention.is_some() || types.iter().any(|name| view.clauses(name).is_some())
+        })
     }
 
     /// Returns the name of a view that has outgrown its budget, if there is one.

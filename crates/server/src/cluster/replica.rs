@@ -50,6 +50,8 @@ pub(crate) struct Replica {
     /// Called with each change of the copy.
     pub(crate) publish: Publish,
     pub(crate) trouble: Trouble,
+    /// The latest definitions in the copy. The writer marks those that it decides with as seen.
+    pub(crate) definitions: watch::Receiver<Option<String>>,
     folder: PathBuf,
     store: StoreConnection,
     mark: Mark,
@@ -132,6 +134,7 @@ impl Replica {
         let copy = open_copy(folder, keys)?;
         let mut replica = Self {
             highest: copy.history().epoch(),
+            definitions: cluster.definitions.subscribe(),
             cluster,
             copy,
             publish: Box::new(drop),

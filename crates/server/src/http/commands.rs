@@ -90,7 +90,7 @@ pub(super) async fn dispatch(
         Problem::bad_request("header-invalid", "expected text in the header Idempotency-Key")
     })?;
     let slice = within.slice(&node)?;
-    // The writer waits only briefly for the rights, since all other writes wait with it.
+    // The writer would wait for the rights too, but all other writes would wait with it.
     if slice.as_ref().is_some_and(|slice| !slice.is_at(node.feed.head())) {
         slice::wait_for_rights(&node).await?;
     }

@@ -6,7 +6,7 @@ use axum::extract::Request;
 use axum::http::{StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use everview_core::command::DispatchError;
+use everview_core::command::{DispatchError, MessageError};
 use everview_core::{ReadError, RefuseReason};
 use serde_json::{Map, Value, json};
 
@@ -201,7 +201,7 @@ impl From<WriteError> for Problem {
                     .with("leader", address)
             }
             WriteError::OutsideSlice(_) => Self::new(StatusCode::FORBIDDEN, "not-allowed", detail),
-            WriteError::RightsUnknown => {
+            WriteError::ViewsLate => {
                 Self::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", detail).for_limited(None)
             }
             WriteError::Reserved(_) => Self::new(StatusCode::FORBIDDEN, "name-reserved", detail),
@@ -228,13 +228,18 @@ impl Problem {
             DispatchError::Refused { .. } => (StatusCode::FORBIDDEN, "refused"),
             _ => (StatusCode::INTERNAL_SERVER_ERROR, "command-undecided"),
         };
-        // A decider sees only the stream of the command.
+        // A decider tells only what its author lets it tell.
         let problem = Self::new(status, code, detail).for_limited(None);
         match error {
             DispatchError::Conflict { stream, expected, found } => problem
                 .with("stream", stream.as_str())
                 .with("expected", *expected)
                 .with("found", *found),
+            DispatchError::InvalidCommand { error, .. } => match error {
+                MessageError::Field { field, .. } => problem.with("field", *field),
+                MessageError::Invalid { field, .. } => problem.with("field", field.as_str()),
+                _ => problem,
+            },
             _ => problem,
         }
     }

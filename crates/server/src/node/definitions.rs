@@ -92,6 +92,11 @@ impl DefinitionsText {
         read(path, keys)
     }
 
+    /// Returns the text as it was sent.
+    pub(crate) fn text(&self) -> &str {
+        &self.text
+    }
+
     /// Returns the text for followers, and its digest, by which they notice other definitions. A
     /// limited one is told neither the comments nor who sees what.
     pub(crate) fn told(&self, is_limited: bool) -> &(String, Digest) {
@@ -232,7 +237,13 @@ impl Node {
         let mut current = self.definitions.lock().await;
         let Some(text) = latest().filter(|text| *text != current.text) else { return };
         match self.build(&text).await {
-            Ok(_) => *current = DefinitionsText::new(text, false),
+            Ok(_) => {
+                if self.cluster.is_none() {
+                    // It fails only if the node is stopping.
+                    let _ = self.writer.in_cluster(ClusterJob::Define(text.clone())).await;
+                }
+                *current = DefinitionsText::new(text, false);
+            }
             Err(error) => eprint_line(&format!(
                 "everview: this node keeps its views, since the stored or shared ones fail: {error}"
             )),

@@ -6,9 +6,9 @@ use std::sync::atomic::Ordering;
 use everview_core::{Definitions, Delta, Engine, Position, Read};
 use everview_protocol::definitions::slices::{MEMBERS, STREAMS, wrong_columns};
 
-use super::Slices;
 use super::closing::{Closing, pair_of};
 use super::index::Index;
+use super::{Slices, State, TypeEffect};
 use crate::log::LogReader;
 
 /// The part of the slices that lives on the thread of the views.
@@ -51,6 +51,7 @@ impl Relations {
                 }
             }
             seen => {
+                self.slices.state().effects.clear();
                 (*seen, self.closing) =
                     (Some((head, engine.definitions().clone())), Closing::default());
             }
@@ -64,7 +65,8 @@ impl Relations {
         }
 
         let mut state = self.slices.state();
-        let index = state.index.get_or_insert_default();
+        let State { index, effects, .. } = &mut *state;
+        let index = index.get_or_insert_default();
         match streams {
             Some(deltas) => count(index, &deltas, Index::count_stream),
             None => index.clear_streams(),
@@ -77,6 +79,12 @@ impl Relations {
         if let Some(after) = after {
             for event in engine.log().after(after) {
                 index.add_events(event.subject, 1, event.position);
+                if !effects.contains_key(event.event_type) {
+                    let reads = |view| engine.basis(&[view]).reads(event.event_type);
+                    let effect =
+                        TypeEffect { on_members: reads(MEMBERS), on_streams: reads(STREAMS) };
+                    effects.insert(event.event_type.into(), effect);
+                }
             }
         } else {
             // After a start from a snapshot, the engine knows no more than this of earlier events.

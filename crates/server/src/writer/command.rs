@@ -9,28 +9,54 @@
 use std::borrow::Cow;
 use std::cell::{OnceCell, RefCell};
 
-use everview_core::command::{Command, DispatchError, EventStore, Outcome, Receipt, StoreError};
+use everview_core::command::{
+    Command, DispatchError, Draft, EventStore, Outcome, Receipt, RowAnswer, StoreError,
+};
 use everview_core::json::Json;
-use everview_core::{AppendError, Epoch, Event, NewEvent, Position};
+use everview_core::{AppendError, Epoch, Event, NewEvent, Position, UpcastError, Value};
 use everview_protocol::wire::EventStamp;
 use serde::{Deserialize, Serialize};
 
 use super::group::Group;
+use super::rows::{NotYet, WriterViews};
 use super::{Dispatch, WriteError, WriterThread, as_line, check_unreserved, with_user};
 use crate::clock;
 use crate::log::{EventLog, LogError, LogReader, Record};
 use crate::slices::Slice;
 
-/// How many events of a stream are read at a time.
-const PAGE: usize = 1_000;
+/// Why a command has no outcome.
+enum Halt {
+    Error(WriteError),
+    NotYet(NotYet),
+}
+
+impl<E: Into<WriteError>> From<E> for Halt {
+    fn from(error: E) -> Self {
+        Self::Error(error.into())
+    }
+}
 
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
-    /// Decides a command, and adds its events and its receipt to a group.
+    /// Decides a command, and adds its events and its receipt to a group. Returns none if the group
+    /// must be written first, which an empty one never must.
     pub(super) fn decide(
         &mut self,
         group: &mut Group,
+        dispatch: &Dispatch,
+    ) -> Option<Result<Outcome, WriteError>> {
+        match self.try_decide(group, dispatch) {
+            Ok(outcome) => Some(Ok(outcome)),
+            Err(Halt::Error(error)) => Some(Err(error)),
+            Err(Halt::NotYet(NotYet::LateViews)) => Some(Err(WriteError::ViewsLate)),
+            Err(Halt::NotYet(NotYet::OpenGroup)) => None,
+        }
+    }
+
+    fn try_decide(
+        &mut self,
+        group: &mut Group,
         Dispatch { envelope, precondition, is_limited, slice }: &Dispatch,
-    ) -> Result<Outcome, WriteError> {
+    ) -> Result<Outcome, Halt> {
         let command = &envelope.command;
         check_unreserved(&command.stream)?;
         if let Some(slice) = slice {
@@ -43,29 +69,31 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             // The bus refuses it only if it is not repeated.
             envelope.to_mut().command.expected_version = Some(found + u64::from(unmet.is_some()));
         }
-        let Self { bus, log, reader, .. } = self;
+        let Self { bus, log, reader, views, clock, .. } = self;
         let (start, epoch) = (group.savepoint(), log.as_mut().history().epoch());
         let log_and_group =
             LogAndGroup { log: log.as_mut(), reader: reader.as_mut(), group: &mut *group };
         let mut store = DecisionLog {
             log_and_group: log_and_group.into(),
+            views: views.into(),
             command,
             user: envelope.identity(),
             is_limited: *is_limited,
+            has_regions: clock.is_some(),
             streams: ReadStreams::default(),
             failure: RefCell::default(),
         };
         let outcome = bus.dispatch_envelope(&mut store, epoch, clock::now(), &envelope);
         let failure = store.failure.take();
         match failure {
-            // The command was decided without some events or receipts, so neither its events nor its
+            // The command was decided without some events, rows or receipts, so neither its events nor its
             // receipt may be written.
             Some(error) => {
                 group.roll_back(start);
                 Err(error)
             }
             None => outcome.map_err(|error| match (error, unmet) {
-                (DispatchError::Conflict { .. }, Some(unmet)) => unmet,
+                (DispatchError::Conflict { .. }, Some(unmet)) => unmet.into(),
                 (error, _) => error.into(),
             }),
         }
@@ -81,10 +109,10 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         group: &mut Group,
         Command { stream, idempotency_key, .. }: &Command,
         slice: &Slice,
-    ) -> Result<(), WriteError> {
+    ) -> Result<(), Halt> {
         let log = self.log.as_mut();
         let refusal = idempotency_key.as_ref().map(|key| format!("{key}·refused·{stream}"));
-        let outside = || Err(WriteError::OutsideSlice(stream.clone()));
+        let outside = || Err(WriteError::OutsideSlice(stream.clone()).into());
         for (key, answer) in [(idempotency_key, Ok(())), (&refusal, outside())] {
             if let Some(key) = key
                 && (group.remembered(key).is_some() || log.answer(key)?.is_some())
@@ -92,16 +120,21 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
                 return answer;
             }
         }
+        let own = group.stream(stream).map(|(_, draft)| draft.event.event_type.as_str());
+        if slice.may_change(group.types(), own) {
+            return Err(Halt::NotYet(NotYet::OpenGroup));
+        }
         match slice.may_send(stream, group.version(stream, log)? == 0, group.after) {
             Some(true) => Ok(()),
-            // Events that are not written yet may bring the stream into the slice.
-            Some(false) if group.stream(stream).next().is_none() => {
+            // A refusal is for good, and any event may bring the stream into the slice.
+            Some(false) if 0 < group.len() => Err(Halt::NotYet(NotYet::OpenGroup)),
+            Some(false) => {
                 if let Some(key) = refusal {
                     group.remember(key, "{}".into());
                 }
                 outside()
             }
-            _ => Err(WriteError::RightsUnknown),
+            None => Err(Halt::NotYet(NotYet::LateViews)),
         }
     }
 }
@@ -114,21 +147,17 @@ struct LogAndGroup<'a> {
 }
 
 impl LogAndGroup<'_> {
-    /// Returns the events of a stream, in the log and in the group.
-    fn stream(&mut self, stream: &str) -> Result<Vec<StreamEvent>, LogError> {
-        let (mut known, mut last) = (Vec::new(), Position::START);
-        loop {
-            let records = self.reader.stream(stream, last, PAGE)?;
-            let Some(latest) = records.last() else { break };
-            last = latest.position;
-            for Record { position, epoch, version, json } in records {
-                let event = NewEvent::from_json(&json)
-                    .map_err(|error| LogError::Damaged { position, detail: error.to_string() })?;
-                known.push(StreamEvent { position, epoch, version, event, json });
-            }
+    /// Returns the events of a stream after a version, in the log and in the group.
+    fn stream(&mut self, stream: &str, after: u64) -> Result<Vec<StreamEvent>, LogError> {
+        let mut known = Vec::new();
+        for Record { position, epoch, version, json } in self.reader.stream_after(stream, after)? {
+            let event = NewEvent::from_json(&json)
+                .map_err(|error| LogError::Damaged { position, detail: error.to_string() })?;
+            known.push(StreamEvent { position, epoch, version, event, json });
         }
         let epoch = self.log.history().epoch();
-        known.extend(self.group.stream(stream).map(|(position, draft)| {
+        let drafts = self.group.stream(stream).filter(|(_, draft)| after < draft.version);
+        known.extend(drafts.map(|(position, draft)| {
             let (event, json) = (draft.event.clone(), draft.json.clone());
             StreamEvent { position, epoch, version: draft.version, event, json }
         }));
@@ -187,12 +216,14 @@ impl ReadStreams {
 /// The log as the command bus reads and writes it.
 struct DecisionLog<'a> {
     log_and_group: RefCell<LogAndGroup<'a>>,
+    views: RefCell<&'a mut WriterViews>,
     command: &'a Command,
     user: Option<&'a str>,
     is_limited: bool,
+    has_regions: bool,
     streams: ReadStreams,
     /// An error that the bus is not told. Nothing that was decided after it may be written.
-    failure: RefCell<Option<WriteError>>,
+    failure: RefCell<Option<Halt>>,
 }
 
 impl DecisionLog<'_> {
@@ -204,16 +235,24 @@ impl DecisionLog<'_> {
             .ok()
     }
 
+    fn events(&self, stream: &str, after: u64) -> Vec<Event<'_>> {
+        let known = self.read(|log_and_group| log_and_group.stream(stream, after));
+        self.streams.add(known.unwrap_or_default()).iter().map(StreamEvent::as_event).collect()
+    }
+
+    /// Returns true if the log or the group has an event with this source and id.
+    fn has(&self, source: &str, id: &str) -> bool {
+        let has = self.read(|LogAndGroup { log, group, .. }| {
+            Ok(group.find(source, id).is_some() || log.find(source, id)?.is_some())
+        });
+        has == Some(true)
+    }
+
     /// Returns an event with an id that no other one has. Clients still see by its beginning which
     /// command caused it.
     fn with_free_id<'e>(&self, event: &'e NewEvent) -> Cow<'e, NewEvent> {
-        let is_taken = |NewEvent { source, id, .. }: &NewEvent| {
-            self.read(|LogAndGroup { log, group, .. }| {
-                Ok(group.find(source, id).is_some() || log.find(source, id)?.is_some())
-            })
-        };
         let mut free = Cow::Borrowed(event);
-        while is_taken(&free) == Some(true) {
+        while self.has(&free.source, &free.id) {
             let ending = blake3::hash(format!("{}\n{}", free.id, event.subject).as_bytes());
             free.to_mut().id = format!("{}~{}", event.id, &ending.to_hex()[..16]);
         }
@@ -245,8 +284,30 @@ impl EventStore for DecisionLog<'_> {
     }
 
     fn stream(&self, stream: &str) -> Vec<Event<'_>> {
-        let known = self.read(|log_and_group| log_and_group.stream(stream)).unwrap_or_default();
-        self.streams.add(known).iter().map(StreamEvent::as_event).collect()
+        self.events(stream, 0)
+    }
+
+    fn stream_after(
+        &self,
+        stream: &str,
+        version: u64,
+        first: Option<(&str, &str)>,
+    ) -> Option<Vec<Event<'_>>> {
+        // A late event of another region may belong before those that are left out.
+        let is_whole = self.has_regions || first.is_some_and(|(source, id)| self.has(source, id));
+        (!is_whole).then(|| self.events(stream, version))
+    }
+
+    fn row(&self, view: &str, key: &[Value]) -> RowAnswer {
+        let row = self.views.borrow_mut().row(self.log_and_group.borrow().group, view, key);
+        row.unwrap_or_else(|reason| {
+            self.failure.borrow_mut().get_or_insert(Halt::NotYet(reason));
+            Ok(None)
+        })
+    }
+
+    fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
+        EventStore::upcast(&self.views.borrow().upcasters, event)
     }
 
     fn append_all(

@@ -1,6 +1,6 @@
 //! A group of requests that are written together.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use everview_core::{NewEvent, Position};
 
@@ -18,6 +18,8 @@ pub(super) struct Group {
     names: HashMap<(String, String), usize>,
     /// The number of events in each stream that was looked up, with those of the group.
     versions: HashMap<String, u64>,
+    /// The types of the events, maybe also of some that were taken back.
+    types: BTreeSet<String>,
     replies: Replies,
     /// A trace span for each request.
     pub(super) spans: Spans,
@@ -62,6 +64,7 @@ impl Group {
             answers: Vec::new(),
             names: HashMap::new(),
             versions: HashMap::new(),
+            types: BTreeSet::new(),
             replies: Replies::default(),
             spans: Spans::default(),
         }
@@ -95,6 +98,11 @@ impl Group {
             .map(|(index, draft)| (self.position(index), draft))
     }
 
+    /// Returns the types that events of this group may have.
+    pub(super) fn types(&self) -> impl Iterator<Item = &str> {
+        self.types.iter().map(String::as_str)
+    }
+
     /// Returns the number of events in a stream, with those of this group.
     pub(super) fn version(
         &mut self,
@@ -118,6 +126,9 @@ impl Group {
     /// Adds an event and returns its position. `version` is its number in its stream.
     pub(super) fn add(&mut self, event: NewEvent, json: String, version: u64) -> Position {
         self.versions.insert(event.subject.clone(), version);
+        if !self.types.contains(&event.event_type) {
+            self.types.insert(event.event_type.clone());
+        }
         let index = self.drafts.len();
         self.names.insert((event.source.clone(), event.id.clone()), index);
         self.drafts.push(Draft { event, json, version });
@@ -127,6 +138,9 @@ impl Group {
     /// Removes the events and answers that were added after a savepoint.
     pub(super) fn roll_back(&mut self, savepoint: Savepoint) {
         self.answers.truncate(savepoint.answers);
+        if savepoint.drafts == 0 {
+            self.types.clear();
+        }
         for Draft { event, version, .. } in self.drafts.drain(savepoint.drafts..).rev() {
             self.versions.insert(event.subject, version - 1);
             self.names.remove(&(event.source, event.id));

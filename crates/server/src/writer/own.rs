@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use everview_core::Position;
 
 use super::group::{Group, GroupParts};
-use super::{Job, LogChange, MAX_GROUP_EVENTS, Publish, Request, WriterThread};
+use super::{ClusterJob, Job, LogChange, MAX_GROUP_EVENTS, Publish, Request, WriterThread};
 use crate::feed::Commit;
 use crate::log::EventLog;
 
@@ -69,13 +69,21 @@ impl WriterThread<OwnLog> {
                 group.answer_later(result, answer);
             }
             Job::Command(command, answer) => {
-                let result = self.decide(group, &command);
+                let result = loop {
+                    match self.decide(group, &command) {
+                        Some(result) => break result,
+                        None => self.begin_anew(group),
+                    }
+                };
+                group.answer_later(result, answer);
+            }
+            Job::Memos(memos, answer) => {
+                let result = self.add_memos(group, &memos);
                 group.answer_later(result, answer);
             }
             Job::Erase(erase, answer) => {
                 // The group may have events of the stream, which need its key to be written.
-                self.commit(std::mem::replace(group, Group::new(Position::START)));
-                *group = Group::new(self.log.as_mut().head());
+                self.begin_anew(group);
                 let log = self.log.as_mut();
                 let erased = erase.check(log).and_then(|()| Ok(log.erase(&erase.stream)?));
                 if let Ok(Some(_)) = erased {
@@ -85,10 +93,20 @@ impl WriterThread<OwnLog> {
                 // The client may have hung up.
                 let _ = answer.send(erased);
             }
+            Job::Cluster(ClusterJob::Define(text), answer) => {
+                self.define(&text);
+                drop(answer.send(Ok(())));
+            }
             // A node on its own leads, has every event, and has nobody to tell.
             Job::Cluster(_, answer) => drop(answer.send(Ok(()))),
-            Job::Bus(task) => task(&mut self.bus),
+            Job::Aside(task) => task(&mut self.bus, self.log.as_mut()),
         }
+    }
+
+    /// Writes a group, and puts an empty one in its place.
+    fn begin_anew(&mut self, group: &mut Group) {
+        self.commit(std::mem::replace(group, Group::new(Position::START)));
+        *group = Group::new(self.log.as_mut().head());
     }
 
     fn commit(&mut self, mut group: Group) {

@@ -49,6 +49,7 @@ struct Pending {
 enum Done {
     Append(Appended),
     Command(Outcome),
+    Memos(bool),
     Erase(Option<Erasure>),
     Cluster,
 }
@@ -63,7 +64,7 @@ impl WriterThread<Replica> {
         let mut queue = VecDeque::new();
         loop {
             match jobs.try_recv() {
-                Ok((_, Job::Bus(task), _)) => task(&mut self.bus),
+                Ok((_, Job::Aside(task), _)) => task(&mut self.bus, self.log.as_mut()),
                 Ok((trace, job, sent)) => {
                     queue.push_back(Pending { job, trace, deadline: sent + PATIENCE });
                 }
@@ -147,7 +148,9 @@ impl WriterThread<Replica> {
                 (Change::Incident(json.clone()), Done::Cluster)
             }
             Job::Cluster(job, _) => return self.change_leader(job),
-            Job::Append(..) | Job::Command(..) | Job::Bus(_) => return self.write_group(jobs),
+            Job::Append(..) | Job::Command(..) | Job::Memos(..) | Job::Aside(_) => {
+                return self.write_group(jobs);
+            }
         };
         Ok(settle(self.log.append(change, Spans::default(), jobs[0].deadline), vec![Ok(done)]))
     }
@@ -166,12 +169,21 @@ impl WriterThread<Replica> {
     }
 
     fn write_group(&mut self, jobs: &[Pending]) -> Attempt {
+        // All nodes change their rules at the same entry.
+        if self.log.definitions.has_changed().unwrap_or_default() {
+            let text = self.log.definitions.borrow_and_update().clone();
+            self.define(&text.unwrap_or_default());
+        }
         let (mut group, mut results) = (Group::new(self.log.copy.head()), Vec::new());
         for Pending { job, trace, .. } in jobs {
             results.push(match job {
                 _ if MAX_GROUP_EVENTS <= group.len() => break,
                 Job::Append(append, _) => self.append(&mut group, append.clone()).map(Done::Append),
-                Job::Command(command, _) => self.decide(&mut group, command).map(Done::Command),
+                Job::Command(command, _) => match self.decide(&mut group, command) {
+                    Some(decided) => decided.map(Done::Command),
+                    None => break,
+                },
+                Job::Memos(memos, _) => self.add_memos(&mut group, memos).map(Done::Memos),
                 _ => break,
             });
             group.spans.begin("append", trace);
@@ -222,14 +234,15 @@ fn answer(
 }
 
 impl Job {
-    /// Returns true for the writes of clients. Every node may write its audit, erase and define.
+    /// Returns true for the writes of clients. Every node may write its audit and memos, erase
+    /// and define.
     fn needs_leader(&self) -> bool {
         match self {
             Self::Append(append, _) => {
                 append.events.iter().any(|(event, _)| event.source != OWN_SOURCE)
             }
             Self::Command(..) => true,
-            Self::Bus(_) | Self::Erase(..) | Self::Cluster(..) => false,
+            Self::Memos(..) | Self::Aside(_) | Self::Erase(..) | Self::Cluster(..) => false,
         }
     }
 
@@ -238,9 +251,11 @@ impl Job {
         match (self, result) {
             (Self::Append(_, to), Ok(Done::Append(done))) => drop(to.send(Ok(done))),
             (Self::Command(_, to), Ok(Done::Command(done))) => drop(to.send(Ok(done))),
+            (Self::Memos(_, to), Ok(Done::Memos(done))) => drop(to.send(Ok(done))),
             (Self::Erase(_, to), Ok(Done::Erase(done))) => drop(to.send(Ok(done))),
             (Self::Append(_, to), Err(error)) => drop(to.send(Err(error))),
             (Self::Command(_, to), Err(error)) => drop(to.send(Err(error))),
+            (Self::Memos(_, to), Err(error)) => drop(to.send(Err(error))),
             (Self::Erase(_, to), Err(error)) => drop(to.send(Err(error))),
             (Self::Cluster(_, to), result) => drop(to.send(result.map(drop))),
             _ => unreachable!("each job gets the result of its own kind"),

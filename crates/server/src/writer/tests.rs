@@ -6,11 +6,12 @@ use std::sync::Mutex;
 use everview_cluster::{History, Term};
 use everview_core::command::{Command, CommandBus, DispatchError, Outcome};
 use everview_core::orders::Orders;
-use everview_core::{NewEvent, Position};
+use everview_core::{Engine, NewEvent, Position};
 use tempfile::TempDir;
 
 use super::*;
 use crate::log::{Draft, Remembered, SqliteLog};
+use crate::views::SnapshotFile;
 
 /// The state of a simulated disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -95,6 +96,14 @@ fn start(folder: &Path) -> TestWriter {
     let mut log = SqliteLog::open(folder).unwrap();
     log.lead().unwrap();
     let disk = Arc::new(Mutex::new(Disk::Sound));
+    let kept = SnapshotFile::new(None, log.history().clone(), log.head());
+    let (views, _) = Views::start((log.reader().unwrap(), kept), || Ok(Engine::default())).unwrap();
+    let setup = WriterSetup {
+        metrics: Metrics::default(),
+        region: None,
+        views,
+        definitions: String::new(),
+    };
     let log = Box::new(FaultyLog { log, disk: Arc::clone(&disk) });
     let (publish, published) = channel();
     let publish = Box::new(move |change| {
@@ -103,8 +112,7 @@ fn start(folder: &Path) -> TestWriter {
         }
     });
     let register = |bus: &mut CommandBus| bus.register(Orders).unwrap();
-    let (writer, thread) =
-        Writer::start((NodeLog::Own(log), Metrics::default(), None), register, publish).unwrap();
+    let (writer, thread) = Writer::start(NodeLog::Own(log), setup, register, publish).unwrap();
     TestWriter { writer, disk, published, thread }
 }
 
@@ -229,4 +237,20 @@ fn the_check_of_an_erasure_holds_for_one_version_and_lineage() {
     assert!(matches!(other.check(&mut log), Err(WriteError::Precondition { found: 0, .. })));
     log.lead().unwrap();
     assert!(current.check(&mut log).is_err());
+}
+
+#[tokio::test]
+async fn memos_are_added_all_or_none_and_outlive_a_restart() {
+    let folder = tempfile::tempdir().unwrap();
+    let test = start(folder.path());
+    let add = |names: &[&str], text: &str| {
+        test.writer.add_memos(names.iter().map(|name| ((*name).into(), text.into())).collect())
+    };
+    let added = tokio::join!(add(&["a", "b"], "first"), add(&["c", "b"], "second"));
+    assert_eq!([added.0.unwrap(), added.1.unwrap()], [true, false]);
+
+    let test = test.restart(&folder);
+    let texts = test.writer.memos(["a", "b", "c"].map(String::from).into()).await.unwrap();
+    assert_eq!(texts, [Some("first".into()), Some("first".into()), None]);
+    assert!(test.published.try_recv().is_err());
 }

@@ -16,6 +16,7 @@ mod limited;
 mod logins;
 mod odd_events;
 mod origins;
+mod rows;
 mod slow;
 mod times;
 mod views;

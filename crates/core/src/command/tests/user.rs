@@ -1,11 +1,17 @@
 //! The user of predicted events.
 
+use alloc::borrow::Cow;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::command::{CommandBus, Outbox};
+use crate::command::{
+    AnyDecider, Command, CommandBus, Context, Decision, DispatchError, Draft, Outbox, Outcome,
+};
+use crate::json::Json;
 use crate::orders::{OrderStream, Orders};
-use crate::{Clause, Definitions, Engine, Position, TableDefinition, Value, ViewDefinition};
+use crate::{
+    Clause, Definitions, Engine, Event, Position, TableDefinition, Timestamp, Value, ViewDefinition,
+};
 
 fn by_user() -> Definitions {
     let on = vec![("*".into(), Clause::default())];
@@ -43,4 +49,52 @@ fn predicted_events_have_the_user_also_when_they_are_decided_again_or_stored() {
         assert_eq!([users(&engine), users(&other)], [[user.into()], [user.into()]]);
         assert_eq!(other.log().get(Position::new(1)).unwrap().caused_by().as_deref(), Some(user));
     }
+}
+
+/// Lets each user act once.
+struct Once;
+
+impl AnyDecider for Once {
+    fn command_types(&self) -> Vec<Cow<'static, str>> {
+        vec!["Act".into()]
+    }
+
+    fn source(&self) -> &'static str {
+        "/once"
+    }
+
+    fn decide(&self, _: &[Event<'_>], _: &str, _: Json<'_>) -> Result<Decision, DispatchError> {
+        unreachable!("a bus tells the context")
+    }
+
+    fn decide_in(&self, it: &Context<'_>, _: &str, _: Json<'_>) -> Result<Decision, DispatchError> {
+        Ok(match it.row("users", &[it.metadata("identity").unwrap().into()]) {
+            Some(_) => Err("once is enough".into()),
+            None => Ok(vec![Draft { event_type: "Acted".into(), data: "{}".into() }]),
+        })
+    }
+}
+
+#[test]
+fn a_prediction_knows_the_user_and_reads_rows_at_the_head_while_the_views_show_the_past() {
+    let (mut engine, mut bus) = (Engine::default(), CommandBus::new());
+    engine.define(&by_user()).unwrap();
+    bus.register(Once).unwrap();
+    let mut outbox = Outbox::new(&engine);
+    let mut act = |user: &str, key: &str| {
+        let command = Command {
+            command_type: "Act".into(),
+            stream: key.into(),
+            data: "{}".into(),
+            idempotency_key: Some(key.into()),
+            expected_version: None,
+        };
+        outbox.set_user(Some(user.into()));
+        engine.seek(Position::START);
+        let outcome = outbox.dispatch(&mut engine, &mut bus, Timestamp::from_millis(0), &command);
+        (matches!(outcome.unwrap(), Outcome::Accepted { .. }), engine.position().get())
+    };
+
+    assert_eq!(act("ann", "1"), (true, 1));
+    assert_eq!([act("ann", "2"), act("bob", "3")], [(false, 0), (true, 0)]);
 }

@@ -124,7 +124,7 @@ impl RecentEntries {
 
     /// Returns the last position before `before` with an entry for half a fingerprint. Memory has
     /// the later entries, so it is searched first.
-    fn last_entry(
+    pub(super) fn last_entry(
         &self,
         connection: &Connection,
         half: i64,

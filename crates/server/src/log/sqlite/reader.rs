@@ -14,7 +14,7 @@ use super::index::{self, RecentEntries};
 use super::keys::LogKeys;
 use super::terms::{self, End};
 use super::{answer, backup, file};
-use crate::log::{LogError, LogReader, PAGE_BYTES, Record};
+use crate::log::{LogError, LogReader, PAGE_BYTES, Record, whole_stream};
 
 /// How many events are read at a time from a whole log.
 pub(super) const PAGE: usize = 1_000;
@@ -171,6 +171,31 @@ impl LogReader for SqliteReader {
                 records.push(record);
             }
         }
+        Ok(records)
+    }
+
+    fn stream_after(&mut self, stream: &str, version: u64) -> Result<Vec<Record>, LogError> {
+        // Reading backwards takes a lookup for each event.
+        if version == 0 {
+            return whole_stream(self, stream);
+        }
+        let Self { connection, shared } = self;
+        let (name, mut records) = (shared.hide(stream_of(stream)), Vec::new());
+        let mut before = shared.head().next().get().cast_signed();
+        while let Some(position) = shared.recent.last_entry(connection, name.half(), before)? {
+            before = position;
+            let previous = Position::new(position.cast_unsigned()).previous();
+            let event = shared.read(connection, previous, 1)?.pop();
+            let Some(event) = event.filter(|event| event.stream == name) else { continue };
+            let found = event.record.version;
+            if version < found {
+                records.push(event.into_record()?);
+            }
+            if found <= version + 1 {
+                break;
+            }
+        }
+        records.reverse();
         Ok(records)
     }
 

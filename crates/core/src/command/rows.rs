@@ -1,0 +1,64 @@
+//! The rows of views that a decider reads.
+
+use alloc::format;
+use alloc::string::{String, ToString as _};
+use alloc::sync::Arc;
+use core::cell::{Cell, OnceCell};
+
+use super::EventStore;
+use crate::{Engine, Row, Value};
+
+/// A row that a decider has read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FoundRow {
+    /// The names of the columns.
+    pub columns: Arc<[String]>,
+    /// A value for each column.
+    pub cells: Row,
+}
+
+impl FoundRow {
+    /// Returns the value of a column, or none if there is no such column.
+    pub fn get(&self, column: &str) -> Option<&Value> {
+        self.cells.get(self.columns.iter().position(|name| name == column)?)
+    }
+}
+
+/// The row with a key, none if there is no such row, or the reason why nobody can tell.
+pub type RowAnswer = Result<Option<FoundRow>, String>;
+
+/// The questions of one decision to the views.
+#[derive(Default)]
+pub(super) struct Questions {
+    pub(super) has_read: Cell<bool>,
+    /// The first reason why a row could not be read. A decision that follows must not count.
+    pub(super) failure: OnceCell<String>,
+}
+
+impl Questions {
+    pub(super) fn row(&self, log: &dyn EventStore, view: &str, key: &[Value]) -> Option<FoundRow> {
+        self.has_read.set(true);
+        log.row(view, key).map_err(|problem| self.failure.set(problem)).ok()?
+    }
+}
+
+/// Returns a row at the playhead.
+pub(super) fn at_playhead(engine: &Engine, name: &str, key: &[Value]) -> RowAnswer {
+    let Some(view) = engine.view(name) else {
+        return Err(format!("expected the name of a view, found `{name}`"));
+    };
+    if let Some(failed) = engine.basis(&[name]).failed() {
+        return Err(format!("the view `{failed}` has outgrown its budget"));
+    }
+    let expected = view.key_width();
+    if expected != key.len() {
+        let found = key.len();
+        return Err(format!("expected {expected} values for a key of `{name}`, found {found}"));
+    }
+    if let Some(cells) = view.get(key) {
+        return Ok(Some(FoundRow { columns: view.columns().into(), cells }));
+    }
+    // Such a row is left out of the view, and yet it is not free.
+    let error = view.errors().find(|(failed, _)| ***failed == *key);
+    error.map_or(Ok(None), |(_, error)| Err(error.to_string()))
+}

@@ -1,0 +1,54 @@
+//! Memos: texts that nodes keep in the log for themselves, each under a name.
+//!
+//! They are stored as the answers to commands are, so they are encrypted, shared and backed up with
+//! the log, and never change. Unlike events they have no position, and reach no view or follower.
+
+use super::group::Group;
+use super::{Job, WriteError, Writer, WriterThread};
+use crate::log::{EventLog, LogError};
+
+/// Returns the key under which a memo is stored. No header can hold it.
+fn key_of(name: &str) -> String {
+    format!("\nmemo\n{name}")
+}
+
+/// Returns the text of a memo.
+pub(super) fn read(log: &mut dyn EventLog, name: &str) -> Result<Option<String>, LogError> {
+    log.answer(&key_of(name))
+}
+
+impl Writer {
+    /// Stores memos, as names and texts. Returns false, and stores none, if a name is taken.
+    pub(crate) async fn add_memos(&self, memos: Vec<(String, String)>) -> Result<bool, WriteError> {
+        self.send(|answer| Job::Memos(memos, answer)).await
+    }
+
+    /// Returns the texts of memos, as far as this node has the log.
+    pub(crate) async fn memos(
+        &self,
+        names: Vec<String>,
+    ) -> Result<Vec<Option<String>>, WriteError> {
+        let texts = self.aside(move |_, log| names.iter().map(|name| read(log, name)).collect());
+        Result::map_err(texts.await?, LogError::into)
+    }
+}
+
+impl<L: AsMut<dyn EventLog>> WriterThread<L> {
+    /// Adds memos to a group, unless a name is taken.
+    pub(super) fn add_memos(
+        &mut self,
+        group: &mut Group,
+        memos: &[(String, String)],
+    ) -> Result<bool, WriteError> {
+        for (name, _) in memos {
+            if group.remembered(&key_of(name)).is_some() || read(self.log.as_mut(), name)?.is_some()
+            {
+                return Ok(false);
+            }
+        }
+        for (name, text) in memos {
+            group.remember(key_of(name), text.clone());
+        }
+        Ok(true)
+    }
+}
