@@ -86,12 +86,11 @@ extern "C" {
     #[wasm_bindgen(method, catch)]
     fn decide(
         this: &Functions,
-        stream: &str,
+        command: &str,
+        events: &str,
+        row: &JsValue,
         digests: &[f64],
         confirmed: usize,
-        events: &str,
-        command_type: &str,
-        data: &str,
     ) -> Result<String, JsValue>;
 }
 
@@ -305,8 +304,13 @@ impl AnyDecider for Decider {
         let (name, digests) = (stream.first().map_or("", |it| it.subject), self.digests(stream));
         let confirmed = stream.partition_point(|it| it.position <= self.confirmed_head.get());
         let events = written(stream.get(self.functions.folded(name, &digests)..).unwrap_or(&[]));
+        let mut command = String::from("{\"type\":");
+        quote(command_type, &mut command);
+        command.push_str(",\"stream\":");
+        quote(name, &mut command);
+        command.extend([",\"data\":", data.text(), "}"]);
         let decided =
-            self.functions.decide(name, &digests, confirmed, &events, command_type, data.text());
+            self.functions.decide(&command, &events, &JsValue::UNDEFINED, &digests, confirmed);
         decided.map_err(|error| message(&error)).and_then(|decided| read(&decided)).map_err(
             |problem| DispatchError::Undecided { command_type: command_type.to_owned(), problem },
         )

@@ -1,6 +1,8 @@
 // Decides commands with the functions of a program, from the events of a stream.
 //
-// The engine passes the events that a kept state lacks as one text, and gets one text back.
+// The package and the server both run this file, so it uses nothing but the language. A host makes one `Decider` for
+// each decider of a program. For a command it calls `folded`, and then `decide` with the events after that version.
+// When a version no longer names the same events, it calls `forget`, or it gives both calls `marks`.
 
 /** The most streams whose states a decider keeps. */
 const MOST_STREAMS = 1_000;
@@ -47,15 +49,60 @@ function isObject(value) {
   return value !== null && typeof value === "object" && !Array.isArray(value);
 }
 
+/** Returns JSON as `JSON.stringify` does, and writes a `bigint` with all its digits. */
+function written(value) {
+  const exact = (part) => {
+    if (typeof part === "bigint") return String(part);
+    if (Array.isArray(part)) return `[${Array.from(part, (each) => exact(each) ?? "null")}]`;
+    if (!isObject(part) || typeof part.toJSON === "function") return JSON.stringify(part);
+    const fields = Object.keys(part).map((name) => [JSON.stringify(name), exact(part[name])]);
+    return `{${fields.filter(([, text]) => text !== undefined).map((field) => field.join(":"))}}`;
+  };
+  try {
+    return JSON.stringify(value);
+  } catch {
+    // This throws again unless a `bigint` was the cause.
+    JSON.stringify(value, (_, part) => (typeof part === "bigint" ? 0 : part));
+    return exact(value);
+  }
+}
+
+/** Returns the third argument of a decide function. */
+function contextOf({ user, time, stream, reaction }, find) {
+  const row = (view, key) => {
+    const parts = Array.isArray(key) ? key : [key];
+    if (typeof view !== "string" || parts.some((part) => Object(part) === part && !(part instanceof Date))) {
+      throw new TypeError("expected the name of a view and a key for `row`: one value, or a list of values");
+    }
+    const found = find(view.toWellFormed(), written(parts));
+    // A missing value is written as null, and must not find the group of nulls.
+    return parts.some((part) => part === undefined || Number.isNaN(part)) ? undefined : found;
+  };
+  if (user !== undefined) return { user: { id: user }, time, stream, row, reaction };
+  return {
+    get user() {
+      throw new Error("the user is not known until the server has answered once");
+    },
+    time,
+    stream,
+    row,
+    reaction,
+  };
+}
+
 /** The decider of a program, checked. */
 export class Decider {
   #initial;
   #evolve;
   #decide;
+  #check;
   /** For each stream, the states after its confirmed events and after all. The stream that was used last is last. */
   #kept = new Map();
+  /** The stream whose latest state `folded` has put back, until the program gets that state. */
+  #ready;
 
-  constructor(definition) {
+  /** `check(type, data)` returns `{ value }` or `{ field, problem }`. `checker` in the package's `schema.ts` makes it. */
+  constructor(definition, check = (_, value) => ({ value })) {
     if (!isObject(definition)) {
       throw new TypeError("expected a decider: an object with `source`, `initial`, `evolve` and `decide`");
     }
@@ -73,49 +120,80 @@ export class Decider {
     this.#initial = initial;
     this.#evolve = evolve;
     this.#decide = new Map(Object.entries(decide));
+    this.#check = check;
   }
 
   get types() {
     return [...this.#decide.keys()];
   }
 
-  /** Drops the states that no longer fit a stream, and returns the number of events in the latest one. */
-  folded(stream, digests) {
+  /** Drops the kept states of a stream, or of all streams. */
+  forget(stream) {
+    if (stream === undefined) this.#kept.clear();
+    else this.#kept.delete(stream);
+  }
+
+  /**
+   * Returns the version of the latest state that is kept of a stream, or 0. With `marks`, a state counts only while
+   * `marks[version]` is what it was when the state was kept.
+   */
+  folded(stream, marks) {
     const kept = this.#kept.get(stream) ?? [];
-    while (kept.length > 0 && !(kept.at(-1).digest === digests[kept.at(-1).count] && kept.at(-1).undo())) kept.pop();
+    while (kept.length > 0 && !(kept.at(-1).mark === marks?.[kept.at(-1).count] && kept.at(-1).undo())) kept.pop();
+    this.#ready = stream;
     return kept.at(-1)?.count ?? 0;
   }
 
-  /** Returns the state after the events that `folded` has left to do, and keeps it. */
-  #fold(stream, digests, confirmed, events) {
-    // The digests are in the module's memory, which may move while the program runs.
-    const ends = [confirmed, digests.length - 1].map((count) => [count, digests[count]]);
+  /** Returns the state after the events, and keeps it. */
+  #fold(stream, events, marks, confirmed) {
+    if (this.#ready !== stream) this.folded(stream, marks);
+    this.#ready = undefined;
     const kept = this.#kept.get(stream) ?? [];
-    let { state, count } = kept.at(-1) ?? { state: this.#initial(), count: 0 };
-    const first = count;
-    for (const [end, digest] of ends) {
-      if (end <= count) continue;
-      for (; count < end; count += 1) state = this.#evolve(state, events[count - first]);
-      const undo = undoOf(state);
-      if (undo) kept.push({ state, count, digest, undo });
+    let { state, count = 0 } = kept.at(-1) ?? {};
+    const before = events.length > 0 ? events[0].version - 1 : count;
+    const last = before + events.length;
+    if (before > count || last < count) {
+      throw new Error(`expected the events after version ${count}, found those from ${before + 1} to ${last}`);
     }
-    const base = kept.findLast((one) => one.count <= confirmed);
+    const firm = confirmed ?? last;
+    // The marks may be in the module's memory, which may move while the program runs.
+    const ends = [firm, last].map((end) => [end, marks?.[end]]);
+    if (kept.length === 0) state = this.#initial();
+    for (const [end, mark] of ends) {
+      if (end <= count) continue;
+      for (; count < end; count += 1) state = this.#evolve(state, events[count - before]);
+      const undo = undoOf(state);
+      if (undo) kept.push({ state, count, mark, undo });
+    }
+    const base = kept.findLast((one) => one.count <= firm);
     this.#kept.delete(stream);
     this.#kept.set(stream, kept.filter((one) => one === base || one === kept.at(-1)));
     if (this.#kept.size > MOST_STREAMS) this.#kept.delete(this.#kept.keys().next().value);
     return state;
   }
 
-  /** Returns the events of a command as JSON, each as type and data, or why it is rejected. */
-  decide(stream, digests, confirmed, events, type, data) {
-    const state = this.#fold(stream, digests, confirmed, JSON.parse(events));
-    const decided = this.#decide.get(type)(state, JSON.parse(data));
+  /**
+   * Decides a command, and throws what the program throws.
+   *
+   * - `command` is JSON: `{ type, stream, data, time, user?: NAME, reaction?: NAME }`. Without `user`, it is not known.
+   * - `events` is JSON: `[{ type, version, data, time?, user?: { id } }]`. They may begin before the kept version.
+   * - `row(view, key)` gets the key as a JSON list, and returns an object with cells as a query has them, or undefined.
+   * - `marks` and `confirmed`, the version of the last event that is not predicted, may be left out.
+   *
+   * Returns JSON: a list of `[type, data]`, the reason of a rejection, or `{ field, problem }` for invalid data.
+   */
+  decide(command, events, row, marks, confirmed) {
+    const asked = JSON.parse(command);
+    const state = this.#fold(asked.stream, JSON.parse(events), marks, confirmed);
+    const { value, field, problem } = this.#check(asked.type, asked.data);
+    if (problem !== undefined) return JSON.stringify({ field: field.toWellFormed(), problem: problem.toWellFormed() });
+    const decided = this.#decide.get(asked.type)(state, value, contextOf(asked, row));
     if (isObject(decided) && typeof decided.rejected === "string") {
       return JSON.stringify(decided.rejected.toWellFormed());
     }
     if (!Array.isArray(decided) || !decided.every((event) => typeof event?.type === "string")) {
       throw new TypeError("expected a list of events, each with a `type`, or `{ rejected: reason }`");
     }
-    return JSON.stringify(decided.map((event) => [event.type.toWellFormed(), event.data ?? {}]));
+    return written(decided.map((event) => [event.type.toWellFormed(), event.data ?? {}]));
   }
 }
