@@ -13,7 +13,7 @@ const folder = resolve(place);
 const sources = join(import.meta.dirname, "src");
 const modules = join(import.meta.dirname, "node_modules");
 
-/** The reader of server-sent events. It is bundled, so the package depends on nothing. */
+/** The reader of server-sent events. It is bundled, so pages depend on nothing. */
 const PARSER = "eventsource-parser";
 
 /** Printable ASCII without the characters that end or escape a string or a tag. */

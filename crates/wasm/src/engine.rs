@@ -57,7 +57,8 @@ impl Engine {
     /// Throws `definitions-invalid`; the engine then keeps its views.
     pub fn define(&mut self, definitions: &str) -> Result<(), JsValue> {
         let definitions = parse(definitions)?;
-        self.ask(|engine| engine.define(&definitions))?.map_err(with_code(Code::DefinitionsInvalid))
+        self.redefine(|engine| engine.define(&definitions))?
+            .map_err(with_code(Code::DefinitionsInvalid))
     }
 
     /// Adds a view that is written in JavaScript, and folds the log into it. It is a view like any

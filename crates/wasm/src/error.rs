@@ -10,6 +10,8 @@ use wasm_bindgen::{JsCast as _, JsValue};
 pub(crate) enum Code {
     /// An argument has another type than declared.
     ArgumentInvalid,
+    /// A schema refuses the data of a command.
+    CommandInvalid,
     /// The definitions cannot be read or make no sense.
     DefinitionsInvalid,
     /// A cursor is damaged or belongs to another query.
@@ -46,6 +48,7 @@ impl Code {
     const fn text(self) -> &'static str {
         match self {
             Self::ArgumentInvalid => "argument-invalid",
+            Self::CommandInvalid => "command-invalid",
             Self::DefinitionsInvalid => "definitions-invalid",
             Self::CursorRefused => "cursor-refused",
             Self::DispatchFailed => "dispatch-failed",

@@ -13,6 +13,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::{JsCast as _, JsValue};
 
 use crate::argument;
+use crate::decider::ANONYMOUS;
 use crate::engine::{Engine, exact, number};
 use crate::error::{Code, message, with_code};
 use crate::values::out;
@@ -159,6 +160,8 @@ impl Follower {
     fn receive(&mut self, engine: &mut Engine, mut read: usize) -> Result<(), JsValue> {
         if self.identity != *self.client.identity() {
             self.identity = self.client.identity().clone();
+            let user = self.identity.name.as_deref().unwrap_or(ANONYMOUS);
+            engine.commands.circumstances.user.replace(Some(user.to_owned()));
             engine.predict(|all, ahead| all.set_identity(ahead, &self.identity));
         }
         if !self.client.has_news() && self.client.status() == Status::Live {
@@ -171,7 +174,7 @@ impl Follower {
             self.rewinds += u32::from(mirrored.rewound.is_some());
         }
         if self.is_building {
-            engine.ask(|engine| engine.build_step(BUILT))?;
+            engine.redefine(|engine| engine.build_step(BUILT))?;
             self.is_building = engine.inner.building().is_some();
             self.changes += u32::from(!self.is_building);
         }
@@ -201,7 +204,10 @@ impl Follower {
                     (_, Ok(it)) => {
                         ("done", ticket, out(&Outcome::from(it))?.js_value(), JsValue::NULL)
                     }
-                    (_, Err(error)) => ("failed", ticket, error.code.into(), error.message.into()),
+                    (_, Err(error)) => {
+                        let told = list(&[error.message.into(), error.field.into()]);
+                        ("undecided", ticket, error.code.into(), told)
+                    }
                 }
             }
             ClientOutput::Failed(error) => ("failed", 0, error.code.into(), error.message.into()),
@@ -246,6 +252,7 @@ impl Follower {
             client.reloads().into(),
             (*changes).into(),
             client.identity().name.as_deref().into(),
+            client.is_partial().into(),
         ])
     }
 }

@@ -9,6 +9,7 @@
 mod argument;
 mod building;
 mod commands;
+mod decider;
 mod engine;
 mod error;
 mod follower;
@@ -23,10 +24,10 @@ mod reading;
 mod timeline;
 mod values;
 
-pub use commands::DeciderDefinition;
+pub use decider::DeciderDefinition;
 pub use engine::Engine;
 pub use follower::Follower;
-pub use live::{connect, follow_with, note_posted, show_posted};
+pub use live::{connect, follow_with, forget_user, note_posted, show_posted};
 pub use mapping::guess_mapping;
 pub use memory::FileDefinition;
 pub use projector::Definition;

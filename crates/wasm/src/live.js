@@ -120,6 +120,11 @@ class Connection {
     return this.#parts[8];
   }
 
+  /** True if only a part of the server's log is followed. */
+  get isPartial() {
+    return this.#parts[9];
+  }
+
   kept() {
     return this.#follower?.kept();
   }
@@ -205,6 +210,7 @@ class Connection {
       if (kind === "fetch") void this.#fetch(number, one, ...other);
       else if (kind === "abort") this.#requests.get(number)?.abort();
       else if (kind === "failed") wait?.reject(coded(one, other, number ? undefined : this.#cause));
+      else if (kind === "undecided") wait?.reject(Object.assign(coded(one, other[0]), other[1] !== undefined && { field: other[1] }));
       else if (kind === "thrown") wait?.reject(one);
       else if (kind === "messages") isFirst = one;
       else wait?.resolve(one);

@@ -142,6 +142,12 @@ pub fn show_posted(
     engine.check().map(|()| reason)
 }
 
+/// Notes that a server has yet to name the user. Until then, deciders that ask for them predict nothing.
+#[wasm_bindgen(js_name = forgetUser, skip_typescript)]
+pub fn forget_user(engine: &Engine) {
+    engine.commands.circumstances.user.take();
+}
+
 /// Notes how far such a command has come. Returns true if it is still shown.
 #[wasm_bindgen(js_name = notePosted, skip_typescript)]
 pub fn note_posted(engine: &mut Engine, key: &str, stage: usize) -> bool {

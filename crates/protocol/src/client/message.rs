@@ -182,11 +182,13 @@ pub struct ClientError {
     pub code: String,
     /// The reason in words.
     pub message: String,
+    /// The field of a command's data that the server has refused, such as `lines.0.quantity`.
+    pub field: Option<String>,
 }
 
 impl ClientError {
     pub(super) fn new(code: &str, message: String) -> Self {
-        Self { code: code.into(), message }
+        Self { code: code.into(), message, field: None }
     }
 }
 

@@ -226,7 +226,8 @@ impl Client {
             }
             other => {
                 self.queue.all.remove(at);
-                let outcome = other.ok_or(setback.error);
+                let outcome =
+                    other.ok_or(ClientError { field: text_at(json, "field"), ..setback.error });
                 self.outputs.push_back(ClientOutput::Decided { ticket, outcome });
             }
         }

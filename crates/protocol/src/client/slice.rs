@@ -28,6 +28,11 @@ impl Client {
         &self.identity
     }
 
+    /// Returns true if it follows a slice or has a filter, so that its views may lack rows.
+    pub const fn is_partial(&self) -> bool {
+        self.identity.has_slice || self.filter.is_some()
+    }
+
     pub(super) fn hear_identity(&mut self, head: AnswerHead<'_>) {
         // The answer of a proxy says nothing, nor does the one to an expired token.
         let Some(name) = head.get(USER_HEADER) else { return };

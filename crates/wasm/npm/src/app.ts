@@ -1,11 +1,13 @@
 // `everview/app`: describes an application. It has no engine, so pages, workers and servers can import the same module.
 
 import { coded } from "./border.js";
+import { decidersOf } from "./deciders.js";
 import type { Upcasters, Views } from "./definitions.js";
-import type { Decider } from "./exports.js";
-import type { DataOf, Schema, Unknown } from "./typing.js";
+import type { ContextDecider, DecideContext, DecidedEvent, RowKey } from "./exports.js";
+import type { AnyRow, RowsOf, Schema, Unknown } from "./typing.js";
 
 export type { Condition, Sql } from "./condition.js";
+export type { DecideContext, DecidedEvent } from "./exports.js";
 export { type SqlValue, sql } from "./sql.js";
 export type { AppTypes, Cells, Schema, TypesOf } from "./typing.js";
 
@@ -17,40 +19,113 @@ export interface Slices {
   members?: string | undefined;
 }
 
+/** Work for each row that appears in a view. Only a server does it. */
+export type Reaction<View = string, Column = string, Command = string> = {
+  view: View;
+  /** The column with the time at which the work is due. By default, it is due at once. */
+  at?: Column | undefined;
+  /** True to work through the rows that are there already, too. */
+  old?: boolean | undefined;
+} & (
+  | {
+      /** The address to which the row is posted. */
+      post: string;
+      command?: undefined;
+      stream?: undefined;
+    }
+  | {
+      /** The type of the command whose data is the row. */
+      command: Command;
+      /** The column with the stream of the command; `subject` by default. */
+      stream?: Column | undefined;
+      post?: undefined;
+    }
+);
+
 /** An application. Each part may be left out. */
 export interface App {
   /** By default, those of the server that is followed. */
   views?: Views | undefined;
   upcasters?: Upcasters | undefined;
   slices?: Slices | undefined;
-  /** A schema for the data of each command. It gives the types; the data is not checked when the program runs. */
+  /** A schema for the data of each command. Data is checked before it is sent, and deciders get the output. */
   commands?: Readonly<Record<string, Schema>> | undefined;
-  deciders?: readonly Decider[] | undefined;
+  deciders?: readonly ContextDecider[] | undefined;
+  reactions?: Readonly<Record<string, Reaction>> | undefined;
 }
 
-type Decision = ReturnType<Decider["decide"][string]>;
+type Decision = ReturnType<ContextDecider["decide"][string]>;
+
+/** The rows of views by their names; any name if the views are a server's. */
+type Rows<Given> = [Given] extends [object] ? RowsOf<Given> : Record<string, AnyRow>;
+
+/** The context of a decider, with the application's views. */
+type ContextOf<Given> = Omit<DecideContext, "row"> & {
+  readonly row: <Name extends keyof Rows<Given> & string>(view: Name, key: RowKey) => Rows<Given>[Name] | undefined;
+};
+
+/** The type of a state from its first value. `null`, `undefined` and `[]` do not tell what comes later. */
+type State<First> = unknown extends First
+  ? Unknown
+  : [First] extends [null | undefined]
+    ? Unknown
+    : [First] extends [never[]]
+      ? Unknown[]
+      : [First] extends [Record<string, unknown>]
+        ? [keyof First] extends [never]
+          ? Unknown
+          : { [Name in keyof First]: State<First[Name]> }
+        : First extends boolean
+          ? boolean
+          : First;
+
+/** Keeps the compiler from inferring a type here, as `NoInfer` does from TypeScript 5.4. */
+type Fixed<Type> = [Type][Type extends unknown ? 0 : never];
+
+type Output<Given> = Given extends Schema<unknown, infer Data> ? Data : unknown;
 
 /** A decider for some of an application's commands. */
-type DeciderOf<Commands> = [Commands] extends [object]
-  ? Omit<Decider, "decide"> & {
-      decide: {
-        [Name in keyof Commands]?: (state: Unknown, data: DataOf<Commands>[Name & keyof DataOf<Commands>]) => Decision;
-      };
-    }
-  : Decider;
+interface DeciderOf<First, Given, Commands> {
+  /** The `source` of its events, such as `/shop`. */
+  source: string;
+  /** Returns the state of a stream without events. */
+  initial: () => First;
+  /** Returns the state after an event, which is upcast. It gets events of unknown types too. */
+  evolve: (state: Fixed<State<First>>, event: DecidedEvent) => Fixed<State<First>>;
+  /** For each type of command, a function that returns its events, or why it is rejected. */
+  decide: [Commands] extends [object]
+    ? { [Name in keyof Commands]?: Decide<First, Output<Commands[Name]>, Given> }
+    : Readonly<Record<string, Decide<First, Unknown, Given>>>;
+}
 
-const PARTS = ["views", "upcasters", "slices", "commands", "deciders"];
+type Decide<First, Data, Given> = (state: State<First>, data: Data, context: ContextOf<Given>) => Decision;
+
+/** A reaction to one of an application's views. */
+type ReactionOf<Given, Commands> = {
+  [Name in keyof Rows<Given> & string]: Reaction<
+    Name,
+    keyof Rows<Given>[Name] & string,
+    [Commands] extends [object] ? keyof Commands & string : string
+  >;
+}[keyof Rows<Given> & string];
+
+const PARTS = ["views", "upcasters", "slices", "commands", "deciders", "reactions"];
 
 /**
  * Returns the application, with the types of its views and commands.
  *
- * Throws `argument-invalid` for an unknown part, and for a command that is decided but is not among `commands`.
+ * Throws `argument-invalid` for an unknown part, an asynchronous schema, and a command that is decided but is not among `commands`.
  */
-export function defineApp<const Given extends App["views"], Commands extends App["commands"]>(
+export function defineApp<
+  const Given extends App["views"],
+  Commands extends App["commands"],
+  Firsts extends readonly unknown[] = Unknown[],
+>(
   app: Pick<App, "upcasters" | "slices"> & {
     views?: Given;
     commands?: Commands;
-    deciders?: readonly DeciderOf<Commands>[];
+    deciders?: { readonly [At in keyof Firsts]: DeciderOf<Firsts[At], Fixed<Given>, Fixed<Commands>> };
+    reactions?: Readonly<Record<string, Fixed<ReactionOf<Given, Commands>>>>;
   },
 ): Omit<App, "views" | "commands"> & { views: Given; commands: Commands } {
   const refuse = (expected: string, found: unknown) => {
@@ -62,9 +137,11 @@ export function defineApp<const Given extends App["views"], Commands extends App
   if (!Array.isArray(deciders)) refuse("a list of deciders", typeof deciders);
   for (const [name, schema] of Object.entries(commands ?? {})) {
     if (!schema?.["~standard"]) refuse("a Standard Schema for each command", name);
+    // Only valibot tells this before it has data.
+    if ((schema as { async?: unknown }).async === true) refuse("no asynchronous schema", name);
   }
   for (const name of deciders.flatMap((decider) => Object.keys(decider?.decide ?? {}))) {
     if (commands && !Object.hasOwn(commands, name)) refuse(`deciders for ${Object.keys(commands).join(", ")}`, name);
   }
-  return app as never;
+  return (app.deciders ? { ...app, deciders: decidersOf(app as App) } : app) as never;
 }

@@ -20,6 +20,7 @@ import { planOf } from "./plan.js";
 import type { PageWorker } from "./platform.js";
 import { Queries } from "./queries.js";
 import { applied } from "./change.js";
+import { type Check, checker } from "./schema.js";
 import { type Running, complete, start } from "./start.js";
 import { keyOf } from "./table.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./typing.js";
@@ -92,6 +93,7 @@ const WAKING = ["online", "visibilitychange"];
 export class Everview<Types extends AppTypes = any> {
   #engine!: Running;
   #state: Omit<News, "queries" | "tokens" | "keeping"> = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, reloads: 0, connection: undefined };
+  #check!: Check;
   #keep: Keep | undefined;
   #keeping: Keeping = { pending: [], rejected: [], storage: undefined, removals: 0 };
   #listeners = new Listeners();
@@ -126,6 +128,7 @@ export class Everview<Types extends AppTypes = any> {
     const rendered = rows === undefined ? undefined : firstOf(rows);
     const last = keep === undefined ? undefined : new LastRows(keep, definitions.text ?? "");
     const opened = new Everview();
+    opened.#check = checker(options.app?.commands);
     opened.#keep = keep;
     opened.#queries = new Queries(definitions.text !== undefined || definitions.projectors.length > 0, rendered, last);
     const begin = async () => {
@@ -380,9 +383,10 @@ export class Everview<Types extends AppTypes = any> {
    * or returns an HTTP answer that is an error, the result is taken back. Returns what `post` returns.
    *
    * Without `post`, the followed Everview server decides it after all earlier ones, and this resolves when the views
-   * have its events.
+   * have its events. If the deciders reject it, nothing shows, and the server is asked all the same.
    *
-   * Throws `command-rejected`, `aborted`, `server-refused`, `not-following`, and what `post` throws.
+   * Throws `command-invalid` with the `field` that a schema refuses, `command-rejected`, `command-undecided`,
+   * `aborted`, `server-refused`, `not-following`, and what `post` throws.
    */
   async send<Answer, Name extends string = string>(
     type: CommandName<Types, Name>,
@@ -400,6 +404,7 @@ export class Everview<Types extends AppTypes = any> {
     const { call } = this.#engine;
     const expected = expect && JSON.stringify([expect].flat());
     const command = { type, stream, data: JSON.stringify(data), key };
+    this.#checkData(type, command.data);
     const rejected = (reason: string) => coded("command-rejected", reason);
     if (!post) {
       const outcome = await this.#during(signal, (wait) => call("send", wait, command, expected));
@@ -440,6 +445,20 @@ export class Everview<Types extends AppTypes = any> {
 
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  /** Throws as a server does if the schema of a command refuses its data, which is JSON. */
+  #checkData(type: string, data = "{}"): void {
+    let checked: ReturnType<Check>;
+    try {
+      checked = this.#check(type, JSON.parse(data));
+    } catch (error) {
+      throw coded("command-undecided", String((error as Error)?.message ?? error), error);
+    }
+    if (checked.problem === undefined) return;
+    const { field, problem } = checked;
+    const message = `the command \`${type}\` cannot be read: ${field && `field \`${field}\`: `}${problem}`;
+    throw Object.assign(coded("command-invalid", message), { field });
   }
 
   /** Runs a wait until it ends or a signal aborts it. */

@@ -5,4 +5,5 @@ export function __wbg_set_wasm(exports: object): void;
 
 export function followWith(engine: object, options: object): Promise<unknown>;
 export function showPosted(engine: object, command: object, expected: string | undefined): string | undefined;
+export function forgetUser(engine: object): void;
 export function notePosted(engine: object, key: string, stage: number): boolean;

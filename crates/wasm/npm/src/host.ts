@@ -4,9 +4,9 @@ import type { App } from "./app.js";
 import { coded } from "./border.js";
 import { type Condition, textOf } from "./condition.js";
 import type { Definitions } from "./definitions.js";
-import { followWith, notePosted, showPosted } from "./everview_bg.js";
+import { followWith, forgetUser, notePosted, showPosted } from "./everview_bg.js";
 import { Engine, Reader } from "./exports.js";
-import type { Answer, AtTime, Command, Decider, Intake, Live, Outcome, Query, ReadOptions } from "./exports.js";
+import type { Answer, AtTime, Command, ContextDecider, Intake, Live, Outcome, Query, ReadOptions } from "./exports.js";
 import { type Inquiries, inquiries } from "./inquiries.js";
 import { complete, isPartial } from "./load.js";
 import { Keeper, type KeptConnection } from "./keep/keeper.js";
@@ -58,6 +58,7 @@ export type Added = Pick<Intake, "accepted" | "duplicates" | "refused" | "refusa
 /** An engine with the connection of `live.js`. */
 type Following = Live & {
   __connection: KeptConnection & {
+    isPartial: boolean | undefined;
     wake(): void;
     sync(key: string, signal: AbortSignal): Promise<unknown>;
   };
@@ -76,7 +77,7 @@ export class Host {
   #changed: () => void;
   #engine = new Engine();
   #definitions: Definitions = { text: undefined, projectors: [] };
-  #deciders: readonly Decider[] = [];
+  #deciders: readonly ContextDecider[] = [];
   #queries = new Map<number, Watched>();
   #inputs = new Map<number, { reader: Reader; before: Intake }>();
   /** The engine that has the connection. It becomes `#engine` if there is a node at the other end. */
@@ -116,7 +117,7 @@ export class Host {
     return { position, head, confirmed, serverPosition, reloads, connection: state && { status: state.status, problem: state.problem, ...node }, queries, tokens, keeping };
   }
 
-  open(definitions: Definitions, deciders: readonly Decider[]): void {
+  open(definitions: Definitions, deciders: readonly ContextDecider[]): void {
     [this.#definitions, this.#deciders] = definitions.imported ? withImported(definitions, this.app) : [definitions, deciders];
     this.#prepare(this.#engine);
   }
@@ -209,6 +210,7 @@ export class Host {
   /** Follows the server-sent events at an address, or the Everview server that is there. With `true` as the token, `news` asks for each. */
   async follow(wait: number, url: string | string[], given: string | true | undefined): Promise<void> {
     this.#unfollow();
+    forgetUser(this.#engine);
     const token = given === true ? () => this.#askForToken() : given;
     const engine = new Engine() as Following;
     this.#prepare(engine);
@@ -266,11 +268,12 @@ export class Host {
     return this.#during(wait, this.#early ? later : send);
   }
 
-  /** Shows a command that the program posts itself. Returns why it is rejected, if it is. */
+  /** Shows a command that the program posts itself. Returns why it is rejected, if that is certain. */
   show(command: Command, expected: string | undefined): string | undefined {
     const reason = showPosted(this.#engine, command, expected);
-    if (reason === undefined) this.#keeper.outbox.list(command);
-    return reason;
+    if (reason !== undefined && !this.#mayLackEvents()) return reason;
+    this.#keeper.outbox.list(command);
+    return undefined;
   }
 
   /** Notes that its server has accepted it. Resolves when the views have its events, or show them ahead. */
@@ -311,6 +314,15 @@ export class Host {
     projectors.forEach(([name, projector]) => engine.register(name, projector));
     if (text !== undefined) engine.define(text);
     this.#deciders.forEach((decider) => engine.registerDecider(decider));
+  }
+
+  /** Returns true if the followed server may decide otherwise, since it has events that are not here. */
+  #mayLackEvents(): boolean {
+    const following = this.#following;
+    if (!following) return false;
+    const isBehind = this.#early !== undefined || following.state?.status !== "live";
+    // Programs that give `deciders` without an application rely on their refusals offline too.
+    return following.__connection?.isPartial || (isBehind && this.#deciders.some((decider) => "~check" in decider));
   }
 
   #askForToken(): Promise<string> {

@@ -3,10 +3,13 @@
 declare module "node:fs" {
   export function readFileSync(path: string, encoding: "utf8"): string;
   export function writeFileSync(path: string, text: string): void;
+  export function mkdirSync(path: string, options: { recursive: true }): void;
+  export function renameSync(from: string, to: string): void;
+  export function statSync(path: string, options: object): { dev: bigint; ino: bigint } | undefined;
   export function rmSync(path: string, options: { force: boolean }): void;
 }
 declare module "node:module" {
-  export function createRequire(path: string): (name: "esbuild") => { build(options: object): Promise<unknown> };
+  export function isBuiltin(name: string): boolean;
 }
 declare module "node:path" {
   export function dirname(path: string): string;

@@ -1,10 +1,11 @@
 // Reads the definitions and commands that types are generated from.
 
 import { readFileSync, rmSync } from "node:fs";
-import { createRequire } from "node:module";
 import { dirname, relative, resolve } from "node:path";
 import process from "node:process";
 import { pathToFileURL } from "node:url";
+
+import { build } from "esbuild";
 
 import type { App } from "./app.js";
 import { type Definitions, definitionsOf } from "./definitions.js";
@@ -55,24 +56,16 @@ async function get(node: string, name: string): Promise<string> {
   throw new Error(`${address} answers ${answer.status}${hint}`);
 }
 
-/** Imports a module. TypeScript that Node.js cannot run is bundled by the project's esbuild. */
+/** Imports a module. TypeScript that Node.js cannot run is bundled first. */
 async function imported(path: string): Promise<{ default?: App }> {
   try {
     return await import(pathToFileURL(path).href);
   } catch (error) {
     if (!/tsx?$/.test(path) || !(error as { code?: string }).code?.startsWith("ERR_")) throw error;
-    let esbuild: { build(options: object): Promise<unknown> };
-    try {
-      esbuild = createRequire(path)("esbuild");
-    } catch {
-      throw new Error(
-        `${(error as Error).message}. To read TypeScript that Node.js cannot run: npm install --save-dev esbuild`,
-      );
-    }
     // Beside the module, it finds the same packages.
     const outfile = `${path}.${process.pid}.mjs`;
     try {
-      await esbuild.build({
+      await build({
         entryPoints: [path],
         outfile,
         bundle: true,

@@ -3,13 +3,14 @@
 import type { App } from "./app.js";
 import { coded } from "./border.js";
 import type { OpenOptions } from "./client.js";
+import { decidersOf } from "./deciders.js";
 import { type Definitions, definitionsOf } from "./definitions.js";
-import type { Decider } from "./exports.js";
+import type { ContextDecider } from "./exports.js";
 import type { PageWorker } from "./platform.js";
 
 export interface Plan {
   definitions: Definitions;
-  deciders: readonly Decider[];
+  deciders: readonly ContextDecider[];
   worker: boolean | PageWorker;
 }
 
@@ -21,7 +22,8 @@ export function planOf({ app, worker = true, ...given }: OpenOptions): Plan {
       "expected either the result of `defineApp` for `app`, or `views`, `upcasters` and `deciders`",
     );
   }
-  const { views, upcasters, deciders = [] } = app ?? given;
+  const { views, upcasters } = app ?? given;
+  const deciders = app ? decidersOf(app) : (given.deciders ?? []);
   const definitions = definitionsOf(views, upcasters);
   if (definitions.projectors.length + deciders.length === 0) return { definitions, deciders, worker };
   if (!app || typeof worker !== "object") return { definitions, deciders, worker: false };
@@ -29,7 +31,7 @@ export function planOf({ app, worker = true, ...given }: OpenOptions): Plan {
 }
 
 /** Returns the definitions with the functions that the worker has imported, and its deciders. */
-export function withImported(definitions: Definitions, app: App | undefined): [Definitions, readonly Decider[]] {
+export function withImported(definitions: Definitions, app: App | undefined): [Definitions, readonly ContextDecider[]] {
   const names = app ? functionNames(app) : "no application";
   if (!app || names !== definitions.imported) {
     const hint = 'its file must call `serve(app)` of "everview/worker"';
@@ -38,7 +40,7 @@ export function withImported(definitions: Definitions, app: App | undefined): [D
       `expected a worker with ${definitions.imported}, found one with ${names || "no function"}: ${hint}`,
     );
   }
-  return [{ ...definitions, projectors: definitionsOf(app.views).projectors }, app.deciders ?? []];
+  return [{ ...definitions, projectors: definitionsOf(app.views).projectors }, decidersOf(app)];
 }
 
 function functionNames({ views, deciders = [] }: App): string {

@@ -20,7 +20,9 @@ export function checker(commands: Readonly<Record<string, object>> = {}): Check 
     if (result.then) {
       // Nobody waits for it, and an unhandled rejection would end Node.js.
       result.then(undefined, () => {});
-      throw new TypeError(`expected the schema of \`${type}\` to answer at once, found a promise: it is asynchronous, or has thrown`);
+      throw new TypeError(
+        `expected the schema of \`${type}\` to answer at once, found a promise: it is asynchronous, or has thrown`,
+      );
     }
     if (!result.issues) return { value: result.value };
     const [{ path = [], message = "it is invalid" } = {}] = result.issues;

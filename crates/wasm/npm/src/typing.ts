@@ -90,13 +90,16 @@ export type RowsOf<Views> = [Views] extends [object]
   : Unknown;
 
 /** A schema of valibot, zod or another library that follows Standard Schema. */
-export interface Schema<Input = unknown> {
-  readonly "~standard": { readonly version: number; readonly types?: { readonly input: Input } | undefined };
+export interface Schema<Input = unknown, Output = Input> {
+  readonly "~standard": {
+    readonly version: number;
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
+  };
 }
 
 /** The data of commands, from their schemas. */
 export type DataOf<Commands> = [Commands] extends [object]
-  ? { -readonly [Name in keyof Commands]: Commands[Name] extends Schema<infer Input> ? Input : unknown }
+  ? { -readonly [Name in keyof Commands]: Commands[Name] extends Schema<infer Input, unknown> ? Input : unknown }
   : Unknown;
 
 /** The types that can be inferred from the result of `defineApp`. */

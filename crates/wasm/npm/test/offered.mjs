@@ -60,6 +60,8 @@ function signature(node, text) {
 function needed(all) {
   const types = new Map(all.filter(({ node }) => node.type.startsWith("TSInterface") || node.type.startsWith("TSTypeAlias"))
     .map((one) => [one.node.id.name, one]));
+  // An interface with the name of a class only adds methods to it.
+  for (const { node } of all) if (node.type === "ClassDeclaration") types.delete(node.id.name);
   const given = new Set();
   const visit = (node, isGiven) => {
     const name = node.type === "TSTypeReference" && node.typeName.name;

@@ -24,6 +24,7 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
     test.args(
         ["app", "deciders", "types", "first", "rows"].map(|name| format!("test/{name}.test.mjs")),
     );
+    test.args(["rules", "build"].map(|name| format!("test/{name}.test.mjs")));
     test.args(["test/keep/folder.test.mjs", "test/keep/chromium.test.mjs"]);
     gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
 }
@@ -61,7 +62,11 @@ fn install(gate: &mut Gate) -> Result<PathBuf> {
     fs::write(consumer.join("package.json"), r#"{ "private": true, "type": "module" }"#)?;
     let mut install = shell::command("npm");
     install.current_dir(&consumer);
-    install.args(["install", "--ignore-scripts", "--no-audit", "--no-fund"]).arg(tarball);
+    install.args(["install", "--offline", "--ignore-scripts", "--no-audit", "--no-fund"]);
+    // Links to the locked copies spare the registry. The package needs the first, and tests the others.
+    node::install(npm::SOURCES)?;
+    let locked = |name| project::path(&format!("{}/node_modules/{name}", npm::SOURCES));
+    install.arg(tarball).args(["esbuild", "valibot", "zod"].map(locked));
     shell::run(&mut install)?;
     Ok(consumer)
 }

@@ -34,7 +34,7 @@ interface Sent {
   user: string | undefined;
 }
 
-type Failure = Pick<RejectedCommand, "code" | "reason">;
+type Failure = Pick<RejectedCommand, "code" | "reason" | "field">;
 
 /** A followed server. */
 export interface Destination {
@@ -230,7 +230,11 @@ export class Outbox {
       if (this.#storage) await this.#settle(sent, isOwn ? undefined : failure);
     };
     const outcome = await destination.send(sent.command, options, sent.expected).catch(async (error) => {
-      await settle({ code: error.code, reason: error.message });
+      await settle({
+        code: error.code,
+        reason: error.message,
+        ...(error.field !== undefined && { field: error.field }),
+      });
       throw error;
     });
     await settle(outcome.status === "rejected" ? { code: "command-rejected", reason: outcome.reason } : undefined);

@@ -16,6 +16,8 @@ export interface RejectedCommand extends Omit<PendingCommand, "isKept"> {
   /** The code that `send` would have thrown. With `command-lost`, the storage has lost it, and its type and stream are empty. */
   readonly code: string;
   readonly reason: string;
+  /** The field of the data that is refused, with `command-invalid`. */
+  readonly field?: string;
 }
 
 /** The state of the storage of `keep`. */

@@ -1,0 +1,113 @@
+// `npx everview build`: makes one file of an application and all that it imports, for `everview serve --app`.
+
+import { mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
+import { dirname, resolve } from "node:path";
+import process from "node:process";
+
+import { type BuildResult, context, type Message, type Plugin } from "esbuild";
+
+/** Builds an application, and prints the result. Returns false after an error. With `watch`, it builds at each change. */
+export async function buildApp(source: string, given: string | undefined, watch: boolean): Promise<boolean> {
+  const out = given ?? `${source.replace(/\.[cm]?[jt]sx?$/, "")}.js`;
+  if (!identity(source)) throw new Error(`expected the file of an application, found nothing at ${source}`);
+  checkNotAmong([source], out);
+  let isBuilt = false;
+  const finish = (result: BuildResult) => {
+    for (const warning of result.warnings) console.error(`warning: ${described(warning)}`);
+    const errors = result.errors.map(described);
+    try {
+      if (errors.length === 0) write(out, moduleOf(result, source, out));
+    } catch (error) {
+      errors.push((error as Error).message);
+    }
+    for (const error of errors) console.error(`error: ${error}`);
+    isBuilt = errors.length === 0;
+    if (isBuilt) console.log(`The application is in ${out}`);
+    else if (watch) console.error(`${out} stays as it was`);
+  };
+  const plugin: Plugin = {
+    name: "everview",
+    setup(build) {
+      // esbuild would leave such an import in the file.
+      build.onResolve({ filter: /^(https?:)?\/\// }, ({ path }) => ({
+        errors: [{ text: `expected a file or an installed package, found the address "${path}"` }],
+      }));
+      build.onEnd(finish);
+    },
+  };
+  const builder = await context({
+    entryPoints: [resolve(source)],
+    outfile: resolve(out),
+    bundle: true,
+    format: "esm",
+    // The server gets the same code of each package as a page does.
+    platform: "browser",
+    define: { "process.env.NODE_ENV": '"production"' },
+    target: "es2022",
+    sourcemap: "inline",
+    sourcesContent: false,
+    metafile: true,
+    write: false,
+    logLevel: "silent",
+    plugins: [plugin],
+  });
+  if (watch) return builder.watch().then(() => new Promise(() => {}));
+  await builder.rebuild().catch((error) => {
+    // `finish` has printed the errors of the sources.
+    if (!error.errors) throw error;
+  });
+  await builder.dispose();
+  return isBuilt;
+}
+
+/** Returns the text of the module, or throws if a server could not use it. */
+function moduleOf({ metafile, outputFiles = [] }: BuildResult, source: string, out: string): string {
+  const inputs = Object.keys(metafile?.inputs ?? {});
+  checkNotAmong(inputs, out);
+  if (outputFiles.length !== 1) {
+    throw new Error(
+      `expected only code and JSON, found ${inputs.filter((input) => input.endsWith(".css")).join(", ")}`,
+    );
+  }
+  const [{ exports, imports }] = Object.values(metafile?.outputs ?? {});
+  if (!exports.includes("default")) throw new Error(`expected \`export default defineApp(…)\` in ${source}`);
+  // A `require` that fails inside `try` is a package's test for Node.js.
+  const left = imports.find(({ kind }) => kind !== "require-call");
+  if (left) throw new Error(`expected imports that can be bundled in ${source}, found "${left.path}"`);
+  return outputFiles[0].text;
+}
+
+/** Returns a message with its file, line and column. */
+function described({ text, location }: Message): string {
+  const name = text.match(/^Could not resolve "(.*)"$/)?.[1] ?? "";
+  const said = isBuiltin(name)
+    ? `"${name}" is a module of Node.js, but an application also runs in browsers and in the server, which have none`
+    : text;
+  return location ? `${location.file}:${location.line}:${location.column + 1}: ${said}` : said;
+}
+
+/** Returns a text that is the same for all names of a file, or undefined if there is no such file. */
+function identity(path: string): string | undefined {
+  const found = statSync(path, { bigint: true, throwIfNoEntry: false });
+  return found && `${found.dev} ${found.ino}`;
+}
+
+function checkNotAmong(inputs: string[], out: string): void {
+  const own = identity(out);
+  if (own && inputs.some((input) => identity(input) === own)) {
+    throw new Error(`the result would overwrite the source ${out}: name another file with --out`);
+  }
+}
+
+/** Replaces a file in one step, so that a node which watches it never reads a part. */
+function write(out: string, text: string): void {
+  const draft = `${out}.${process.pid}.tmp`;
+  mkdirSync(dirname(out), { recursive: true });
+  try {
+    writeFileSync(draft, text);
+    renameSync(draft, out);
+  } finally {
+    rmSync(draft, { force: true });
+  }
+}

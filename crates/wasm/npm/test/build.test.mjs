@@ -1,0 +1,87 @@
+// Tests `npx everview build`.
+
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { until } from "./network.mjs";
+
+const command = join(process.env.CONSUMER, "node_modules/.bin/everview");
+
+/** Returns a folder of the consumer with these files. */
+function project(files) {
+  const folder = mkdtempSync(join(process.env.CONSUMER, "built-"));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  const build = (...values) =>
+    spawnSync(process.execPath, [command, "build", ...values], { cwd: folder, encoding: "utf8" });
+  return { folder, build, read: (name) => readFileSync(join(folder, name), "utf8") };
+}
+
+test("an application becomes one module with a source map", async () => {
+  const source = readFileSync(join(import.meta.dirname, "consumer/application.ts"));
+  const { build, read } = project({ "tracker.ts": source });
+
+  assert.equal(build("tracker.ts").status, 0);
+  assert.equal(build("tracker.ts", "--out", "new/app.js").status, 0);
+
+  // Such an address can import no package.
+  const { default: app } = await import(`data:text/javascript,${encodeURIComponent(read("tracker.js"))}`);
+  assert.deepEqual(Object.keys(app), ["views", "slices", "commands", "deciders", "reactions"]);
+  const map = JSON.parse(atob(read("new/app.js").match(/base64,(.*)\n$/)[1]));
+  assert.deepEqual([map.sources.at(-1), map.sourcesContent], ["../tracker.ts", undefined]);
+});
+
+test("errors name their places, and nothing is written", () => {
+  for (const [text, said] of [
+    ["export default {};\nlet a = ;", /app\.ts:2:9: Unexpected/],
+    ['export { default } from "./other.ts";', /other\.ts:2:\d+: "node:fs" is a module of Node\.js/],
+    ['import path from "path";\nexport default path;', /app\.ts:1:\d+: "path" is a module of Node\.js/],
+    ['export { default } from "./none.js";', /app\.ts:1:\d+: Could not resolve/],
+    ['export { default } from "https://example.invalid/a.js";', /app\.ts:1:\d+: expected a file/],
+    ['import "./a.css";\nexport default {};', /only code and JSON, found a\.css/],
+    ["export const app = {};", /export default/],
+  ]) {
+    const files = { "a.css": "a { top: 0 }", "app.ts": text, "other.ts": '\nexport { default } from "node:fs";' };
+    const { folder, build } = project(files);
+    const { status, stderr } = build("app.ts");
+
+    assert.match(stderr, said);
+    assert.deepEqual([status, readdirSync(folder).sort()], [1, Object.keys(files)]);
+  }
+  assert.match(project({}).build("app.ts").stderr, /found nothing at app\.ts/);
+});
+
+test("no source is overwritten", () => {
+  const files = { "app.js": "export default {};", "app.ts": 'export { default } from "./app.js";' };
+  const { folder, build, read } = project(files);
+  mkdirSync(join(folder, "a"));
+  symlinkSync(folder, join(folder, "a/link"), "junction");
+
+  for (const values of [["app.js"], ["app.ts"], ["app.ts", "--out", "a/link/app.ts"], ["app.js", "--watch"]]) {
+    assert.match(build(...values).stderr, /would overwrite/);
+  }
+  assert.deepEqual(Object.keys(files).map(read), Object.values(files));
+});
+
+test("with --watch, each good change is written, and a bad one leaves the file", async (context) => {
+  const { folder, read } = project({ "app.ts": 'export { default } from "./part.ts";', "part.ts": "(" });
+  const child = spawn(process.execPath, [command, "build", "app.ts", "--watch"], { cwd: folder });
+  context.after(() => child.kill());
+  let said = "";
+  for (const output of [child.stdout, child.stderr]) output.on("data", (bytes) => (said += bytes));
+  const change = (text, answer) => {
+    said = "";
+    writeFileSync(join(folder, "next"), text);
+    renameSync(join(folder, "next"), join(folder, "part.ts"));
+    return until(() => answer.test(said));
+  };
+  await until(() => /part\.ts:1.*stays as it was/s.test(said));
+
+  await change('export default "first";', /is in app\.js/);
+  await change("\nexport default ];", /part\.ts:2.*stays as it was/s);
+  assert.match(read("app.js"), /"first"/);
+  await change('export default "second";', /is in app\.js/);
+  assert.match(read("app.js"), /"second"/);
+});

@@ -1,0 +1,308 @@
+//! Deciders that are written in JavaScript. `decider.js` calls their functions.
+
+use std::borrow::Cow;
+use std::cell::{Cell, RefCell};
+use std::fmt::{self, Write as _};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::rc::Rc;
+
+use everview_core::command::{AnyDecider, Context, Decision, Draft, MessageError};
+use everview_core::json::{Json, quote};
+use everview_core::{DispatchError, Event, Position, Value};
+use everview_protocol::javascript;
+use js_sys::{Math, Object, Reflect};
+use wasm_bindgen::JsValue;
+use wasm_bindgen::prelude::wasm_bindgen;
+
+use crate::engine::exact;
+use crate::error::message;
+use crate::values::out;
+
+/// The user of a node that asks for no key, and of an engine without a server.
+pub(crate) const ANONYMOUS: &str = "$anonymous";
+
+/// The property in which a decider of an application has the check of its commands' data.
+const CHECK: &str = "~check";
+
+#[wasm_bindgen(typescript_custom_section)]
+const TYPES: &str = r#"
+/** An event of a stream, as a decider gets it. */
+export interface DecidedEvent {
+    /** Its type, such as `OrderPaid`. */
+    readonly type: string;
+    /** Its number in its stream, from 1. */
+    readonly version: number;
+    /** Its data. */
+    readonly data: any;
+    /** Its time as an ISO text, if it has one. */
+    readonly time?: string;
+    /** The user who caused it, if a node has noted one. */
+    readonly user?: { readonly id: string };
+}
+
+/** The key of a row for a decider: its value, or a list of its parts. With undefined, there is no row. */
+export type RowKey = Cell | undefined | readonly (Cell | undefined)[];
+
+/** The third argument of a decide function. */
+export interface DecideContext {
+    /** The sender: the name of their key or token, or `$anonymous`. */
+    readonly user: { readonly id: string };
+    /** The time of the command as an ISO text. A prediction has that of the device. */
+    readonly time: string;
+    /** The name of the stream. */
+    readonly stream: string;
+    /** Returns the row of a view that has this key, after all events before the command. */
+    readonly row: (view: string, key: RowKey) => Record<string, Cell> | undefined;
+    /** The name of the reaction that has sent the command, if one has. */
+    readonly reaction: string | undefined;
+}
+
+/**
+ * Decides commands from the events of one stream. Its functions must be pure: the same events and
+ * command give the same result, here and on the server. They may change the state that they get.
+ * A state of plain objects, lists, maps, sets and dates is kept between commands; any other is
+ * folded anew for each.
+ */
+export interface Decider<State = any> {
+    /** The `source` of its events, such as `/shop`. */
+    source: string;
+    /** Returns the state of a stream without events. */
+    initial(): State;
+    /** Returns the state after an event. It gets events of unknown types too. */
+    evolve(state: State, event: DecidedEvent): State;
+    /** For each type of command, a function that returns its events, or why it is rejected. */
+    decide: Readonly<Record<
+        string,
+        (state: State, data: any) => readonly { type: string; data?: unknown }[] | { rejected: string }
+    >>;
+}
+
+/** A decider whose functions take the context too. */
+export interface ContextDecider<State = any> extends Omit<Decider<State>, "decide"> {
+    decide: Readonly<Record<
+        string,
+        (state: State, data: any, context: DecideContext) => ReturnType<Decider["decide"][string]>
+    >>;
+}
+
+export interface Engine {
+    /** The same for a decider that takes no context. */
+    registerDecider(decider: Decider): void;
+}
+"#;
+
+#[wasm_bindgen]
+extern "C" {
+    /// The decider of a program.
+    #[wasm_bindgen(typescript_type = "ContextDecider")]
+    #[derive(Debug)]
+    pub type DeciderDefinition;
+}
+
+#[wasm_bindgen(module = "/src/decider.js")]
+extern "C" {
+    /// The JavaScript side of a decider.
+    #[wasm_bindgen(js_name = Decider)]
+    type Functions;
+
+    #[wasm_bindgen(constructor, catch, js_class = "Decider")]
+    fn new(definition: &DeciderDefinition, check: &JsValue) -> Result<Functions, JsValue>;
+
+    #[wasm_bindgen(method, getter)]
+    fn source(this: &Functions) -> String;
+
+    #[wasm_bindgen(method, getter)]
+    fn types(this: &Functions) -> Vec<String>;
+
+    #[wasm_bindgen(method)]
+    fn folded(this: &Functions, stream: &str, digests: &[f64]) -> usize;
+
+    #[wasm_bindgen(method, catch)]
+    fn decide(
+        this: &Functions,
+        command: &str,
+        events: &str,
+        row: &dyn Fn(String, String) -> JsValue,
+        digests: &[f64],
+        confirmed: usize,
+    ) -> Result<String, JsValue>;
+}
+
+/// The state of an engine that its deciders read while its outbox is borrowed.
+#[derive(Debug)]
+pub(crate) struct Circumstances {
+    /// The last confirmed position.
+    pub(crate) confirmed: Cell<Position>,
+    /// The sender of commands; none while a server has yet to name them.
+    pub(crate) user: RefCell<Option<String>>,
+    /// Keeps writers of events from choosing two streams with one digest.
+    seed: Cell<u64>,
+}
+
+impl Circumstances {
+    pub(crate) fn at(confirmed: Position) -> Self {
+        let (user, seed) = (Some(ANONYMOUS.to_owned()), Math::random().to_bits());
+        Self { confirmed: confirmed.into(), user: user.into(), seed: seed.into() }
+    }
+
+    /// Changes all digests, so that no kept state fits any more.
+    pub(crate) fn forget_states(&self) {
+        self.seed.set(self.seed.get().wrapping_add(1));
+    }
+}
+
+/// A decider whose functions are written in JavaScript.
+pub(crate) struct Decider {
+    source: String,
+    functions: Functions,
+    circumstances: Rc<Circumstances>,
+    /// True if it is of an application. Others see events as they were recorded.
+    upcasts: bool,
+}
+
+impl Decider {
+    /// Checks the decider of a program.
+    pub(crate) fn new(
+        definition: &DeciderDefinition,
+        circumstances: Rc<Circumstances>,
+    ) -> Result<Self, JsValue> {
+        let check = Reflect::get(definition, &CHECK.into()).unwrap_or_default();
+        let functions = Functions::new(definition, &check)?;
+        let (source, upcasts) = (functions.source(), check.is_function());
+        Ok(Self { source, functions, circumstances, upcasts })
+    }
+
+    /// Returns a digest of 53 bits for each beginning of a stream, from the empty one. A kept state
+    /// is named by its digest, so no change of the log has to be reported to it.
+    fn digests(&self, stream: &[Event<'_>]) -> Vec<f64> {
+        let mut hasher = DefaultHasher::new();
+        self.circumstances.seed.get().hash(&mut hasher);
+        let later = stream.iter().map(|event| {
+            let time = event.time.map(everview_core::Timestamp::millis);
+            // The record has the user.
+            (event.event_type, event.version, time, &*event.data, &*event.raw).hash(&mut hasher);
+            exact(hasher.finish() >> 11)
+        });
+        std::iter::once(0.0).chain(later).collect()
+    }
+
+    /// Returns a command as `decider.js` takes it.
+    fn command(&self, context: &Context<'_>, command_type: &str, data: Json<'_>) -> String {
+        let mut out = format!("{{\"time\":\"{}\",\"data\":{}", context.time, data.text());
+        let user = self.circumstances.user.borrow();
+        for (name, text) in [
+            (",\"type\":", Some(command_type)),
+            (",\"stream\":", Some(context.stream)),
+            (",\"user\":", user.as_deref()),
+        ] {
+            if let Some(text) = text {
+                out.push_str(name);
+                quote(text, &mut out);
+            }
+        }
+        out + "}"
+    }
+
+    /// Returns the events of a stream after a version as one JSON text.
+    fn events(&self, context: &Context<'_>, after: usize) -> Result<String, DispatchError> {
+        let mut out = String::from("[");
+        for event in context.events.iter().skip(after) {
+            let upcast = if self.upcasts { context.upcast(event)? } else { None };
+            let (event_type, data) = match &upcast {
+                Some(draft) => (&*draft.event_type, &*draft.data),
+                None => (event.event_type, &*event.data),
+            };
+            out.push_str(if out.len() > 1 { ",{\"type\":" } else { "{\"type\":" });
+            quote(event_type, &mut out);
+            // Writing to a String cannot fail.
+            let _ = write!(out, ",\"version\":{},\"data\":{data}", event.version);
+            if let Some(time) = event.time {
+                let _ = write!(out, ",\"time\":\"{time}\"");
+            }
+            if let Some(user) = event.caused_by() {
+                out.push_str(",\"user\":{\"id\":");
+                quote(&user, &mut out);
+                out.push('}');
+            }
+            out.push('}');
+        }
+        Ok(out + "]")
+    }
+}
+
+impl fmt::Debug for Decider {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Decider").field("source", &self.source).finish_non_exhaustive()
+    }
+}
+
+impl AnyDecider for Decider {
+    fn command_types(&self) -> Vec<Cow<'static, str>> {
+        self.functions.types().into_iter().map(Cow::Owned).collect()
+    }
+
+    fn source(&self) -> &str {
+        &self.source
+    }
+
+    fn decide(
+        &self,
+        stream: &[Event<'_>],
+        command_type: &str,
+        data: Json<'_>,
+    ) -> Result<Decision, DispatchError> {
+        let last = stream.last();
+        let time = last.and_then(|event| event.time).unwrap_or(javascript::moment(0.0));
+        let mut context = Context::new(last.map_or("", |event| event.subject), time);
+        context.events = stream;
+        self.decide_in(&context, command_type, data)
+    }
+
+    fn decide_in(
+        &self,
+        context: &Context<'_>,
+        command_type: &str,
+        data: Json<'_>,
+    ) -> Result<Decision, DispatchError> {
+        let (digests, head) = (self.digests(context.events), self.circumstances.confirmed.get());
+        let confirmed = context.events.partition_point(|event| event.position <= head);
+        let events = self.events(context, self.functions.folded(context.stream, &digests))?;
+        let command = self.command(context, command_type, data);
+        let find = |view: String, key: String| row(context, &view, &key).unwrap_or_default();
+        let undecided =
+            |problem| DispatchError::Undecided { command_type: command_type.to_owned(), problem };
+        let decided = self.functions.decide(&command, &events, &find, &digests, confirmed);
+        let decided = decided.map_err(|error| undecided(message(&error)))?;
+        read(Json::parse(&decided).map_err(|error| undecided(error.to_string()))?).map_err(
+            |error| DispatchError::InvalidCommand { command_type: command_type.to_owned(), error },
+        )
+    }
+}
+
+/// Returns a row as an object. `key` is a JSON list.
+fn row(context: &Context<'_>, view: &str, key: &str) -> Option<JsValue> {
+    let key: Option<Vec<_>> = Json::parse(key).ok()?.elements().map(Value::from_json).collect();
+    let (found, row) = (context.row(view, &key?)?, Object::new());
+    for (column, value) in found.columns.iter().zip(found.cells.iter()) {
+        let cell = out(&javascript::Cell::from(value)).ok()?.js_value();
+        Reflect::set(&row, &column.into(), &cell).ok()?;
+    }
+    Some(row.into())
+}
+
+/// Reads the answer of the JavaScript functions.
+fn read(decided: Json<'_>) -> Result<Decision, MessageError> {
+    if let Some(reason) = decided.as_str() {
+        return Ok(Err(reason.into_owned()));
+    }
+    let text = |name: &str| Some(decided.get(name)?.as_str()?.into_owned());
+    if let Some((field, problem)) = text("field").zip(text("problem")) {
+        return Err(MessageError::Invalid { field, problem });
+    }
+    let draft = |event: Json<'_>| {
+        let mut parts = event.elements();
+        let event_type = parts.next()?.as_str()?.into_owned();
+        Some(Draft { event_type: event_type.into(), data: parts.next()?.text().to_owned() })
+    };
+    Ok(Ok(decided.elements().filter_map(draft).collect()))
+}
