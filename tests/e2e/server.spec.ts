@@ -4,6 +4,7 @@ import { expect, type Page } from "@playwright/test";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 
+import { Network } from "../../crates/wasm/npm/test/network.mjs";
 import { Clients, Server, event, p99 } from "../../crates/wasm/npm/test/server.mjs";
 import { cells, go, goToView, press, source, test, visit, where } from "./dashboard.js";
 
@@ -125,6 +126,43 @@ test("a server's own commands are offered, with their fields", async ({ page, ba
     await goToView(page, "orders");
     await expect(rows(page).filter({ hasText: "mine" })).toContainText("ada");
   } finally {
+    await shop.end();
+  }
+});
+
+test("the form of a command comes from its schema, and shows a refusal at the field", async ({ page, baseURL }) => {
+  const properties = {
+    customer: { type: "string", default: "ada", description: "The name on the parcel." },
+    // The node expects a text.
+    region: { type: "number" },
+    gift: { type: "boolean" },
+    speed: { type: "string", enum: ["slow", "fast"] },
+    note: { type: "string" },
+    lines: { type: "array", default: [] },
+  };
+  const commands = [{ type: "PlaceOrder", schema: { properties, required: ["region", "gift", "speed"] } }];
+  const shop = await new Server("--allow-origin", `${baseURL}`, "--example", "0.01").start();
+  const network = await new Network().open(shop.url);
+  network.answers = (line, answer) =>
+    line === "GET /commands" && answer.writeHead(200, { "access-control-allow-origin": "*" }).end(JSON.stringify({ commands }));
+  try {
+    await visit(page, `#/commands?src=server:${network.url}`);
+    const field = (name: string) => page.getByLabel(name, { exact: true });
+    const send = page.getByRole("button", { name: "Send PlaceOrder" });
+    await field("region").fill("1.5");
+    await field("gift").check();
+    await send.click();
+    await expect(field("speed")).toHaveAccessibleDescription("Choose the speed.");
+    await field("speed").selectOption("fast");
+    await field("lines").fill('[{ "n": 1 }]');
+    const posted = page.context().waitForEvent("request", (request) => request.method() === "POST");
+    await send.click();
+
+    expect((await posted).postDataJSON()).toEqual({ customer: "ada", region: 1.5, gift: true, speed: "fast", lines: [{ n: 1 }] });
+    await expect(field("region")).toHaveAccessibleDescription(/^expected .* found 1\.5/);
+    await expect(page.locator("[aria-invalid=true]")).toHaveCount(1);
+  } finally {
+    network.close();
     await shop.end();
   }
 });

@@ -7,6 +7,7 @@ pub(crate) mod chart;
 pub(crate) mod date;
 pub(crate) mod fault;
 pub(crate) mod figure;
+pub(crate) mod form;
 pub(crate) mod format;
 pub(crate) mod incident;
 pub(crate) mod key;

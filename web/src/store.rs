@@ -32,7 +32,7 @@ use crate::model::seek::SeekQueue;
 use crate::model::tour::Door;
 use crate::wish::Wish;
 
-pub(crate) use commands::{CommandKind, Draft, SentCommand, fresh_key, number};
+pub(crate) use commands::{CommandKind, Draft, SentCommand, fresh_key};
 pub(crate) use definitions::Applied;
 pub(crate) use find::{Finding, Outcome, Reach};
 pub(crate) use markers::{Stop, Watched, words};

@@ -37,8 +37,8 @@ pub(crate) struct Draft {
     pub(crate) reason: String,
     /// The type of the command for a server, once the user has chosen one.
     pub(crate) command_type: Option<String>,
-    /// The fields of the command for a server, by name.
-    pub(crate) said: BTreeMap<String, String>,
+    /// The fields of the command for a server, by its type and their names.
+    pub(crate) said: BTreeMap<(String, String), String>,
 }
 
 /// A command of the order domain.
@@ -146,7 +146,7 @@ impl Draft {
 }
 
 /// Reads a whole number from a field.
-pub(crate) fn number(text: &str, field: &str) -> Result<i64, String> {
+fn number(text: &str, field: &str) -> Result<i64, String> {
     text.trim().parse().map_err(|_| format!("The {field} must be a whole number, found “{text}”."))
 }
 

@@ -40,4 +40,11 @@ pub enum CommandResult {
         /// The reason.
         reason: String,
     },
+    /// Its data does not fit its schema.
+    Invalid {
+        /// The path of the field, such as `lines.0.quantity`; empty for the data as a whole.
+        field: String,
+        /// The reason.
+        reason: String,
+    },
 }

@@ -55,10 +55,14 @@ pub struct KnownCommand {
 /// A field of a command's data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownField {
-    /// Its name.
+    /// Its name; empty for the whole data of a command whose fields are not known.
     pub name: String,
-    /// True for a whole number, false for a text.
+    /// True for a whole number.
     pub is_number: bool,
+    /// False if it may be left out.
+    pub is_required: bool,
+    /// Its JSON Schema.
+    pub schema: String,
 }
 
 /// The condition of the connection to a server.

@@ -52,6 +52,7 @@ fn row(sent: SentCommand, whose: &'static str) -> impl IntoView {
             (Tone::Ok, format!("already done, {}{whose}", places(*first, *last)))
         }
         Some(CommandResult::Rejected { reason }) => (Tone::Crit, format!("rejected: {reason}")),
+        Some(CommandResult::Invalid { reason, .. }) => (Tone::Crit, format!("invalid: {reason}")),
         Some(CommandResult::Unavailable { reason }) => {
             (Tone::Warn, format!("not decided: {reason}"))
         }

@@ -12,7 +12,8 @@ pub(super) fn Sending(
     /// The reason why no command can be sent now, if there is one.
     refusal: Signal<Option<&'static str>>,
     /// The error in the user's input, if there is one.
-    problem: RwSignal<Option<String>>,
+    #[prop(into)]
+    problem: Signal<Option<String>>,
     /// The type of the command.
     name: Signal<String>,
 ) -> impl IntoView {
@@ -41,7 +42,7 @@ pub(super) fn Sending(
             </div>
             <p class="hint">"Sent twice with the same key, a command is done once."</p>
         </div>
-        <p class="problem" role="alert">{Signal::derive(move || problem.get())}</p>
+        <p class="problem" role="alert">{problem}</p>
         <div class="row">
             <button type="submit" class="button button-strong" disabled=move || refusal.get().is_some()>
                 {Signal::derive(move || format!("Send {}", name.get()))}

@@ -1,13 +1,14 @@
 //! The form for a server's commands, made from the server's own description of them.
 
-use everview_core::command::ObjectWriter;
-use everview_protocol::session::{KnownCommand, KnownField};
+use everview_core::json::Json;
+use everview_protocol::session::{CommandResult, KnownCommand};
 use leptos::prelude::*;
 
 use super::form;
 use super::sending::Sending;
+use crate::model::form::{self as model, Invalid, Kind, SchemaField};
 use crate::reactive::{When, part};
-use crate::store::{Draft, Store, number};
+use crate::store::{Draft, Store};
 
 /// The form, with the draft of a command.
 #[component]
@@ -16,7 +17,6 @@ pub(super) fn ServerForm(
     refusal: Signal<Option<&'static str>>,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
-    let problem = RwSignal::new(None::<String>);
     let known = Memo::new(move |_| {
         store.connection().with(|connection| {
             connection.as_ref().map(|connection| connection.commands.clone()).unwrap_or_default()
@@ -34,21 +34,47 @@ pub(super) fn ServerForm(
             .with(|chosen| chosen.as_ref().map(|chosen| chosen.command_type.clone()))
             .unwrap_or_default()
     });
+    let fields = Memo::new(move |_| {
+        let known = chosen.get().map(|chosen| chosen.fields).unwrap_or_default();
+        known.iter().map(SchemaField::of).collect::<Vec<_>>()
+    });
+    // The problem of the last attempt, with the type of its command, if the form has found one.
+    let found = RwSignal::new(None::<(String, Invalid)>);
+    let invalid = Memo::new(move |_| {
+        let name = name.get();
+        if let Some((command_type, invalid)) = found.get() {
+            return (command_type == name).then_some(invalid);
+        }
+        let last = store.sent.with(|sent| sent.first().cloned())?;
+        match last.outcome?.result {
+            CommandResult::Invalid { field, reason } if last.command_type == name => {
+                Some(fields.with(|fields| model::refusal(fields, &field, &reason)))
+            }
+            _ => None,
+        }
+    });
+    let problem = Signal::derive(move || {
+        invalid.get().filter(|invalid| invalid.field.is_none()).map(|invalid| invalid.problem)
+    });
     let send = move |event: leptos::ev::SubmitEvent| {
         event.prevent_default();
-        let Some(command) = chosen.get_untracked() else { return };
-        match store.draft.with_untracked(|draft| data(draft, &command.fields)) {
+        let (name, draft) = (name.get_untracked(), store.draft.get_untracked());
+        let data = if draft.order.trim().is_empty() {
+            Err(Invalid { field: None, problem: "Enter a stream.".into() })
+        } else {
+            model::data(&fields.get_untracked(), |field| said(&draft, &name, field))
+        };
+        match data {
             Ok(data) => {
-                problem.set(None);
-                store.dispatch(&command.command_type, data);
+                found.set(None);
+                store.dispatch(&name, data);
             }
-            Err(reason) => problem.set(Some(reason)),
+            Err(invalid) => found.set(Some((name, invalid))),
         }
     };
     let buttons = move || known.get().into_iter().map(|known| button(known, name)).collect_view();
     let inputs = move || {
-        let fields = chosen.get().map(|chosen| chosen.fields).unwrap_or_default();
-        fields.into_iter().map(|field| input(field, store)).collect_view()
+        fields.get().into_iter().map(|field| input(field, name, invalid, store)).collect_view()
     };
     let nothing = || {
         view! { <p class="empty">"This server takes no commands, only events from programs."</p> }
@@ -67,30 +93,9 @@ pub(super) fn ServerForm(
     }
 }
 
-/// Returns the data of a command as JSON.
-///
-/// # Errors
-///
-/// Returns a message if the stream is missing or a field is not a number.
-fn data(draft: &Draft, fields: &[KnownField]) -> Result<String, String> {
-    if draft.order.trim().is_empty() {
-        return Err("Enter a stream.".into());
-    }
-    let mut data = ObjectWriter::new();
-    for KnownField { name, is_number } in fields {
-        let said = draft.said.get(name).map_or("", |said| said.trim());
-        data = if *is_number {
-            data.integer(name, number(said, &words(name))?)
-        } else {
-            data.text(name, said)
-        };
-    }
-    Ok(data.finish())
-}
-
-/// Returns the name of a field with spaces.
-fn words(name: &str) -> String {
-    name.replace('_', " ")
+/// Returns the text in a field of a command.
+fn said(draft: &Draft, command_type: &str, field: &SchemaField) -> String {
+    draft.said.get(&(command_type.to_owned(), field.name.clone())).unwrap_or(&field.initial).clone()
 }
 
 fn button(known: KnownCommand, chosen: Signal<String>) -> impl IntoView {
@@ -110,26 +115,102 @@ fn button(known: KnownCommand, chosen: Signal<String>) -> impl IntoView {
     }
 }
 
-fn input(field: KnownField, store: Store) -> impl IntoView {
-    let id = format!("command-{}", field.name);
-    let shown = field.name.clone();
-    let said =
-        move || store.draft.with(|draft| draft.said.get(&shown).cloned().unwrap_or_default());
-    view! {
-        <div class="command-field">
-            <label for=id.clone()>{words(&field.name)}</label>
+fn input(
+    field: SchemaField,
+    command_type: Signal<String>,
+    invalid: Memo<Option<Invalid>>,
+    store: Store,
+) -> impl IntoView {
+    // The inputs for the stream and the key have ids that begin with `command-`.
+    let id = format!("data-{}", field.name.replace(' ', "-"));
+    let (about, label, kind) = (format!("about-{id}"), field.label(), field.kind.clone());
+    let notes = [
+        (!field.is_required).then_some("Optional."),
+        (kind == Kind::Json).then_some("As JSON."),
+        field.description.as_deref(),
+    ];
+    let hint = notes.into_iter().flatten().collect::<Vec<_>>().join(" ");
+    let (is_wide, field) = (kind == Kind::Json, StoredValue::new(field));
+    let text = Signal::derive(move || {
+        store.draft.with(|draft| field.with_value(|field| said(draft, &command_type.get(), field)))
+    });
+    let set = move |text: String| {
+        let place = (command_type.get_untracked(), field.get_value().name);
+        store.draft.update(|draft| drop(draft.said.insert(place, text)));
+    };
+    let problem = Signal::derive(move || {
+        let invalid = invalid.get().filter(|it| it.field == Some(field.get_value().name));
+        invalid.map(|invalid| invalid.problem)
+    });
+    let is_invalid = Signal::derive(move || problem.get().is_some().to_string());
+    let (own, described) = (id.clone(), about.clone());
+    let control = match kind {
+        Kind::Checkbox => view! {
             <input
-                id=id
+                id=own
+                type="checkbox"
+                aria-describedby=described
+                aria-invalid=is_invalid
+                prop:checked=Signal::derive(move || text.get() == "true")
+                on:change:target=move |event| set(event.target().checked().to_string())
+            />
+        }
+        .into_any(),
+        Kind::Choice(choices) => view! {
+            <select
+                id=own
+                aria-describedby=described
+                aria-invalid=is_invalid
+                on:change:target=move |event| set(event.target().value())
+            >
+                {std::iter::once(String::new()).chain(choices).map(|it| option(it, text)).collect_view()}
+            </select>
+        }
+        .into_any(),
+        Kind::Json => view! {
+            <textarea
+                id=own
+                rows="3"
+                spellcheck="false"
+                aria-describedby=described
+                aria-invalid=is_invalid
+                prop:value=text
+                on:input:target=move |event| set(event.target().value())
+            ></textarea>
+        }
+        .into_any(),
+        Kind::Text | Kind::Integer | Kind::Number => view! {
+            <input
+                id=own
                 type="text"
                 autocomplete="off"
-                prop:value=Signal::derive(said)
-                on:input:target=move |event| {
-                    let text = event.target().value();
-                    store.draft.update(|draft| {
-                        draft.said.insert(field.name.clone(), text);
-                    });
-                }
+                aria-describedby=described
+                aria-invalid=is_invalid
+                prop:value=text
+                on:input:target=move |event| set(event.target().value())
             />
+        }
+        .into_any(),
+    };
+    view! {
+        <div class="command-field" class:command-wide=is_wide>
+            <label for=id>{label}</label>
+            {control}
+            <div id=about>
+                <p class="problem" role="alert">{problem}</p>
+                <p class="hint">{hint}</p>
+            </div>
         </div>
+    }
+}
+
+/// Returns the option for a value, which is JSON or empty.
+fn option(value: String, chosen: Signal<String>) -> impl IntoView {
+    let text = Json::parse(&value).ok().and_then(Json::as_str).map(String::from);
+    let word =
+        if value.is_empty() { "–".to_owned() } else { text.unwrap_or_else(|| value.clone()) };
+    let own = value.clone();
+    view! {
+        <option value=value prop:selected=Signal::derive(move || chosen.get() == own)>{word}</option>
     }
 }

@@ -268,6 +268,9 @@ fn result(outcome: Result<Outcome, ClientError>, head: u64) -> CommandResult {
             }
         }
         Ok(Outcome::Rejected(reason)) => CommandResult::Rejected { reason },
+        Err(ClientError { field: Some(field), message, .. }) => {
+            CommandResult::Invalid { field, reason: message }
+        }
         Err(error) => CommandResult::Unavailable { reason: error.message },
     }
 }
@@ -276,15 +279,28 @@ fn result(outcome: Result<Outcome, ClientError>, head: u64) -> CommandResult {
 fn known_commands(text: &str) -> Vec<KnownCommand> {
     let listed = Json::parse(text).ok().and_then(|listed| listed.get("commands"));
     let commands = listed.into_iter().flat_map(Json::elements).filter_map(|command| {
-        let properties = command.get("schema")?.get("properties")?;
-        let fields = properties.members().map(|(name, schema)| KnownField {
-            name: name.into_owned(),
-            is_number: schema.get("type").and_then(Json::as_str).as_deref() == Some("integer"),
-        });
         let command_type = command.get("type")?.as_str()?.into_owned();
-        Some(KnownCommand { command_type, fields: fields.collect() })
+        Some(KnownCommand { command_type, fields: known_fields(command.get("schema")) })
     });
     commands.collect()
+}
+
+/// Returns the properties of a JSON Schema, or else one field for the whole data.
+fn known_fields(schema: Option<Json<'_>>) -> Vec<KnownField> {
+    let part = |name: &str| schema?.get(name);
+    let Some(properties) = part("properties") else {
+        let (name, schema) = (String::new(), r#"{"default":{}}"#.to_owned());
+        return vec![KnownField { name, is_number: false, is_required: true, schema }];
+    };
+    let required = part("required").into_iter().flat_map(Json::elements);
+    let required: Vec<_> = required.filter_map(Json::as_str).collect();
+    let fields = properties.members().map(|(name, schema)| KnownField {
+        is_required: required.contains(&name),
+        name: name.into_owned(),
+        is_number: schema.get("type").and_then(Json::as_str).as_deref() == Some("integer"),
+        schema: schema.text().to_owned(),
+    });
+    fields.collect()
 }
 
 fn report(pulse: &Pulse, is_slice: bool) -> NodeReport {
