@@ -9,8 +9,9 @@ import { pathToFileURL } from "node:url";
 
 import { chromium } from "playwright-core";
 
-import { predicted } from "./consumer/same/cases.js";
+import { EVENTS, outcomes, predicted } from "./consumer/same/cases.js";
 import { listen } from "./network.mjs";
+import { Server } from "./server.mjs";
 
 const consumer = process.env.CONSUMER;
 const folder = mkdtempSync(join(consumer, "same-"));
@@ -64,4 +65,18 @@ test("Chromium comes to the same on a page and in a worker, in another time zone
   await page.goto(`${site}/${basename(folder)}/`);
 
   assert.deepEqual(await page.evaluate("import('./page.js').then((module) => module.default)"), [inNode, inNode]);
+});
+
+test("the server comes to the same", async (context) => {
+  const server = await new Server("--app", join(folder, "rules.js")).start();
+  context.after(() => server.end());
+  const headers = { "content-type": "application/cloudevents-batch+json" };
+  const answer = await fetch(`${server.url}/events`, { method: "POST", headers, body: `[${EVENTS}]` });
+  assert.equal(answer.status < 300, true, await answer.text());
+  // Without the application, the package checks and predicts nothing.
+  const db = await Everview.open();
+  context.after(() => db.close());
+  await db.follow(server.url);
+
+  assert.deepEqual(await outcomes(db), inNode);
 });
