@@ -36,6 +36,9 @@ pub use write::to_toml;
 /// Views that suit any events: a row for each stream, and one for each type of event.
 pub const ANY_STREAM: &str = include_str!("definitions/any_stream.toml");
 
+/// The value of `app` by which definitions end the rules of a node's module.
+pub const NO_APP: &str = "none";
+
 /// The error of a definitions file. Nothing of the file is used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -73,4 +76,11 @@ pub fn parse(text: &str) -> Result<Definitions, DefinitionsError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let read = || shape::definitions(&tree::read(text)?);
     read().map_err(|wrong| wrong.within(text))
+}
+
+/// Returns the field `app` of a definitions file: the hash of the module with a node's rules, or
+/// [`NO_APP`].
+pub fn app_of(text: &str) -> Option<String> {
+    let file = tree::read(text.strip_prefix('\u{feff}').unwrap_or(text)).ok()?;
+    file.member("app")?.text().ok()
 }

@@ -54,6 +54,7 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(views::read))
         .routes(routes!(changes::changes))
         .routes(routes!(definitions::definitions, definitions::define))
+        .routes(routes!(definitions::replace_app))
         .routes(routes!(state::cluster))
         .routes(routes!(state::lead))
         .routes(routes!(state::conflicts))

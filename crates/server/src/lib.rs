@@ -17,6 +17,7 @@ pub mod log;
 mod metrics;
 mod node;
 mod region;
+mod rules;
 mod server;
 mod slices;
 mod tls;

@@ -1,6 +1,7 @@
 //! A running node: connects the log, the writer, the views and the followers.
 
 mod ahead;
+mod app;
 mod audit;
 mod definitions;
 mod erasure;
@@ -26,6 +27,7 @@ use crate::server::{NodeSetup, ServeError};
 use crate::views::{SnapshotFile, Views, ViewsState};
 use crate::writer::{LogChange, NodeLog, Writer, WriterSetup};
 pub use ahead::TimeAhead;
+pub(crate) use app::{check_keeps_rules, module_of};
 pub(crate) use audit::{Action, Audit, RefusedRequest};
 pub(crate) use definitions::{CHOSEN, DefinitionsText, ReplaceError, check_for_regions};
 pub(crate) use erasure::ErasureError;
@@ -242,6 +244,7 @@ impl Node {
         self.writer
             .trouble()
             .or_else(untouched)
+            .or_else(|| self.writer.rules.borrow().trouble.clone())
             .or_else(|| self.readers.damage())
             .or(failure)
             .or_else(|| {

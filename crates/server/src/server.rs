@@ -1,5 +1,6 @@
 //! Starting and stopping a node from a Rust program.
 
+mod app_file;
 mod running;
 mod views_file;
 
@@ -24,6 +25,7 @@ use crate::region::{self, Exchange, Region};
 use crate::tls::{self, Acceptor, Certificate, CertificateError};
 use crate::writer::NodeLog;
 use crate::{Everview, example};
+use app_file::AppFile;
 use running::Entrance;
 pub use running::Running;
 use views_file::ViewsFile;
@@ -82,6 +84,9 @@ pub enum ServeError {
         /// The view, and what is wrong with it.
         error: Box<DefineError>,
     },
+    /// The module of the application cannot be used. The text has file and line.
+    #[error("{0}")]
+    App(String),
     /// The access file cannot be used.
     #[error("{file}: {error}")]
     Access {
@@ -137,6 +142,7 @@ pub struct Server {
     folder: PathBuf,
     listen: SocketAddr,
     definitions: Option<PathBuf>,
+    app: Option<PathBuf>,
     first_definitions: Option<String>,
     register_commands: Box<dyn FnOnce(&mut CommandBus) + Send>,
     register_views: Box<dyn FnOnce(&mut Engine) + Send>,
@@ -171,6 +177,7 @@ impl Server {
             folder: folder.into(),
             listen: SocketAddr::from(([127, 0, 0, 1], 4300)),
             definitions: None,
+            app: None,
             first_definitions: None,
             register_commands: Box::new(|_| {}),
             register_views: Box::new(|_| {}),
@@ -205,6 +212,14 @@ impl Server {
     /// a file, or if it has not changed since the node last read it, the last definitions are used.
     pub fn definitions(mut self, file: impl Into<PathBuf>) -> Self {
         self.definitions = Some(file.into());
+        self
+    }
+
+    /// Takes views, slices, schemas, deciders and reactions from the module of an application, and
+    /// takes each change of its file. As with [`Server::definitions`], which it cannot be combined
+    /// with, a file that has not changed since the node last read it replaces nothing.
+    pub fn app(mut self, file: impl Into<PathBuf>) -> Self {
+        self.app = Some(file.into());
         self
     }
 
@@ -316,6 +331,7 @@ impl Server {
             });
         }
         let entrance = self.entrance()?;
+        let app = self.open_app()?;
         let keys = self.log_keys.map(|file| open_keys(&file, &self.folder)).transpose()?;
         let mut first = self.first_definitions;
         let mut log = if let Some(shared) = self.shared_log {
@@ -336,11 +352,12 @@ impl Server {
         if self.region.is_none() {
             region::note_if_left(&log);
         }
-        let read = |path| ViewsFile::unless_outdated(path, &self.folder, &mut log, keys.as_deref());
-        let file = self.definitions.map(read).transpose()?.flatten();
+        let files = (self.definitions, app.as_ref());
+        let file = ViewsFile::unless_outdated(files, &self.folder, &mut log, keys.as_deref())?;
         let given = file.as_ref().map(|file| file.path.clone());
+        let chosen = file.as_ref().map(|file| (&*file.path, &*file.text));
         let (text, definitions) =
-            DefinitionsText::read(&self.folder, given.as_deref(), first, keys.as_deref())?;
+            DefinitionsText::read(&self.folder, chosen, first, keys.as_deref())?;
         if self.region.is_some() {
             let refused = |error| ServeError::Definitions { file: "the definitions".into(), error };
             crate::node::check_for_regions(&definitions).map_err(refused)?;
@@ -357,9 +374,14 @@ impl Server {
         };
         let own = self.certificate.as_ref().map(|files| &files[..]);
         let exchange = self.region.map(|region| Exchange::new(region, own)).transpose()?;
-        let running = entrance.open(Everview::start(Some(self.folder), log, setup)?)?;
+        let everview = Everview::start(Some(self.folder.clone()), log, setup)?;
+        app.iter().try_for_each(|app| app.check(everview.node()))?;
+        let running = entrance.open(everview)?;
         let (runtime, node) = (&running.runtime, Arc::clone(running.everview().node()));
         views_file::keep_definitions(runtime, Arc::clone(&node), file, are_proposed);
+        if let Some(app) = app {
+            runtime.spawn(app.watch(Arc::clone(&node), self.folder));
+        }
         if let Some(exchange) = exchange {
             let (thread, node) =
                 (std::thread::Builder::new().name("exchange".into()), Arc::downgrade(&node));
@@ -369,6 +391,15 @@ impl Server {
             runtime.spawn(example::run(Arc::clone(&node), rate));
         }
         Ok(running)
+    }
+
+    fn open_app(&self) -> Result<Option<AppFile>, ServeError> {
+        if self.app.is_some() && self.definitions.is_some() {
+            return Err(ServeError::App(
+                "expected a module or a definitions file, found both".into(),
+            ));
+        }
+        self.app.clone().map(AppFile::open).transpose()
     }
 
     pub(crate) fn entrance(&self) -> Result<Entrance, ServeError> {

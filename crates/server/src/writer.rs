@@ -11,6 +11,7 @@ mod memo;
 mod own;
 mod precondition;
 mod rows;
+mod rules;
 mod shared;
 mod user;
 
@@ -31,7 +32,9 @@ use crate::cluster::{Cluster, Replica};
 use crate::feed::Commit;
 use crate::log::{ERASED_STREAM, Erasure, EventLog, LogError, LogReader, OWN_SOURCE};
 use crate::metrics::Metrics;
+use crate::node::module_of;
 use crate::region::RegionClock;
+use crate::rules::{Rules, RulesStatus, SlowTurn};
 use crate::slices::Slice;
 use crate::views::Views;
 use group::Group;
@@ -46,6 +49,9 @@ const MAX_GROUP_EVENTS: usize = 4_096;
 
 /// How long a command is tried again while the views are late.
 const VIEWS_PATIENCE: Duration = Duration::from_secs(10);
+
+/// How long a command waits for the rules of a module, as while they fold a very long stream.
+const RULES_PATIENCE: Duration = Duration::from_mins(1);
 
 /// A request to append events, all of them or none.
 #[derive(Debug, Clone)]
@@ -147,6 +153,12 @@ pub enum WriteError {
     /// the rows that a decider reads.
     #[error("the views do not have the latest events yet: send the same again")]
     ViewsLate,
+    /// The rules of the module are being loaded, or are busy with other commands.
+    #[error("the rules are not ready for this command yet: send the same again")]
+    RulesLate,
+    /// The node cannot run the rules of the module now, for this reason.
+    #[error("{0}")]
+    Rules(String),
     /// Views and followers could not read an event, as when it is too long.
     #[error("an event cannot be stored: {0}")]
     Event(#[from] RefuseReason),
@@ -175,9 +187,16 @@ type Answer<T> = oneshot::Sender<Result<T, WriteError>>;
 /// A task that writes nothing, and so needs no group.
 type Aside = Box<dyn FnOnce(&mut CommandBus, &mut dyn EventLog) + Send>;
 
+/// An attempt to decide a command.
+struct CommandJob {
+    dispatch: Arc<Dispatch>,
+    /// Held until the writer is done with it, also if the client hangs up.
+    turn: Option<SlowTurn>,
+}
+
 enum Job {
     Append(Append, Answer<Appended>),
-    Command(Arc<Dispatch>, Answer<Outcome>),
+    Command(CommandJob, Answer<Outcome>),
     Memos(Vec<(String, String)>, Answer<bool>),
     Aside(Aside),
     Erase(Erase, Answer<Option<Erasure>>),
@@ -187,8 +206,11 @@ enum Job {
 /// A job with its trace context and the time at which it was sent.
 type Request = (Context, Job, Instant);
 
-/// The type of a command that the node decides, and the fields that it needs.
-pub(crate) type CommandNeeds = (String, Vec<Need>);
+/// The data of a command, as its decider describes it.
+pub(crate) enum CommandShape {
+    Needs(Vec<Need>),
+    Schema(serde_json::Value),
+}
 
 /// A change of the log.
 pub(crate) enum LogChange {
@@ -241,16 +263,26 @@ struct WriterThread<L> {
     reader: Box<dyn LogReader>,
     bus: CommandBus,
     views: WriterViews,
+    rules: Rules,
     /// None unless there are regions.
     clock: Option<RegionClock>,
     metrics: Metrics,
     trouble: watch::Sender<Option<String>>,
 }
 
-impl<L> WriterThread<L> {
+impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Decides the following commands with the definitions of this text.
     fn define(&mut self, text: &str) {
-        self.views.define(text);
+        if self.views.define(text) {
+            self.rules.forget();
+        }
+        self.rules.switch(module_of(text), &mut self.bus);
+        self.advance_rules();
+    }
+
+    fn run_aside(&mut self, task: Aside) {
+        self.advance_rules();
+        task(&mut self.bus, self.log.as_mut());
     }
 }
 
@@ -270,6 +302,7 @@ pub(crate) struct Writer {
     trouble: watch::Receiver<Option<String>>,
     cluster: Option<Arc<Cluster>>,
     views: Views,
+    pub(crate) rules: watch::Receiver<RulesStatus>,
 }
 
 impl Writer {
@@ -282,20 +315,20 @@ impl Writer {
     ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
         match log {
             NodeLog::Own(log) => {
-                Self::spawn((OwnLog { log, publish }, setup), register, WriterThread::<OwnLog>::run)
+                let run = WriterThread::<OwnLog>::run;
+                Self::spawn((OwnLog { log, publish }, setup), None, register, run)
             }
             NodeLog::Shared(mut replica) => {
                 replica.publish = publish;
                 let cluster = Some(Arc::clone(&replica.cluster));
-                let (writer, thread) =
-                    Self::spawn((*replica, setup), register, WriterThread::<Replica>::run)?;
-                Ok((Self { cluster, ..writer }, thread))
+                Self::spawn((*replica, setup), cluster, register, WriterThread::<Replica>::run)
             }
         }
     }
 
     fn spawn<L: AsMut<dyn EventLog> + Send + 'static>(
         (mut log, WriterSetup { metrics, region, views, definitions }): (L, WriterSetup),
+        cluster: Option<Arc<Cluster>>,
         register: impl FnOnce(&mut CommandBus) + Send + 'static,
         run: fn(WriterThread<L>, &Receiver<Request>),
     ) -> Result<(Self, thread::JoinHandle<()>), LogError> {
@@ -303,13 +336,16 @@ impl Writer {
         let is_damaged = log.as_mut().can_append().err().map(|error| error.to_string());
         let (trouble_sender, trouble) = watch::channel(is_damaged);
         let reader = log.as_mut().reader()?;
-        let writer = Self { jobs, trouble, cluster: None, views: views.clone() };
+        let ((status, rules), is_shared) =
+            (watch::channel(RulesStatus::default()), cluster.is_some());
+        let writer = Self { jobs, trouble, cluster, views: views.clone(), rules };
         let run = move || {
             let mut bus = CommandBus::new();
             register(&mut bus);
             let (clock, views) = (region.map(RegionClock::new), WriterViews::new(views));
+            let (rules, trouble) = (Rules::new(status, is_shared, clock.is_some()), trouble_sender);
             let mut thread =
-                WriterThread { log, reader, bus, views, metrics, clock, trouble: trouble_sender };
+                WriterThread { log, reader, bus, views, rules, clock, metrics, trouble };
             thread.define(&definitions);
             run(thread, &received);
         };
@@ -353,8 +389,15 @@ impl Writer {
     /// Decides the command of a client like [`Writer::dispatch`].
     pub(crate) async fn decide(&self, dispatch: Dispatch) -> Result<Outcome, WriteError> {
         let (dispatch, start) = (Arc::new(dispatch), Instant::now());
+        let mut turn = None;
         loop {
-            let decided = self.send(|answer| Job::Command(Arc::clone(&dispatch), answer)).await;
+            let job = CommandJob { dispatch: Arc::clone(&dispatch), turn: turn.take() };
+            let decided = self.send(|answer| Job::Command(job, answer)).await;
+            if matches!(decided, Err(WriteError::RulesLate)) && start.elapsed() < RULES_PATIENCE {
+                turn =
+                    RulesStatus::wait(&self.rules, &dispatch.envelope.command.command_type).await;
+                continue;
+            }
             if !matches!(decided, Err(WriteError::ViewsLate)) || VIEWS_PATIENCE < start.elapsed() {
                 return decided;
             }
@@ -371,11 +414,23 @@ impl Writer {
     }
 
     /// Returns the commands that the node decides.
-    pub(crate) async fn commands(&self) -> Result<Vec<CommandNeeds>, WriteError> {
-        self.with_bus(|bus| {
-            bus.command_types().map(|name| (name.into(), bus.needs(name))).collect()
-        })
-        .await
+    pub(crate) async fn commands(&self) -> Result<Vec<(String, CommandShape)>, WriteError> {
+        loop {
+            let status = self.rules.clone();
+            let commands = self.with_bus(move |bus| {
+                let status = status.borrow();
+                let shape = |name: &str| match status.schemas.get(name) {
+                    Some(schema) => CommandShape::Schema(schema.clone()),
+                    None => CommandShape::Needs(bus.needs(name)),
+                };
+                let commands = bus.command_types().map(|name| (name.into(), shape(name)));
+                (!status.is_awaited).then(|| commands.collect())
+            });
+            match commands.await? {
+                Some(commands) => return Ok(commands),
+                None => RulesStatus::loaded(&self.rules).await,
+            }
+        }
     }
 
     /// Runs a closure on the command bus.

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result};
 
-use crate::{project, shell};
+use crate::{bench, project, shell};
 
 /// Returns a command that runs in a folder of the project, after installing its locked packages.
 pub(crate) fn command(folder: &str, program: &str) -> Result<Command> {
@@ -13,6 +13,15 @@ pub(crate) fn command(folder: &str, program: &str) -> Result<Command> {
     let mut command = shell::command(program);
     command.current_dir(project::path(folder));
     Ok(command)
+}
+
+/// Returns a command that bundles ES modules.
+pub(crate) fn esbuild() -> Result<Command> {
+    install(bench::visit::FOLDER)?;
+    let mut esbuild = shell::command("node");
+    esbuild.arg(format!("{}/node_modules/esbuild/bin/esbuild", bench::visit::FOLDER));
+    esbuild.args(["--bundle", "--format=esm", "--log-level=warning"]);
+    Ok(esbuild)
 }
 
 /// Installs a folder's locked packages, unless that was done for the same lock file. npm fails if

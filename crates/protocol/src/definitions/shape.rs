@@ -35,7 +35,8 @@ pub(super) fn definitions(file: &Node<'_>) -> Result<Definitions, Wrong> {
 }
 
 fn version_1(file: &Node<'_>) -> Result<Definitions, Wrong> {
-    let file = file.fields(&["views", "upcasters", "version", "slices"])?;
+    let file = file.fields(&["views", "upcasters", "version", "slices", "app"])?;
+    file.text("app")?;
     let (mut definitions, mut groups) = (Definitions::default(), Vec::new());
     for (name, node) in file.need("views")?.entries()? {
         let fields = node.fields(&VIEW)?;

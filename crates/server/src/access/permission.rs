@@ -116,9 +116,9 @@ impl Need {
                 Err(_) => (Write, Target::Everything),
             },
             ("DELETE", "/streams/{stream}") => (Erase, Target::Stream(name())),
-            ("PUT", "/definitions") | ("GET", "/metrics") | ("POST", "/cluster/leader") => {
-                (Operate, Target::Everything)
-            }
+            ("PUT", "/definitions" | "/app")
+            | ("GET", "/metrics")
+            | ("POST", "/cluster/leader") => (Operate, Target::Everything),
             _ => return None,
         };
         Some(Self::Permission(permission, target))

@@ -30,6 +30,14 @@ pub(crate) struct ServeOptions {
     #[arg(long, value_name = "DEFS")]
     views: Option<PathBuf>,
 
+    /// The module of an application, as `npx everview build` writes it; each change is taken
+    #[arg(long, value_name = "MODULE", conflicts_with_all = ["views", "example"])]
+    app: Option<PathBuf>,
+
+    /// Take each change of the module, which the node also does without this
+    #[arg(long, requires = "app")]
+    watch: bool,
+
     #[command(flatten)]
     budget: BudgetOption,
 
@@ -88,6 +96,7 @@ pub(crate) fn run(options: ServeOptions) -> Result<(), ServeError> {
     if let Some(views) = options.views {
         server = server.definitions(views);
     }
+    server = options.app.into_iter().fold(server, Server::app);
     server = options.budget.bytes().into_iter().fold(server, Server::view_budget);
     server = options.max_ahead.into_iter().fold(server, Server::max_ahead);
     server = options.origins.into_iter().fold(server, Server::allow_origin);

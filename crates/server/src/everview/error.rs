@@ -115,6 +115,7 @@ impl From<ReplaceError> for Error {
             ReplaceError::Store(error) => error.into(),
             ReplaceError::Share(error) => error.into(),
             ReplaceError::Stopped(error) => error.into(),
+            ReplaceError::App(error) => ServeError::App(error.to_string()).into(),
         }
     }
 }

@@ -15,7 +15,7 @@ use super::conditions::precondition;
 use super::guard::{Caller, Limited, Within, tag_of};
 use super::{Problem, slice};
 use crate::node::Node;
-use crate::writer::Dispatch;
+use crate::writer::{CommandShape, Dispatch};
 
 /// Returns the commands that the node decides, each with a JSON Schema of its fields.
 #[utoipa::path(
@@ -24,7 +24,11 @@ use crate::writer::Dispatch;
     responses((status = 200, description = "The types, with a JSON Schema each", body = Value))
 )]
 pub(super) async fn known(State(node): State<Arc<Node>>) -> Result<Json<Value>, Problem> {
-    let describe = |(name, needs): (String, Vec<Need>)| {
+    let describe = |(name, shape): (String, CommandShape)| {
+        let needs = match shape {
+            CommandShape::Needs(needs) => needs,
+            CommandShape::Schema(schema) => return json!({ "type": name, "schema": schema }),
+        };
         let kind = |need: &Need| if need.is_number { "integer" } else { "string" };
         let property = |need: &Need| (need.field.to_owned(), json!({ "type": kind(need) }));
         let properties: Map<_, _> = needs.iter().map(property).collect();

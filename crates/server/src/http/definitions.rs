@@ -16,6 +16,8 @@ use super::views::progress;
 use super::{Problem, to_its_end};
 use crate::command_line::eprint_line;
 use crate::node::{Node, ReplaceError};
+use crate::rules::{AppModule, RulesError};
+use crate::writer::WriteError;
 
 /// How long a request waits for its views, so that it can tell whether they could be built.
 const BUILD_TIMEOUT: Duration = Duration::from_secs(2);
@@ -77,6 +79,36 @@ pub(super) async fn define(
     Ok((StatusCode::ACCEPTED, axum::Json(json!({ "building": building.map(progress) }))))
 }
 
+/// Replaces the module of the application, and the definitions by those that it has.
+#[utoipa::path(
+    put,
+    path = "/app",
+    request_body(
+        content = String,
+        content_type = "text/javascript",
+        example = "export default { views: { orders: { key: \"subject\", on: { OrderPlaced: { set: { region: \"data.region\" } } } } } };\n",
+    ),
+    responses(
+        (status = 202, description = "The module decides as soon as its views are built. `app` is its hash", body = Value),
+        (status = 413, description = "The body is too large"),
+        (status = 422, description = "The module or its views are invalid, and the old ones go on: `detail` says where and why"),
+    )
+)]
+pub(super) async fn replace_app(
+    State(node): State<Arc<Node>>,
+    Caller(by): Caller,
+    text: String,
+) -> Result<(StatusCode, axum::Json<Value>), Problem> {
+    let module = AppModule::new("app.js".into(), text);
+    let app = module.hash.clone();
+    let replacing = async move {
+        let definitions = node.prepare_app(module).await?;
+        replace(node, definitions, by).await
+    };
+    let building = to_its_end(replacing).await??.map(progress);
+    Ok((StatusCode::ACCEPTED, axum::Json(json!({ "app": app, "building": building }))))
+}
+
 /// Replaces the definitions. Returns the progress if the views are not built soon; the build goes on
 /// then.
 async fn replace(
@@ -119,6 +151,10 @@ impl From<ReplaceError> for Problem {
             ReplaceError::Store(_) => {
                 Self::new(StatusCode::INTERNAL_SERVER_ERROR, "definitions-not-stored", detail)
             }
+            ReplaceError::App(RulesError::Failed(_)) => {
+                Self::new(StatusCode::UNPROCESSABLE_ENTITY, "app-invalid", detail)
+            }
+            ReplaceError::App(RulesError::Unavailable(_)) => WriteError::Rules(detail).into(),
             ReplaceError::Share(error) => error.into(),
             ReplaceError::Stopped(stopped) => stopped.into(),
         }

@@ -201,7 +201,10 @@ impl From<WriteError> for Problem {
                     .with("leader", address)
             }
             WriteError::OutsideSlice(_) => Self::new(StatusCode::FORBIDDEN, "not-allowed", detail),
-            WriteError::ViewsLate => {
+            WriteError::Rules(_) => {
+                Self::new(StatusCode::SERVICE_UNAVAILABLE, "rules-unavailable", detail)
+            }
+            WriteError::ViewsLate | WriteError::RulesLate => {
                 Self::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", detail).for_limited(None)
             }
             WriteError::Reserved(_) => Self::new(StatusCode::FORBIDDEN, "name-reserved", detail),
@@ -231,6 +234,10 @@ impl Problem {
         // A decider tells only what its author lets it tell.
         let problem = Self::new(status, code, detail).for_limited(None);
         match error {
+            // An exception may name the files of the rules, and rows of other users.
+            DispatchError::Undecided { .. } => problem.for_limited(Some(
+                "the rules have failed, and the node tells the reason only to keys that are not limited",
+            )),
             DispatchError::Conflict { stream, expected, found } => problem
                 .with("stream", stream.as_str())
                 .with("expected", *expected)

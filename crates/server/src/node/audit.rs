@@ -41,6 +41,9 @@ pub(crate) enum Action {
     DefinitionsReplaced {
         by: Option<String>,
         definitions: String,
+        /// The hash of the module that they name.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        app: Option<String>,
     },
     AccessChanged {
         change: String,

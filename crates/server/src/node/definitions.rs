@@ -12,10 +12,11 @@ use everview_protocol::definitions::slices::is_about_rights;
 use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError, to_toml};
 use everview_protocol::proposal::propose;
 
-use super::{Action, Node};
+use super::{Action, Node, module_of};
 use crate::cluster::Cluster;
 use crate::command_line::eprint_line;
 use crate::log::{LogError, LogKeys};
+use crate::rules::RulesError;
 use crate::server::ServeError;
 use crate::views::Stopped;
 use crate::writer::{ClusterJob, WriteError};
@@ -47,6 +48,8 @@ pub(crate) enum ReplaceError {
     Stopped(#[from] Stopped),
     #[error(transparent)]
     Share(#[from] WriteError),
+    #[error(transparent)]
+    App(#[from] RulesError),
 }
 
 impl DefinitionsText {
@@ -54,7 +57,8 @@ impl DefinitionsText {
         let mut parsed = definitions::parse(&text).unwrap_or_default();
         // The first release refuses the fields for slices, but folds the views that they become.
         let has_slices = parsed.views.iter().any(|(name, _)| is_about_rights(name));
-        let whole = if has_slices { to_toml(&parsed) } else { text.clone() };
+        let has_app = definitions::app_of(&text).is_some();
+        let whole = if has_slices || has_app { to_toml(&parsed) } else { text.clone() };
         parsed.views.retain(|(name, _)| !is_about_rights(name));
         let told = [whole, to_toml(&parsed)].map(|text| {
             let digest = Digest::of(text.as_bytes());
@@ -63,25 +67,26 @@ impl DefinitionsText {
         Self { text, are_proposed, told }
     }
 
-    /// Returns the definitions for the start of a node: those of `file`, or else the last ones, or
+    /// Returns the definitions for the start of a node: those of a given file, or else the last ones, or
     /// else `first`, or else proposed ones.
     pub(crate) fn read(
         folder: &Path,
-        file: Option<&Path>,
+        file: Option<(&Path, &str)>,
         first: Option<String>,
         keys: Option<&LogKeys>,
     ) -> Result<(Self, Definitions), ServeError> {
         let (chosen, proposed) = (folder.join(CHOSEN), folder.join(PROPOSED));
-        let (text, name, are_proposed) =
-            if let Some(path) = file.or_else(|| chosen.exists().then_some(&chosen)) {
-                (read(path, keys)?, path.display().to_string(), false)
-            } else if let Some(text) = first {
-                (text, "the first definitions".into(), false)
-            } else if proposed.exists() {
-                (read(&proposed, keys)?, proposed.display().to_string(), true)
-            } else {
-                (ANY_STREAM.into(), "the first definitions".into(), true)
-            };
+        let (text, name, are_proposed) = if let Some((path, text)) = file {
+            (text.into(), path.display().to_string(), false)
+        } else if chosen.exists() {
+            (read(&chosen, keys)?, chosen.display().to_string(), false)
+        } else if let Some(text) = first {
+            (text, "the first definitions".into(), false)
+        } else if proposed.exists() {
+            (read(&proposed, keys)?, proposed.display().to_string(), true)
+        } else {
+            (ANY_STREAM.into(), "the first definitions".into(), true)
+        };
         let definitions = definitions::parse(&text)
             .map_err(|error| ServeError::Definitions { file: name.clone(), error })?;
         Ok((Self::new(text, are_proposed), definitions))
@@ -146,6 +151,9 @@ impl Node {
     /// [`Node::finish_define`] must follow.
     pub(crate) async fn begin_define(&self, text: &str) -> Result<Option<Progress>, ReplaceError> {
         let mut current = self.definitions.lock().await;
+        // A text that cannot be read names no module either, and the first is the better reason.
+        definitions::parse(text)?;
+        self.check_module(&current.text, text).await?;
         let building = self.build(text).await?;
         // A proposal would take the place of this build.
         current.are_proposed = false;
@@ -182,7 +190,8 @@ impl Node {
             return Err(error.into());
         }
         let definitions = blake3::hash(text.as_bytes()).to_string();
-        self.audit.record(&Action::DefinitionsReplaced { by, definitions }).await;
+        let app = module_of(&text);
+        self.audit.record(&Action::DefinitionsReplaced { by, definitions, app }).await;
         self.store(CHOSEN, &text)?;
         *current = DefinitionsText::new(text, false);
         Ok(())

@@ -4,64 +4,79 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use everview_core::{Concern, Warning};
 use tokio::runtime::Runtime;
+use tokio::sync::oneshot;
 
 use super::ServeError;
+use super::app_file::AppFile;
 use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
-use crate::log::{LogKeys, write_for_owner};
-use crate::node::{Action, CHOSEN, DefinitionsText, Node};
-use crate::writer::NodeLog;
+use crate::log::{LogError, LogKeys, write_for_owner};
+use crate::node::{Action, CHOSEN, DefinitionsText, Node, check_keeps_rules, module_of};
+use crate::rules::AppModule;
+use crate::writer::{ClusterJob, NodeLog, WriteError};
 
 /// The file in the data folder with the digest of the definitions file that the node read last.
 const LAST_READ: &str = "views.read";
 
-/// A definitions file that the node's views are made from.
+/// How long the start of a node waits for its module.
+const MODULE_PATIENCE: Duration = Duration::from_secs(15);
+
+/// A definitions file or a module that the node's views are made from.
 pub(super) struct ViewsFile {
     pub(super) path: PathBuf,
+    /// Its definitions.
+    pub(super) text: String,
+    module: Option<Arc<AppModule>>,
     /// The other definitions that the node had before, if any.
     replaced: Option<String>,
-    digest: String,
-    last_read: PathBuf,
+    folder: PathBuf,
 }
 
 impl ViewsFile {
-    /// Returns none if the last definitions are newer than the file.
+    /// Returns none if neither file is given, or if the last definitions are newer than it.
     pub(super) fn unless_outdated(
-        path: PathBuf,
+        files: (Option<PathBuf>, Option<&AppFile>),
         folder: &Path,
         log: &mut NodeLog,
         keys: Option<&LogKeys>,
     ) -> Result<Option<Self>, ServeError> {
-        let text = DefinitionsText::of_file(&path, keys)?;
+        let (text, module, path) = match files {
+            (_, Some(AppFile { path, module, description })) => {
+                (description.definitions.clone(), Some(Arc::clone(module)), path.clone())
+            }
+            (Some(path), None) => (DefinitionsText::of_file(&path, keys)?, None, path),
+            (None, None) => return Ok(None),
+        };
         let last = match log {
             NodeLog::Own(_) => DefinitionsText::of_file(&folder.join(CHOSEN), keys).ok(),
             NodeLog::Shared(replica) => replica.cluster.definitions.borrow().clone(),
         };
-        let file = Self {
-            path,
-            replaced: last.filter(|last| *last != text),
-            digest: blake3::hash(text.as_bytes()).to_string(),
-            last_read: folder.join(LAST_READ),
-        };
-        let is_outdated = match (fs::read_to_string(&file.last_read), log) {
+        let replaced = last.filter(|last| *last != text);
+        let file = Self { path, text, module, replaced, folder: folder.into() };
+        let is_outdated = match (fs::read_to_string(folder.join(LAST_READ)), log) {
             _ if file.replaced.is_none() => false,
-            (Ok(digest), _) => digest == file.digest,
+            (Ok(last), _) => last == digest(&file.text),
             // A new node often comes with the file that the cluster began with.
-            (Err(_), NodeLog::Shared(replica)) => replica.has_had_definitions(&text)?,
+            (Err(_), NodeLog::Shared(replica)) => replica.has_had_definitions(&file.text)?,
             (Err(_), NodeLog::Own(_)) => false,
         };
         if !is_outdated {
+            check_keeps_rules(file.replaced.as_deref().unwrap_or_default(), &file.text).map_err(
+                |error| ServeError::Definitions { file: file.path.display().to_string(), error },
+            )?;
             return Ok(Some(file));
         }
         eprint_line(&format!(
             "everview: {} is not used, since its definitions have been replaced. To go back to \
-             them, change the file or send it to PUT /definitions",
-            file.path.display()
+             them, change the file or send it to PUT {}",
+            file.path.display(),
+            if file.module.is_some() { "/app" } else { "/definitions" }
         ));
-        file.remember();
+        remember(folder, &file.text);
         Ok(None)
     }
 
@@ -81,24 +96,53 @@ impl ViewsFile {
 
     /// Records that the definitions of the file are stored.
     async fn record(self, node: &Node) {
-        self.remember();
+        remember(&self.folder, &self.text);
         if self.replaced.is_some() {
             eprint_line(&format!("everview: {} has replaced the definitions", self.path.display()));
-            let name = node.cluster.as_ref().map(|cluster| cluster.members().own.node.clone());
-            let by = Some(name.map_or("--views".into(), |name| format!("--views of {name}")));
-            node.audit.record(&Action::DefinitionsReplaced { by, definitions: self.digest }).await;
+            let by = Some(by_flag(if self.module.is_some() { "--app" } else { "--views" }, node));
+            let (definitions, app) = (digest(&self.text), module_of(&self.text));
+            node.audit.record(&Action::DefinitionsReplaced { by, definitions, app }).await;
         }
     }
 
-    fn remember(&self) {
-        let new = self.last_read.with_added_extension("new");
-        let written = write_for_owner(&new, self.digest.as_bytes())
-            .and_then(|()| fs::File::open(&new)?.sync_all())
-            .and_then(|()| fs::rename(&new, &self.last_read));
-        // A full disk must not keep the node from starting.
-        if let Err(error) = written {
-            eprint_line(&format!("everview: {}: {error}", self.last_read.display()));
+    /// Stores the module, if the file is one, and lets the writer of a node on its own load it.
+    /// Returns none if that fails.
+    async fn with_module(self, node: &Node) -> Option<Self> {
+        let Some(module) = &self.module else { return Some(self) };
+        while let Err(error) = node.store_module(module).await {
+            if !matches!(&error, WriteError::Log(it) if matches!(**it, LogError::Unavailable(_))) {
+                eprint_line(&format!("everview: {} is not stored: {error}", self.path.display()));
+                node.take_over(|| self.replaced).await;
+                return None;
+            }
         }
+        if node.cluster.is_none() {
+            node.writer.in_cluster(ClusterJob::Define(self.text.clone())).await.ok()?;
+        }
+        Some(self)
+    }
+}
+
+fn digest(definitions: &str) -> String {
+    blake3::hash(definitions.as_bytes()).to_string()
+}
+
+/// Returns the name that the audit has for a file of this node.
+pub(super) fn by_flag(flag: &str, node: &Node) -> String {
+    let name = node.cluster.as_ref().map(|cluster| cluster.members().own.node.clone());
+    name.map_or(flag.into(), |name| format!("{flag} of {name}"))
+}
+
+/// Notes in the data folder that the node has read a file with these definitions.
+pub(super) fn remember(folder: &Path, definitions: &str) {
+    let last_read = folder.join(LAST_READ);
+    let new = last_read.with_added_extension("new");
+    let written = write_for_owner(&new, digest(definitions).as_bytes())
+        .and_then(|()| fs::File::open(&new)?.sync_all())
+        .and_then(|()| fs::rename(&new, &last_read));
+    // A full disk must not keep the node from starting.
+    if let Err(error) = written {
+        eprint_line(&format!("everview: {}: {error}", last_read.display()));
     }
 }
 
@@ -112,18 +156,29 @@ pub(super) fn keep_definitions(
     let is_slow =
         file.as_ref().is_some_and(|file| file.replaced.is_some()) && !node.views.state().is_current;
     let can_wait = node.cluster.is_none() && file.is_some() && !is_slow;
+    let (shared, is_shared) = oneshot::channel::<()>();
+    let has_module = file.as_ref().is_some_and(|file| file.module.is_some()) && !is_slow;
+    let writer = node.writer.clone();
     let keeping = runtime.spawn(async move {
+        let (file, can_share) = match file {
+            Some(file) => {
+                file.with_module(&node).await.map_or((None, false), |it| (Some(it), true))
+            }
+            None => (None, true),
+        };
         let file = match file {
             Some(file) => file.unless_failed(&node).await,
             None => None,
         };
         if let Some(cluster) = &node.cluster {
             let is_changed = file.as_ref().is_some_and(|file| file.replaced.is_some());
-            if node.share_definitions(cluster, is_changed).await
+            if can_share
+                && node.share_definitions(cluster, is_changed).await
                 && let Some(file) = file
             {
                 file.record(&node).await;
             }
+            drop(shared);
             node.follow_definitions(cluster).await;
         } else if let Some(file) = file {
             match node.store_definitions().await {
@@ -140,5 +195,13 @@ pub(super) fn keep_definitions(
     // So a node that is stopped at once has stored them.
     if can_wait {
         drop(runtime.block_on(keeping));
+    }
+    // So the first command finds the rules.
+    let loading = async {
+        let _ = is_shared.await;
+        writer.commands().await
+    };
+    if has_module {
+        drop(runtime.block_on(async { tokio::time::timeout(MODULE_PATIENCE, loading).await }));
     }
 }

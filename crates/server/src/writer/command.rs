@@ -62,6 +62,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         if let Some(slice) = slice {
             self.check_rights(group, command, slice)?;
         }
+        self.fold_ahead(group, command)?;
         let (mut envelope, mut unmet) = (Cow::Borrowed(envelope), None);
         if command.expected_version.is_none() && !precondition.is_empty() {
             let found = group.version(&command.stream, self.log.as_mut())?;
@@ -149,12 +150,9 @@ struct LogAndGroup<'a> {
 impl LogAndGroup<'_> {
     /// Returns the events of a stream after a version, in the log and in the group.
     fn stream(&mut self, stream: &str, after: u64) -> Result<Vec<StreamEvent>, LogError> {
-        let mut known = Vec::new();
-        for Record { position, epoch, version, json } in self.reader.stream_after(stream, after)? {
-            let event = NewEvent::from_json(&json)
-                .map_err(|error| LogError::Damaged { position, detail: error.to_string() })?;
-            known.push(StreamEvent { position, epoch, version, event, json });
-        }
+        let records = self.reader.stream_after(stream, after)?;
+        let mut known: Vec<_> =
+            records.into_iter().map(StreamEvent::of).collect::<Result<_, _>>()?;
         let epoch = self.log.history().epoch();
         let drafts = self.group.stream(stream).filter(|(_, draft)| after < draft.version);
         known.extend(drafts.map(|(position, draft)| {
@@ -173,7 +171,7 @@ impl LogAndGroup<'_> {
 }
 
 /// An event that was read for a decision.
-struct StreamEvent {
+pub(super) struct StreamEvent {
     position: Position,
     epoch: Epoch,
     version: u64,
@@ -182,7 +180,13 @@ struct StreamEvent {
 }
 
 impl StreamEvent {
-    fn as_event(&self) -> Event<'_> {
+    pub(super) fn of(Record { position, epoch, version, json }: Record) -> Result<Self, LogError> {
+        let event = NewEvent::from_json(&json)
+            .map_err(|error| LogError::Damaged { position, detail: error.to_string() })?;
+        Ok(Self { position, epoch, version, event, json })
+    }
+
+    pub(super) fn as_event(&self) -> Event<'_> {
         let NewEvent { id, source, event_type, subject, time, data } = &self.event;
         Event {
             position: self.position,

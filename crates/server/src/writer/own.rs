@@ -28,9 +28,10 @@ impl AsMut<dyn EventLog> for OwnLog {
 impl WriterThread<OwnLog> {
     pub(super) fn run(mut self, jobs: &Receiver<Request>) {
         while let Some(first) = self.next(jobs) {
-            let mut group = Group::new(self.log.as_mut().head());
+            let mut group = self.new_group();
             self.take(first, &mut group);
             while group.len() < MAX_GROUP_EVENTS
+                && !self.rules.is_group_over()
                 && let Ok(job) = jobs.try_recv()
             {
                 self.take(job, &mut group);
@@ -44,7 +45,7 @@ impl WriterThread<OwnLog> {
     /// they send more.
     fn next(&mut self, jobs: &Receiver<Request>) -> Option<Request> {
         loop {
-            if self.trouble.borrow().is_none() {
+            if self.trouble.borrow().is_none() && !self.rules.has_trouble() {
                 return jobs.recv().ok();
             }
             match jobs.recv_timeout(RETRY_PAUSE) {
@@ -54,6 +55,7 @@ impl WriterThread<OwnLog> {
                     let trouble =
                         self.log.as_mut().can_append().err().map(|error| error.to_string());
                     self.trouble.send_replace(trouble);
+                    self.advance_rules();
                 }
             }
         }
@@ -70,7 +72,7 @@ impl WriterThread<OwnLog> {
             }
             Job::Command(command, answer) => {
                 let result = loop {
-                    match self.decide(group, &command) {
+                    match self.take_command(group, &command) {
                         Some(result) => break result,
                         None => self.begin_anew(group),
                     }
@@ -89,6 +91,7 @@ impl WriterThread<OwnLog> {
                 if let Ok(Some(_)) = erased {
                     let OwnLog { log, publish } = &mut self.log;
                     publish(LogChange::Rewritten(log.history().clone(), log.head()));
+                    self.rules.forget();
                 }
                 // The client may have hung up.
                 let _ = answer.send(erased);
@@ -99,14 +102,14 @@ impl WriterThread<OwnLog> {
             }
             // A node on its own leads, has every event, and has nobody to tell.
             Job::Cluster(_, answer) => drop(answer.send(Ok(()))),
-            Job::Aside(task) => task(&mut self.bus, self.log.as_mut()),
+            Job::Aside(task) => self.run_aside(task),
         }
     }
 
     /// Writes a group, and puts an empty one in its place.
     fn begin_anew(&mut self, group: &mut Group) {
         self.commit(std::mem::replace(group, Group::new(Position::START)));
-        *group = Group::new(self.log.as_mut().head());
+        *group = self.new_group();
     }
 
     fn commit(&mut self, mut group: Group) {
@@ -127,6 +130,7 @@ impl WriterThread<OwnLog> {
             self.trouble.send_replace(Some(error.to_string()));
             return replies.answer(&Err(error.into()));
         }
+        self.rules.note_written();
         self.metrics.committed(events.len(), took);
         self.trouble.send_if_modified(|trouble| trouble.take().is_some());
         if let (true, Some(term)) = (has_events, self.log.as_mut().history().last()) {

@@ -30,19 +30,24 @@ pub(super) struct WriterViews {
     views: Views,
     /// An engine without views and events, which has the upcasters of the definitions.
     pub(super) upcasters: Engine,
+    /// The views of the definitions. In a cluster, the thread of the views learns of them later.
+    names: Vec<String>,
     /// The answer that the writer has last waited for in vain. Until it comes, nobody waits.
     missed: Option<Receiver<Result<RowAnswer, NotYet>>>,
 }
 
 impl WriterViews {
     pub(super) fn new(views: Views) -> Self {
-        Self { views, upcasters: Engine::default(), missed: None }
+        Self { views, upcasters: Engine::default(), names: Vec::new(), missed: None }
     }
 
     /// Takes the upcasters of definitions. Returns true if they are others than before.
     pub(super) fn define(&mut self, text: &str) -> bool {
         // The thread of the views tells what is wrong with definitions, and keeps the last ones too.
-        let Ok(Definitions { upcasters, .. }) = definitions::parse(text) else { return false };
+        let Ok(Definitions { upcasters, views, .. }) = definitions::parse(text) else {
+            return false;
+        };
+        self.names = views.into_iter().map(|(name, _)| name).collect();
         let definitions = Definitions { upcasters, ..Definitions::default() };
         *self.upcasters.definitions() != definitions && self.upcasters.define(&definitions).is_ok()
     }
@@ -59,9 +64,11 @@ impl WriterViews {
         }
         let (after, types): (_, Vec<_>) = (group.after, group.types().map(str::to_owned).collect());
         let (view, key, (answer, answered)) = (view.to_owned(), key.to_vec(), channel());
+        let is_defined = self.names.contains(&view);
         self.views.run_detached_on_latest(move |engine| {
             let basis = engine.basis(&[&view]);
-            let is_coming = engine.building().is_some() && engine.view(&view).is_none();
+            let is_coming =
+                (is_defined || engine.building().is_some()) && engine.view(&view).is_none();
             // The writer may have given up.
             let _ = answer.send(if engine.position() != after || is_coming {
                 Err(NotYet::LateViews)

@@ -12,7 +12,7 @@ use everview_core::command::Outcome;
 use everview_protocol::wire::MemberRole;
 use opentelemetry::Context;
 
-use super::{Appended, Group, Job, MAX_GROUP_EVENTS, Request, WriteError, WriterThread};
+use super::{Appended, Job, MAX_GROUP_EVENTS, Request, WriteError, WriterThread};
 use crate::cluster::{Change, Replica};
 use crate::log::{ERASED_STREAM, Erasure, EventLog as _, LogError, OWN_SOURCE};
 use crate::traces::Spans;
@@ -64,7 +64,7 @@ impl WriterThread<Replica> {
         let mut queue = VecDeque::new();
         loop {
             match jobs.try_recv() {
-                Ok((_, Job::Aside(task), _)) => task(&mut self.bus, self.log.as_mut()),
+                Ok((_, Job::Aside(task), _)) => self.run_aside(task),
                 Ok((trace, job, sent)) => {
                     queue.push_back(Pending { job, trace, deadline: sent + PATIENCE });
                 }
@@ -90,6 +90,7 @@ impl WriterThread<Replica> {
     fn step(&mut self, queue: &mut VecDeque<Pending>) -> Result<bool, LogError> {
         self.log.keep_up()?;
         self.log.erase_again()?;
+        self.follow_log();
         if queue.is_empty() {
             self.log.try_store();
             return Ok(false);
@@ -116,6 +117,19 @@ impl WriterThread<Replica> {
             pending.job.answer(result);
         }
         Ok(true)
+    }
+
+    /// Takes the latest definitions of the log, and drops the states of an earlier lineage.
+    fn follow_log(&mut self) {
+        if self.log.definitions.has_changed().unwrap_or_default() {
+            let text = self.log.definitions.borrow_and_update().clone();
+            // Until the log has definitions, those of the start hold.
+            if let Some(text) = text {
+                self.define(&text);
+            }
+        }
+        self.advance_rules();
+        self.rules.begin_group(self.log.copy.history().lineage(), self.log.copy.head());
     }
 
     fn takes_writes(&self) -> bool {
@@ -170,16 +184,13 @@ impl WriterThread<Replica> {
 
     fn write_group(&mut self, jobs: &[Pending]) -> Attempt {
         // All nodes change their rules at the same entry.
-        if self.log.definitions.has_changed().unwrap_or_default() {
-            let text = self.log.definitions.borrow_and_update().clone();
-            self.define(&text.unwrap_or_default());
-        }
-        let (mut group, mut results) = (Group::new(self.log.copy.head()), Vec::new());
+        self.follow_log();
+        let (mut group, mut results) = (self.new_group(), Vec::new());
         for Pending { job, trace, .. } in jobs {
             results.push(match job {
-                _ if MAX_GROUP_EVENTS <= group.len() => break,
+                _ if MAX_GROUP_EVENTS <= group.len() || self.rules.is_group_over() => break,
                 Job::Append(append, _) => self.append(&mut group, append.clone()).map(Done::Append),
-                Job::Command(command, _) => match self.decide(&mut group, command) {
+                Job::Command(command, _) => match self.take_command(&mut group, command) {
                     Some(decided) => decided.map(Done::Command),
                     None => break,
                 },
@@ -196,7 +207,10 @@ impl WriterThread<Replica> {
             Err(LogError::TooLarge { .. } | LogError::Refused(_)) if 1 < results.len() => {
                 return self.write_group(&jobs[..results.len() / 2]);
             }
-            Ok(true) => self.metrics.committed(events, start.elapsed()),
+            Ok(true) => {
+                self.rules.note_written();
+                self.metrics.committed(events, start.elapsed());
+            }
             Ok(false) => drop(self.metrics.retries.inc()),
             Err(_) => {}
         }

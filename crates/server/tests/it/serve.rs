@@ -17,6 +17,7 @@ mod logins;
 mod odd_events;
 mod origins;
 mod rows;
+mod rules;
 mod slow;
 mod times;
 mod views;

@@ -80,3 +80,14 @@ test("the server comes to the same", async (context) => {
 
   assert.deepEqual(await outcomes(db), inNode);
 });
+
+test("the server describes the schemas of zod and valibot", async (context) => {
+  const server = await new Server("--app", join(folder, "rules.js")).start();
+  context.after(() => server.end());
+  const { commands } = await (await fetch(`${server.url}/commands`)).json();
+
+  for (const name of ["Zod", "Valibot"]) {
+    const { properties, required } = commands.find(({ type }) => type === name).schema;
+    assert.deepEqual([properties.site.format, properties.mail.format, required], ["uri", "email", ["site", "mail"]]);
+  }
+});

@@ -1,5 +1,6 @@
 //! Checks JavaScript and TypeScript, except for the files that `biome.jsonc` exempts.
 
+use std::fs;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
@@ -30,10 +31,22 @@ pub(super) fn run(_: &mut Gate) -> Result<()> {
         return Ok(());
     }
     node::install(bench::visit::FOLDER)?;
+    check_host()?;
     let mut compiler = tool("typescript/bin/tsc");
     compiler.args(["--strict", "--noEmit", "--target", "es2022", "--module", "preserve"]);
     compiler.args(["--types", "node", "--typeRoots", &format!("{TOOLS}/node_modules/@types")]);
     shell::run(compiler.args(typed))
+}
+
+/// Checks that the server has the current bundle of its host for rules. Cargo cannot make it.
+fn check_host() -> Result<()> {
+    const BUNDLE: &str = "crates/server/src/rules/host.bundle";
+    let current = project::target("host.bundle");
+    let out = format!("--outfile={}", current.display());
+    shell::run(node::esbuild()?.args(["crates/server/src/rules/host/main.ts", &out]))?;
+    let is_current = fs::read_to_string(&current)? == project::read(BUNDLE)?;
+    ensure!(is_current, "{BUNDLE} is older than its sources: copy {} there", current.display());
+    Ok(())
 }
 
 /// Returns the files with one of these extensions that are neither tests nor exempt.

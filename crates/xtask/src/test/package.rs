@@ -38,7 +38,13 @@ pub(super) fn in_bundlers(gate: &mut Gate) -> Result<()> {
 pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
     let mut test = cluster::script()?;
     // Without names, Node.js runs every `*.test.mjs`.
-    let quick = ["network.test.mjs", "failover.test.mjs", "released.test.mjs", "slices.test.mjs"];
+    let quick = [
+        "network.test.mjs",
+        "failover.test.mjs",
+        "released.test.mjs",
+        "slices.test.mjs",
+        "rules.test.mjs",
+    ];
     let files: &[&str] = if gate.is_full { &[] } else { &quick };
     test.args(TESTS)
         .args(files)

@@ -51,8 +51,11 @@ fn every_example_of_the_openapi_document_gets_a_documented_status() {
     assert_eq!(status, 200);
     let paths = document["paths"].as_object().unwrap();
     // In this order, because some examples read what others write.
+    let mut paths: Vec<_> = paths.iter().collect();
+    // Definitions do not replace a module unless they say so.
+    paths.sort_by_key(|(path, _)| *path == "/app");
     for method in ["put", "post", "get"] {
-        for (path, item) in paths {
+        for (path, item) in &paths {
             let Some(operation) = item.get(method) else { continue };
             let status = send_example(&node, method, path, operation);
             let documented = operation["responses"].as_object().unwrap();

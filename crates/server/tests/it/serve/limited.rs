@@ -2,6 +2,7 @@
 
 mod caused;
 mod leaks;
+mod rules;
 mod slices;
 mod widening;
 

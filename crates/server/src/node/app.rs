@@ -1,0 +1,81 @@
+//! Checks the module of an application, and stores it in the log before definitions name it.
+
+use std::sync::Arc;
+
+use everview_protocol::definitions::{DefinitionsError, NO_APP, app_of};
+
+use super::{Node, ReplaceError};
+use crate::rules::{AppDescription, AppModule, RulesError, head_memo};
+use crate::views::Stopped;
+use crate::writer::WriteError;
+
+/// Returns the hash of the module that definitions name.
+pub(crate) fn module_of(definitions: &str) -> Option<String> {
+    app_of(definitions).filter(|app| app != NO_APP)
+}
+
+/// Returns an error if definitions would end the rules of the current ones without saying so.
+pub(crate) fn check_keeps_rules(current: &str, next: &str) -> Result<(), DefinitionsError> {
+    let (Some(hash), None) = (module_of(current), app_of(next)) else { return Ok(()) };
+    let problem = format!(
+        "the node has the rules of a module, and these definitions do not name it. Change the \
+         module's views instead, or add app = \"{hash}\" to keep its rules, or app = \"{NO_APP}\" to \
+         end them"
+    );
+    Err(DefinitionsError::Meaning { place: "app".into(), problem })
+}
+
+impl Node {
+    /// Checks a module and stores it. Returns the definitions that put it to use.
+    pub(crate) async fn prepare_app(&self, module: AppModule) -> Result<String, ReplaceError> {
+        let (module, abandoned) = (Arc::new(module), self.writer.rules.borrow().abandoned.clone());
+        let own = Arc::clone(&module);
+        let description = tokio::task::spawn_blocking(move || AppDescription::of(&own, abandoned));
+        let description = description.await.map_err(|_| Stopped)??;
+        self.check_beside_rust(&module, &description).await??;
+        self.store_module(&module).await?;
+        Ok(description.definitions)
+    }
+
+    /// Returns an inner error if a decider in Rust has a command of the module.
+    pub(crate) async fn check_beside_rust(
+        &self,
+        module: &AppModule,
+        description: &AppDescription,
+    ) -> Result<Result<(), RulesError>, WriteError> {
+        let status = self.writer.rules.clone();
+        let in_rust = self.writer.with_bus(move |bus| {
+            let types = bus.command_types().filter(|it| !status.borrow().schemas.contains_key(*it));
+            types.map(str::to_owned).collect::<Vec<_>>()
+        });
+        let in_rust = in_rust.await?;
+        Ok(description.check_beside(module, |name| in_rust.iter().any(|known| known == name)))
+    }
+
+    /// Stores the memos of a module that the log lacks.
+    pub(crate) async fn store_module(&self, module: &AppModule) -> Result<(), WriteError> {
+        if !self.has_module(&module.hash).await? {
+            for memo in module.memos() {
+                // A memo of this name has the same part, since the name has the hash.
+                self.writer.add_memos(vec![memo]).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn has_module(&self, hash: &str) -> Result<bool, WriteError> {
+        Ok(self.writer.memos(vec![head_memo(hash)]).await?.iter().all(Option::is_some))
+    }
+
+    /// Returns an error unless definitions may follow the current ones, as far as modules go.
+    pub(super) async fn check_module(&self, current: &str, next: &str) -> Result<(), ReplaceError> {
+        check_keeps_rules(current, next)?;
+        match module_of(next) {
+            Some(hash) if !self.has_module(&hash).await? => {
+                let problem = format!("the log has no module {hash}: send it to PUT /app");
+                Err(DefinitionsError::Meaning { place: "app".into(), problem }.into())
+            }
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! Prints what rules log, and their failures, without making anybody wait.
+
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{SyncSender, sync_channel};
+use std::thread;
+use std::time::Duration;
+
+use crate::command_line::eprint_line;
+use crate::command_line::output::printable;
+
+/// The most lines that wait, and the pause after each. Further ones are only counted.
+const WAITING_LINES: usize = 100;
+const PAUSE: Duration = Duration::from_millis(10);
+
+/// The most bytes of a line, or of an error's message.
+const LINE_BYTES: usize = 2_000;
+
+static LEFT_OUT: AtomicU64 = AtomicU64::new(0);
+
+/// Returns the beginning of a long text.
+pub(super) fn shortened(text: &str) -> &str {
+    &text[..text.floor_char_boundary(LINE_BYTES)]
+}
+
+/// Prints a line of text.
+pub(crate) fn print(text: &str) {
+    static LINES: OnceLock<SyncSender<String>> = OnceLock::new();
+    let lines = LINES.get_or_init(|| {
+        let (lines, waiting) = sync_channel::<String>(WAITING_LINES);
+        // Without a thread, all lines are left out.
+        let _ = thread::Builder::new().name("console".into()).spawn(move || {
+            for line in waiting {
+                eprint_line(&format!("everview: rules: {}", printable(&line)));
+                if let count @ 1.. = LEFT_OUT.swap(0, Ordering::Relaxed) {
+                    eprint_line(&format!("everview: rules: {count} lines are left out"));
+                }
+                thread::sleep(PAUSE);
+            }
+        });
+        lines
+    });
+    if lines.try_send(shortened(text).into()).is_err() {
+        LEFT_OUT.fetch_add(1, Ordering::Relaxed);
+    }
+}

@@ -1,0 +1,103 @@
+//! The parts of an application, as the host describes them.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use everview_protocol::definitions::{self, DefinitionsError};
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+use super::module::{AppModule, ModulePlace};
+use super::sandbox::{Abandoned, RulesError, Sandbox};
+use crate::writer::check_unreserved;
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct AppDescription {
+    /// The JSON of its definitions. After [`AppDescription::of`], they name the module.
+    pub(crate) definitions: String,
+    pub(super) deciders: Vec<DeciderDescription>,
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct DeciderDescription {
+    pub(super) source: String,
+    pub(super) evolve: ModulePlace,
+    pub(super) commands: Vec<CommandDescription>,
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct CommandDescription {
+    pub(super) name: String,
+    pub(super) place: ModulePlace,
+    /// A JSON Schema of its data.
+    pub(super) schema: Value,
+}
+
+impl AppDescription {
+    /// Runs a module to check and describe it. This blocks.
+    pub(crate) fn of(module: &Arc<AppModule>, abandoned: Abandoned) -> Result<Self, RulesError> {
+        let (_, mut description) = Self::load(module, abandoned)?;
+        let failed = |problem| RulesError::Failed(format!("{}: {problem}", module.name));
+        let mut parts: Map<String, Value> = serde_json::from_str(&description.definitions)
+            .map_err(|error| failed(error.to_string()))?;
+        parts.insert("app".into(), module.hash.clone().into());
+        let text = format!("{:#}\n", Value::Object(parts));
+        match definitions::parse(&text) {
+            Ok(_) => description.definitions = text,
+            Err(DefinitionsError::Shape { line, problem, .. }) => {
+                return Err(failed(format!("{}: {problem}", path_at(&text, line))));
+            }
+            Err(error) => return Err(failed(error.to_string())),
+        }
+        Ok(description)
+    }
+
+    pub(super) fn load(
+        module: &Arc<AppModule>,
+        abandoned: Abandoned,
+    ) -> Result<(Sandbox, Self), RulesError> {
+        let (sandbox, json) = Sandbox::open(Arc::clone(module), abandoned)?;
+        let failed = |place, problem: String| {
+            RulesError::Failed(format!("{}: {problem}", module.locate("", place)))
+        };
+        let description: Self =
+            serde_json::from_str(&json).map_err(|error| failed(None, error.to_string()))?;
+        for DeciderDescription { source, evolve, .. } in &description.deciders {
+            check_unreserved(source).map_err(|error| failed(Some(*evolve), error.to_string()))?;
+        }
+        let mut names = BTreeSet::new();
+        if let Some(second) = description.commands().find(|command| !names.insert(&command.name)) {
+            return Err(failed(Some(second.place), format!("`{}` has two deciders", second.name)));
+        }
+        Ok((sandbox, description))
+    }
+
+    pub(super) fn commands(&self) -> impl Iterator<Item = &CommandDescription> {
+        self.deciders.iter().flat_map(|decider| &decider.commands)
+    }
+
+    /// Returns an error if the module decides a command that has a decider in Rust.
+    pub(crate) fn check_beside(
+        &self,
+        module: &AppModule,
+        is_in_rust: impl Fn(&str) -> bool,
+    ) -> Result<(), RulesError> {
+        let Some(command) = self.commands().find(|it| is_in_rust(&it.name)) else { return Ok(()) };
+        let (place, name) = (module.locate("", Some(command.place)), &command.name);
+        Err(RulesError::Failed(format!("{place}: the node decides `{name}` in Rust already")))
+    }
+}
+
+/// Returns the names that lead to a line of indented JSON, since its number would mean nothing.
+fn path_at(text: &str, line: usize) -> String {
+    let (mut names, mut depth) = (Vec::new(), usize::MAX);
+    for line in text.lines().take(line).collect::<Vec<_>>().into_iter().rev() {
+        let indent = line.len() - line.trim_start().len();
+        if indent < depth {
+            depth = indent;
+            names.extend(line.trim_start().split_once("\": ").map(|(name, _)| &name[1..]));
+        }
+    }
+    names.reverse();
+    names.join(".")
+}

@@ -1,0 +1,151 @@
+// The globals of rules: nothing that differs between nodes, and what schemas need beyond the language.
+
+/** The functions of the node. */
+export interface Natives {
+  print(text: string): void;
+  /** Returns the parts of an address as JSON, or undefined if it is invalid. */
+  parseUrl(text: string, base: string | undefined): string | undefined;
+  /** Returns pairs of column and cell as JSON. A `bigint` is a list of its digits. */
+  row(view: string, key: string): string | undefined;
+  /** Returns true if a fold should pause. */
+  isDue(): boolean;
+  /** Returns true if the node has asked the rules to stop. */
+  isStopped(): boolean;
+}
+
+const UNITS = ["FullYear", "Month", "Date", "Day", "Hours", "Minutes", "Seconds", "Year"];
+const LOCALE = "depends on the machine's language";
+
+function define(owner: object, name: string, value: unknown) {
+  Object.defineProperty(owner, name, { value, writable: true, configurable: true });
+}
+
+function forbid(owner: object, names: string[], reason: string) {
+  for (const name of names.filter((known) => known in owner)) {
+    define(owner, name, () => {
+      throw new Error(`rules cannot use \`${name}\`, which ${reason}`);
+    });
+  }
+}
+
+function prepareDate() {
+  const [Native, parseLocal] = [Date, Date.parse];
+  const parse = (value: unknown) => {
+    const text = String(value).trim();
+    if (/^[+-]?\d{4,6}(-\d\d){0,2}$|z$|gmt|utc?\b|\b[ecmp][sd]t\b|:\d\d(\.\d+)? ?[+-]\d\d/i.test(text)) {
+      return parseLocal(text);
+    }
+    return parseLocal(/\dT\d/.test(text) ? `${text}Z` : `${text} GMT`);
+  };
+  const noClock = () => {
+    throw new Error("rules have no clock: use the `time` of the command");
+  };
+  const Utc = new Proxy(Native, {
+    apply: noClock,
+    construct(_, given, target) {
+      if (given.length === 0) noClock();
+      if (given.length > 1) throw new Error("rules have no local time: use `new Date(Date.UTC(…))`");
+      const [value] = given;
+      const isText = typeof value === "string" || Array.isArray(value);
+      return Reflect.construct(Native, [isText ? parse(value) : value], target);
+    },
+  });
+  define(Native, "now", noClock);
+  define(Native, "parse", parse);
+  define(Native.prototype, "constructor", Utc);
+  define(globalThis, "Date", Utc);
+  const local = [...UNITS.flatMap((unit) => [`get${unit}`, `set${unit}`]), "getTimezoneOffset"];
+  forbid(Native.prototype, [...local, "toDateString", "toTimeString"], "is in local time: use the UTC methods");
+  // Schemas put dates into their messages.
+  define(Native.prototype, "toString", Native.prototype.toUTCString);
+}
+
+function prepareUrl({ parseUrl }: Natives) {
+  const parts = (text: unknown, base: unknown) =>
+    parseUrl(wellFormed(text), base === undefined ? undefined : wellFormed(base));
+  class URL {
+    declare href: string;
+
+    constructor(text: unknown, base?: unknown) {
+      const found = parts(text, base);
+      if (found === undefined) throw new TypeError("Invalid URL");
+      // Setting one part would have to change others.
+      Object.freeze(Object.assign(this, JSON.parse(found)));
+    }
+    static canParse(text: unknown, base?: unknown) {
+      return parts(text, base) !== undefined;
+    }
+    static parse(text: unknown, base?: unknown) {
+      return URL.canParse(text, base) ? new URL(text, base) : null;
+    }
+    get searchParams() {
+      throw new Error("rules cannot use `searchParams`: read `search`");
+    }
+    toString() {
+      return this.href;
+    }
+    toJSON() {
+      return this.href;
+    }
+  }
+  define(globalThis, "URL", URL);
+}
+
+function prepareConsole({ print }: Natives) {
+  const show = (value: unknown) => {
+    try {
+      return typeof value !== "object" || value instanceof Error ? String(value) : JSON.stringify(value);
+    } catch {
+      return "[object]";
+    }
+  };
+  const log = (...values: unknown[]) => print(wellFormed(values.map(show).join(" ").slice(0, 2_000)));
+  define(globalThis, "console", {
+    log,
+    info: log,
+    warn: log,
+    error: log,
+    debug: log,
+    trace: log,
+    dir: log,
+    table: log,
+  });
+}
+
+/** Lets calls that make much from little end a stopped command. QuickJS asks only every 10,000 steps. */
+function prepareLongCalls({ isStopped }: Natives) {
+  const calls: [object, string[]][] = [
+    [String.prototype, ["repeat", "padStart", "padEnd"]],
+    [Array.prototype, ["fill"]],
+    [Object.getPrototypeOf(Uint8Array.prototype), ["fill"]],
+  ];
+  for (const [owner, names] of calls) {
+    for (const name of names) {
+      const native = Reflect.get(owner, name);
+      define(owner, name, function (this: unknown, ...given: unknown[]) {
+        // This uses up the steps.
+        while (isStopped());
+        return Reflect.apply(native, this, given);
+      });
+    }
+  }
+}
+
+const wellFormed = (value: unknown) => (String(value) as string & { toWellFormed(): string }).toWellFormed();
+
+export function prepareGlobals(natives: Natives) {
+  for (const name of ["performance", "WeakRef", "FinalizationRegistry", "SharedArrayBuffer", "Atomics", "navigator"]) {
+    Reflect.deleteProperty(globalThis, name);
+  }
+  forbid(Math, ["random"], "differs from node to node: send the value with the command");
+  forbid(String.prototype, ["localeCompare", "toLocaleLowerCase", "toLocaleUpperCase"], LOCALE);
+  for (const { prototype } of [Number, BigInt, Array, Date, Object.getPrototypeOf(Uint8Array)]) {
+    forbid(prototype, ["toLocaleString", "toLocaleDateString", "toLocaleTimeString"], LOCALE);
+  }
+  // An error may come from deep in a library.
+  Reflect.set(Error, "stackTraceLimit", 32);
+  prepareDate();
+  prepareUrl(natives);
+  prepareConsole(natives);
+  prepareLongCalls(natives);
+}

@@ -1,0 +1,150 @@
+// Runs the deciders of an application inside QuickJS. `../quickjs.rs` calls it, from the bundle `../host.bundle`.
+
+import { checker } from "../../../../wasm/npm/src/schema.js";
+import { Decider } from "../../../../wasm/src/decider.js";
+import { describe } from "./describe.js";
+import { type Natives, prepareGlobals } from "./globals.js";
+import { Watch } from "./watch.js";
+
+const PARTS = ["views", "upcasters", "slices", "reactions", "commands", "deciders"];
+
+/** The most rows that one command reads. All other writes wait for each. */
+const MOST_ROWS = 1_000;
+
+interface Functions {
+  source: string;
+  initial(): unknown;
+  evolve(state: unknown, event: unknown): unknown;
+  decide: Record<string, object>;
+}
+
+interface App {
+  views?: Record<string, { project?: unknown; on?: object } | undefined>;
+  upcasters?: object;
+  slices?: object;
+  reactions?: object;
+  commands?: Record<string, { "~standard"?: { validate?: unknown } }>;
+  deciders?: Functions[];
+}
+
+/** Returns the line and the column at which a function begins. */
+function placeOf(code: object) {
+  const { lineNumber = 0, columnNumber = 0 } = code as { lineNumber?: number; columnNumber?: number };
+  return [lineNumber, columnNumber];
+}
+
+function check(app: App) {
+  if (app === null || typeof app !== "object") {
+    throw new TypeError("expected the application as the default export: `export default defineApp({ … })`");
+  }
+  const unknown = Object.keys(app).find((part) => !PARTS.includes(part));
+  if (unknown !== undefined) throw new TypeError(`expected only ${PARTS.join(", ")}, found \`${unknown}\``);
+  const { views = {}, commands, deciders = [] } = app;
+  if (typeof views !== "object") throw new TypeError(`expected an object for \`views\`, found ${typeof views}`);
+  if (!Array.isArray(deciders)) throw new TypeError(`expected a list of deciders, found ${typeof deciders}`);
+  for (const [type, schema] of Object.entries(commands ?? {})) {
+    if (typeof schema?.["~standard"]?.validate !== "function") {
+      throw new TypeError(`expected a Standard Schema for the command \`${type}\``);
+    }
+  }
+  for (const type of deciders.flatMap((decider) => Object.keys(decider?.decide ?? {}))) {
+    // A misspelt name would leave the data unchecked.
+    if (commands && !Object.hasOwn(commands, type)) throw new TypeError(`\`commands\` has no schema for \`${type}\``);
+  }
+}
+
+/** Returns the parts that become definitions. */
+function definitionsOf({ views = {}, upcasters, slices, reactions }: App) {
+  const declared = Object.entries(views).filter(([name, view]) => {
+    const isCode = [view?.project, ...Object.values(view?.on ?? {})].some((part) => typeof part === "function");
+    if (isCode) console.log(`the view \`${name}\` is a function, so only pages have it`);
+    return !isCode;
+  });
+  const parts = { views: Object.fromEntries(declared), upcasters, slices, reactions };
+  return JSON.stringify(parts, (name, value) => {
+    if (typeof value === "function") throw new TypeError(`expected data for \`${name}\`, found a function`);
+    return value;
+  });
+}
+
+/** Makes the globals safe, before the module runs, and returns the functions that the node calls. */
+export function start(natives: Natives) {
+  prepareGlobals(natives);
+  const states = new Map<string, unknown>();
+  let deciders: { initial: Functions["initial"]; evolve: Functions["evolve"]; decider: Decider }[] = [];
+  /** The state for the command that is decided. */
+  let current: unknown;
+  let rows = 0;
+
+  function row(view: string, key: string) {
+    rows += 1;
+    if (rows > MOST_ROWS) throw new RangeError(`expected a command to read at most ${MOST_ROWS} rows`);
+    const found = natives.row(view, key);
+    if (found === undefined) return undefined;
+    const cells: [string, unknown][] = JSON.parse(found);
+    return Object.fromEntries(cells.map(([name, cell]) => [name, Array.isArray(cell) ? BigInt(cell[0]) : cell]));
+  }
+
+  /** Takes the state out, so that a failure leaves none that is half done. */
+  function take(index: number, key: string, isNew: boolean) {
+    const state = isNew ? deciders[index].initial() : states.get(key);
+    states.delete(key);
+    return state;
+  }
+
+  return {
+    /** Returns the description of the application, as JSON. */
+    open(app: App) {
+      check(app);
+      const given = app.deciders ?? [];
+      deciders = given.map((functions) => {
+        // The node's log is never rewound, so it keeps states by cheaper means than `Decider`.
+        const initial = typeof functions?.initial === "function" ? () => current : undefined;
+        const { source, evolve, decide } = functions ?? {};
+        const decider = new Decider({ source, initial, evolve, decide }, checker(app.commands));
+        return { initial: () => functions.initial(), evolve: evolve.bind(functions), decider };
+      });
+      const described = given.map(({ source, evolve, decide }) => ({
+        source,
+        evolve: placeOf(evolve),
+        commands: Object.entries(decide).map(([name, code]) => ({
+          name,
+          place: placeOf(code),
+          schema: describe(app.commands?.[name]),
+        })),
+      }));
+      return JSON.stringify({ definitions: definitionsOf(app), deciders: described });
+    },
+
+    /** Folds at least one event, and more until the node has other work. Returns their number. */
+    fold(index: number, key: string, isNew: boolean, events: string) {
+      let [state, count] = [take(index, key, isNew), 0];
+      for (const event of JSON.parse(events)) {
+        state = deciders[index].evolve(state, event);
+        count += 1;
+        if (natives.isDue()) break;
+      }
+      states.set(key, state);
+      return String(count);
+    },
+
+    /** Returns `+` if the state is kept and `-` if not, and then the answer of `Decider`. */
+    decide(index: number, key: string, isNew: boolean, events: string, command: string, mayKeep: boolean) {
+      const { evolve, decider } = deciders[index];
+      let state = take(index, key, isNew);
+      for (const event of JSON.parse(events)) state = evolve(state, event);
+      const watch = mayKeep ? new Watch() : undefined;
+      current = watch ? watch.lend(state) : state;
+      rows = 0;
+      const decided = decider.decide(command, "[]", row);
+      current = undefined;
+      if (!watch?.isUnchanged()) return `-${decided}`;
+      states.set(key, state);
+      return `+${decided}`;
+    },
+
+    forget(key: string) {
+      states.delete(key);
+    },
+  };
+}

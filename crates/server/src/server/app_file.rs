@@ -1,0 +1,104 @@
+//! The file of an application's module. The node starts with it, and takes each change of it.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+use std::{fs, io};
+
+use super::{ServeError, views_file};
+use crate::command_line::eprint_line;
+use crate::command_line::output::printable;
+use crate::log::LogError;
+use crate::node::{Node, ReplaceError};
+use crate::rules::{Abandoned, AppDescription, AppModule, RulesError};
+use crate::writer::WriteError;
+
+/// The pause between two looks at the file.
+const WATCH_PAUSE: Duration = Duration::from_millis(250);
+
+/// The most bytes of a module, as in the body of a request.
+const MODULE_BYTES: u64 = 16 << 20;
+
+/// A file with a module that can be run.
+pub(super) struct AppFile {
+    pub(super) path: PathBuf,
+    pub(super) module: Arc<AppModule>,
+    pub(super) description: AppDescription,
+}
+
+fn read(path: &Path) -> io::Result<AppModule> {
+    if MODULE_BYTES < fs::metadata(path)?.len() {
+        return Err(io::Error::other(format!("expected at most {} MiB", MODULE_BYTES >> 20)));
+    }
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    Ok(AppModule::new(name.into(), fs::read_to_string(path)?))
+}
+
+impl AppFile {
+    pub(super) fn open(path: PathBuf) -> Result<Self, ServeError> {
+        let file = path.display().to_string();
+        if path.extension().is_some_and(|it| ["ts", "mts", "tsx"].iter().any(|known| it == *known))
+        {
+            let hint = format!("{file} is TypeScript: bundle it with `npx everview build {file}`");
+            return Err(ServeError::App(hint));
+        }
+        let module = Arc::new(read(&path).map_err(|error| ServeError::File { file, error })?);
+        let description = AppDescription::of(&module, Abandoned::default()).map_err(refused)?;
+        Ok(Self { path, module, description })
+    }
+
+    /// Returns an error if the node has a decider in Rust for one of the module's commands.
+    pub(super) fn check(&self, node: &Node) -> Result<(), ServeError> {
+        let checked = node.check_beside_rust(&self.module, &self.description);
+        futures_executor::block_on(checked).map_err(refused)?.map_err(refused)
+    }
+
+    /// Replaces the node's module whenever the file changes. `folder` is the data folder.
+    pub(super) async fn watch(self, node: Arc<Node>, folder: PathBuf) {
+        let (file, mut seen) = (self.path.display(), self.module.hash.clone());
+        loop {
+            tokio::select! {
+                () = tokio::time::sleep(WATCH_PAUSE) => {}
+                () = node.stopping() => return,
+            }
+            let module = read(&self.path);
+            let state = module.as_ref().map_or_else(ToString::to_string, |it| it.hash.clone());
+            if state == seen {
+                continue;
+            }
+            let replaced = match module {
+                Ok(module) => replace(&node, module, &folder).await,
+                Err(error) => Err(RulesError::Failed(error.to_string()).into()),
+            };
+            match replaced {
+                Ok(()) => eprint_line(&format!("everview: {file} has replaced the application")),
+                Err(ReplaceError::App(RulesError::Unavailable(_))) => continue,
+                Err(ReplaceError::Share(WriteError::Log(error)))
+                    if matches!(*error, LogError::Unavailable(_)) =>
+                {
+                    continue;
+                }
+                Err(error) => {
+                    let error = printable(&error.to_string());
+                    eprint_line(&format!("everview: {file} changed and cannot be used: {error}"));
+                }
+            }
+            seen = state;
+        }
+    }
+}
+
+fn refused(error: impl std::fmt::Display) -> ServeError {
+    ServeError::App(printable(&error.to_string()))
+}
+
+async fn replace(node: &Node, module: AppModule, folder: &Path) -> Result<(), ReplaceError> {
+    let text = node.prepare_app(module).await?;
+    // Another node may have had the same file first.
+    if node.definitions().await != text {
+        node.begin_define(&text).await?;
+        node.finish_define(text.clone(), Some(views_file::by_flag("--app", node))).await?;
+    }
+    views_file::remember(folder, &text);
+    Ok(())
+}

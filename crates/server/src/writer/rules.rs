@@ -1,0 +1,83 @@
+//! Gives commands to the rules of a module, in portions that keep the writer free.
+
+use std::time::Instant;
+
+use everview_core::command::{Command, Context, DispatchError, Outcome};
+
+use super::command::StreamEvent;
+use super::group::Group;
+use super::{CommandJob, WriteError, WriterThread, memo};
+use crate::clock;
+use crate::log::EventLog;
+use crate::rules::{Admission, FEW_EVENTS, FOLD_PAGE, GROUP_TIME, console};
+
+impl<L: AsMut<dyn EventLog>> WriterThread<L> {
+    /// Loads the module of the definitions, as far as that needs no waiting.
+    pub(super) fn advance_rules(&mut self) {
+        self.rules.advance(&mut self.bus, |name| memo::read(self.log.as_mut(), name));
+    }
+
+    /// Returns an empty group that follows the log.
+    pub(super) fn new_group(&mut self) -> Group {
+        let log = self.log.as_mut();
+        let head = log.head();
+        self.rules.begin_group(log.history().lineage(), head);
+        Group::new(head)
+    }
+
+    /// Decides a command like [`WriterThread::decide`], if the rules are ready for it.
+    pub(super) fn take_command(
+        &mut self,
+        group: &mut Group,
+        CommandJob { dispatch, turn }: &CommandJob,
+    ) -> Option<Result<Outcome, WriteError>> {
+        self.advance_rules();
+        let command = &dispatch.envelope.command;
+        match self.rules.admit(&command.command_type, turn.is_some(), &self.bus) {
+            Admission::Other => return self.decide(group, dispatch),
+            Admission::Later => return Some(Err(WriteError::RulesLate)),
+            Admission::Refused(problem) => return Some(Err(WriteError::Rules(problem))),
+            Admission::Now => {}
+        }
+        let decided = self.decide(group, dispatch);
+        let unavailable = self.rules.end_command(&command.command_type);
+        let Some(Err(WriteError::Command(error @ DispatchError::Undecided { .. }))) = &decided
+        else {
+            return decided;
+        };
+        console::print(&error.to_string());
+        unavailable.map_or(decided, |problem| Some(Err(WriteError::Rules(problem))))
+    }
+
+    /// Folds a long stream until few events are left for its command.
+    ///
+    /// Returns [`WriteError::RulesLate`] if others have to get their turn first.
+    pub(super) fn fold_ahead(
+        &mut self,
+        group: &mut Group,
+        Command { command_type, stream, .. }: &Command,
+    ) -> Result<(), WriteError> {
+        let start = Instant::now();
+        while let Some(folded) = self.rules.folded(command_type, stream)
+            // The bus tells of a stream that cannot be read, unless it has a receipt.
+            && group.version(stream, self.log.as_mut()).is_ok_and(|it| folded.version + FEW_EVENTS < it)
+        {
+            if GROUP_TIME < start.elapsed() {
+                self.rules.end_group();
+                return Err(WriteError::RulesLate);
+            }
+            let records = self.reader.stream(stream, folded.position, FOLD_PAGE)?;
+            let read: Vec<_> =
+                records.into_iter().map(StreamEvent::of).collect::<Result<_, _>>()?;
+            let events: Vec<_> = read.iter().map(StreamEvent::as_event).collect();
+            // The rest is in the group.
+            if events.is_empty() {
+                break;
+            }
+            let mut context = Context::new(stream, clock::now()).with_views(&self.views.upcasters);
+            context.events = &events;
+            self.rules.fold(command_type, &context)?;
+        }
+        Ok(())
+    }
+}
