@@ -7,6 +7,7 @@ mod document;
 mod fold;
 mod native;
 mod report;
+mod rules;
 mod simulator;
 mod size;
 mod timeline;
@@ -62,6 +63,8 @@ enum Bench {
     Seek,
     /// The speed of the simulator, and the length of its failovers.
     Simulator,
+    /// The commands a second with rules in TypeScript, beside the same rules in Rust.
+    Rules,
     /// A page's scripts, second visit and clicks in Chromium, beside two other programs.
     Visit,
     /// The download size of the npm package.
@@ -129,6 +132,9 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     }
     if options.wants(Bench::Simulator) && options.wants_who("everview-native") {
         simulator::run(size, &mut report)?;
+    }
+    if options.wants(Bench::Rules) && options.wants_who("everview-native") {
+        rules::run(size, &mut report)?;
     }
     if options.wants(Bench::Visit) && options.wants_who("everview-chromium") {
         visit::run(size, &mut report)?;

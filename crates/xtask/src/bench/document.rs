@@ -8,7 +8,7 @@ use std::thread;
 use anyhow::{Context as _, Result, ensure};
 
 use super::report::{Report, Row};
-use super::{Size, simulator, timeline, visit};
+use super::{Size, rules, simulator, timeline, visit};
 use crate::{project, shell};
 
 const FILE: &str = "docs/measured.md";
@@ -18,16 +18,18 @@ const END: &str = "<!-- The end of what is written. -->\n";
 /// Returns the text of a section, which is empty if the report has none of its figures.
 type Body = fn(&Report) -> String;
 
-/// The section whose number of events is always the same.
+/// The sections whose numbers of events are always the same.
+const RULES: &str = "Rules in TypeScript";
 const VISIT: &str = "A page in Chromium";
 
 /// The sections, in order.
-const SECTIONS: [(&str, Body); 7] = [
+const SECTIONS: [(&str, Body); 8] = [
     ("Order events into the four order views", folding),
     ("The same views declared and written in Rust", declared),
     ("Keeping derived views up, nanoseconds a changed row", derived),
     ("Reading the past", timeline),
     ("Simulated clusters", simulator),
+    (RULES, rules),
     (VISIT, visit),
     ("Sizes", sizes),
 ];
@@ -38,8 +40,10 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
     let (before, rest) = text.split_once(BEGIN).context("the begin marker is missing")?;
     let (written, after) = rest.split_once(END).context("the end marker is missing")?;
     let (how, how_visited) = (how(size)?, how(Size { events: 20_000, ..size })?);
+    let how_decided = self::how(Size { events: 10_000, ..size })?;
     let sections = SECTIONS.map(|(title, body)| match body(report) {
         body if body.is_empty() => section(written, title).to_owned(),
+        body if title == RULES => format!("## {title}\n\n{how_decided}\n\n{body}\n"),
         body if title == VISIT => format!("## {title}\n\n{how_visited}\n\n{body}\n"),
         body => format!("## {title}\n\n{how}\n\n{body}\n"),
     });
@@ -110,6 +114,15 @@ fn declared(report: &Report) -> String {
         "Declared views take {} of the time of the same views in Rust, with reading and logging.\n",
         number(row)
     )
+}
+
+fn rules(report: &Report) -> String {
+    let mut out = String::from("| what | figure | goal |\n|---|---|---|\n");
+    for (name, _, goal, words) in rules::FIGURES {
+        let Some(row) = report.get(name, "everview-native") else { return String::new() };
+        let _ = writeln!(out, "| {words} | {} | {goal} |", number(row));
+    }
+    out
 }
 
 fn derived(report: &Report) -> String {
