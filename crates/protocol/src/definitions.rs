@@ -22,6 +22,7 @@ use alloc::string::String;
 
 use everview_core::Definitions;
 
+pub mod reactions;
 mod shape;
 pub mod slices;
 pub mod span;

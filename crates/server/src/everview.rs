@@ -17,6 +17,7 @@ use serde::de::DeserializeOwned;
 
 use crate::log::{EventLog, MemoryLog};
 use crate::node::{DefinitionsText, Node, Threads};
+use crate::reactions::ReactionSettings;
 use crate::server::{NodeSetup, Running, ServeError, Server, new_engine, open_log};
 use crate::writer::{Append, NodeLog, as_line};
 pub use error::{Error, Result};
@@ -82,6 +83,7 @@ impl Everview {
             is_audited: false,
             region: None,
             max_ahead: None,
+            reactions: ReactionSettings::default(),
         };
         Ok(Self::start(folder, NodeLog::Own(log), setup)?)
     }

@@ -19,6 +19,7 @@ mod openapi;
 mod origin;
 mod page;
 mod problem;
+mod reactions;
 mod slice;
 mod state;
 mod views;
@@ -55,6 +56,10 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(changes::changes))
         .routes(routes!(definitions::definitions, definitions::define))
         .routes(routes!(definitions::replace_app))
+        .routes(routes!(reactions::list))
+        .routes(routes!(reactions::retry))
+        .routes(routes!(reactions::discard))
+        .routes(routes!(reactions::secret))
         .routes(routes!(state::cluster))
         .routes(routes!(state::lead))
         .routes(routes!(state::conflicts))

@@ -16,6 +16,7 @@ mod http;
 pub mod log;
 mod metrics;
 mod node;
+mod reactions;
 mod region;
 mod rules;
 mod server;

@@ -121,6 +121,7 @@ pub(crate) async fn text(node: &Arc<Node>) -> String {
         gauge.set(value);
         registry.register(name, help, gauge);
     }
+    node.reactions.summary().register(&mut registry);
     let mut text = String::new();
     // Writing to a `String` cannot fail.
     let _ = encode(&mut text, &registry);

@@ -23,6 +23,7 @@ use crate::cluster::Cluster;
 use crate::feed::{EventFilter, Feed};
 use crate::log::{ERASED_STREAM, EventLog, LogError, LogKeys, Record};
 use crate::metrics::Metrics;
+use crate::reactions::Reactions;
 use crate::server::{NodeSetup, ServeError};
 use crate::views::{SnapshotFile, Views, ViewsState};
 use crate::writer::{LogChange, NodeLog, Writer, WriterSetup};
@@ -49,6 +50,7 @@ pub(crate) struct Node {
     pub(crate) views: Views,
     pub(crate) readers: Readers,
     pub(crate) metrics: Metrics,
+    pub(crate) reactions: Reactions,
     /// How far after the node's clock an event may be dated, if that is limited.
     max_ahead: Option<Duration>,
     /// The folder for definitions and snapshots, if they are stored.
@@ -102,6 +104,7 @@ impl Node {
             is_audited,
             region,
             max_ahead,
+            reactions,
         } = setup;
         // A late event of another region may belong before the snapshot.
         let file = folder.as_ref().filter(|_| region.is_none()).map(|folder| folder.join(VIEWS));
@@ -132,8 +135,6 @@ impl Node {
             definitions: definitions.text().into(),
         };
         let (writer, writing) = Writer::start(node_log, setup, register_commands, publish)?;
-        let (stopping, _) = watch::channel(false);
-        let heartbeat = Mutex::default();
         let node = Self {
             cluster,
             region,
@@ -144,12 +145,13 @@ impl Node {
             views,
             readers,
             metrics,
+            reactions: Reactions::new(reactions, definitions.text(), head),
             max_ahead,
             folder,
             keys,
             definitions: definitions.into(),
-            heartbeat,
-            stopping,
+            heartbeat: Mutex::default(),
+            stopping: watch::Sender::new(false),
         };
         Ok((Arc::new(node), Threads(vec![writing, folding])))
     }

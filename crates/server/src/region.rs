@@ -35,13 +35,17 @@ pub struct Region {
     /// Trust the certificates in this PEM file instead of the public authorities
     #[arg(long, value_name = "FILE", requires = "number")]
     peer_trust: Option<PathBuf>,
+
+    /// The region that does the work of reactions; the nodes of both name the same one
+    #[arg(long, value_name = "NUMBER", requires = "number")]
+    pub(crate) reactions_in: Option<u8>,
 }
 
 impl Region {
     /// Creates the settings from the number of this region, and a node of the other one. The
     /// variable `EVERVIEW_KEY` has a key for it, if it asks for one.
     pub fn new(number: u8, peer: impl Into<String>) -> Self {
-        Self { number, peers: vec![peer.into()], peer_trust: None }
+        Self { number, peers: vec![peer.into()], peer_trust: None, reactions_in: None }
     }
 
     /// Adds a node of the other region, for when the first one does not answer.
@@ -53,6 +57,11 @@ impl Region {
     /// Trusts the certificates in a PEM file. If a peer asks for one, the node shows its own.
     pub fn trust(self, file: impl Into<PathBuf>) -> Self {
         Self { peer_trust: Some(file.into()), ..self }
+    }
+
+    /// Names the region that does the work of reactions. The nodes of both name the same one.
+    pub fn reactions_in(self, number: u8) -> Self {
+        Self { reactions_in: Some(number), ..self }
     }
 }
 

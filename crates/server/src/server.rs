@@ -21,6 +21,7 @@ use crate::command_line::eprint_line;
 use crate::http::{Allowed, Forwarder};
 use crate::log::{LogError, LogKeys, SqliteLog};
 use crate::node::DefinitionsText;
+use crate::reactions::{self, ReactionSettings};
 use crate::region::{self, Exchange, Region};
 use crate::tls::{self, Acceptor, Certificate, CertificateError};
 use crate::writer::NodeLog;
@@ -43,6 +44,7 @@ pub(crate) struct NodeSetup {
     pub(crate) is_audited: bool,
     pub(crate) region: Option<u8>,
     pub(crate) max_ahead: Option<Duration>,
+    pub(crate) reactions: ReactionSettings,
 }
 
 /// Why a node did not start.
@@ -115,6 +117,9 @@ pub enum ServeError {
         /// The text.
         found: String,
     },
+    /// A secret for signing posts has not the form that receivers expect.
+    #[error("expected a secret for webhooks as `whsec_` and 24 to 64 bytes in Base64")]
+    WebhookSecret,
     /// Other nodes could not send clients to this one.
     #[error("clients cannot connect to {address}: name the address of this node with --advertise")]
     Unadvertised {
@@ -157,6 +162,7 @@ pub struct Server {
     log_keys: Option<PathBuf>,
     shared_log: Option<SharedLog>,
     region: Option<Region>,
+    reactions: ReactionSettings,
 }
 
 impl fmt::Debug for Server {
@@ -192,6 +198,7 @@ impl Server {
             log_keys: None,
             shared_log: None,
             region: None,
+            reactions: ReactionSettings::default(),
         }
     }
 
@@ -235,6 +242,31 @@ impl Server {
         self
     }
 
+    /// Allows reactions to post to a host, such as `hooks.shop.example` or `localhost:9000`.
+    pub fn allow_webhook(mut self, host: impl Into<String>) -> Self {
+        self.reactions.hosts.push(host.into());
+        self
+    }
+
+    /// Signs posts with a secret of Standard Webhooks, instead of the one that is kept in the log.
+    /// With several, a post has a signature for each.
+    pub fn webhook_secret(mut self, secret: impl Into<String>) -> Self {
+        self.reactions.secrets.push(secret.into());
+        self
+    }
+
+    /// Sets how long a post waits for its answer. Without this, it is 15 seconds.
+    pub fn webhook_timeout(mut self, timeout: Duration) -> Self {
+        self.reactions.timeout = timeout.min(Duration::from_hours(24));
+        self
+    }
+
+    /// Sets the number of failures after which work waits for an operator. Without this, it is 20.
+    pub const fn reaction_attempts(mut self, attempts: u32) -> Self {
+        self.reactions.attempts = attempts;
+        self
+    }
+
     /// Encrypts all connections with TLS 1.3. Both files are PEM, and are read again when the
     /// certificate changes.
     pub fn tls(mut self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
@@ -274,6 +306,7 @@ impl Server {
 
     /// Exchanges events with another region. Every node of this region needs the same number.
     pub fn region(mut self, region: Region) -> Self {
+        self.reactions.regions = Some((region.number, region.reactions_in));
         self.region = Some(region);
         self
     }
@@ -323,15 +356,10 @@ impl Server {
     ///
     /// When the log, the definitions or the address cannot be used.
     pub fn start(mut self) -> Result<Running, ServeError> {
-        if let Some(bytes) = self.view_budget {
-            let register = self.register_views;
-            self.register_views = Box::new(move |engine| {
-                engine.set_view_budget(bytes);
-                register(engine);
-            });
-        }
+        self = self.with_budget_applied();
         let entrance = self.entrance()?;
         let app = self.open_app()?;
+        let reactions = self.reactions.checked()?;
         let keys = self.log_keys.map(|file| open_keys(&file, &self.folder)).transpose()?;
         let mut first = self.first_definitions;
         let mut log = if let Some(shared) = self.shared_log {
@@ -363,14 +391,16 @@ impl Server {
             crate::node::check_for_regions(&definitions).map_err(refused)?;
         }
         let are_proposed = text.are_proposed();
+        let make_engine = new_engine(self.register_views, definitions, are_proposed, given.clone());
         let setup = NodeSetup {
             register_commands: self.register_commands,
-            make_engine: new_engine(self.register_views, definitions, are_proposed, given),
+            make_engine: checking_reactions(make_engine, given, &text, &reactions),
             definitions: text,
             is_audited: entrance.access.is_some() || keys.is_some(),
             keys,
             region: self.region.as_ref().map(|region| region.number),
             max_ahead: self.max_ahead,
+            reactions,
         };
         let own = self.certificate.as_ref().map(|files| &files[..]);
         let exchange = self.region.map(|region| Exchange::new(region, own)).transpose()?;
@@ -391,6 +421,17 @@ impl Server {
             runtime.spawn(example::run(Arc::clone(&node), rate));
         }
         Ok(running)
+    }
+
+    fn with_budget_applied(mut self) -> Self {
+        if let Some(bytes) = self.view_budget {
+            let register = self.register_views;
+            self.register_views = Box::new(move |engine| {
+                engine.set_view_budget(bytes);
+                register(engine);
+            });
+        }
+        self
     }
 
     fn open_app(&self) -> Result<Option<AppFile>, ServeError> {
@@ -452,6 +493,23 @@ pub(crate) fn new_engine(
             }
             _ => Ok(engine),
         }
+    })
+}
+
+/// Refuses a file with a reaction that the node cannot carry out. Stored or shared definitions must
+/// not keep it from starting: their work waits.
+fn checking_reactions(
+    make_engine: MakeEngine,
+    file: Option<PathBuf>,
+    definitions: &DefinitionsText,
+    settings: &ReactionSettings,
+) -> MakeEngine {
+    let Some(file) = file.map(|file| file.display().to_string()) else { return make_engine };
+    let (text, settings) = (definitions.text().to_owned(), settings.clone());
+    Box::new(move || {
+        let engine = make_engine()?;
+        let checked = reactions::check(&text, &settings, &engine);
+        checked.map(|()| engine).map_err(|error| ServeError::Definitions { file, error })
     })
 }
 

@@ -6,6 +6,7 @@
 mod folding;
 mod log_engine;
 mod notices;
+mod past;
 mod point;
 mod snapshot;
 
@@ -24,6 +25,7 @@ use crate::slices::{Relations, Slices};
 use folding::Folding;
 pub(crate) use log_engine::LogEngine;
 pub(crate) use notices::notices;
+pub(crate) use past::Past;
 pub(crate) use point::{NotInLog, PointInTime};
 pub(crate) use snapshot::SnapshotFile;
 
@@ -40,6 +42,8 @@ enum Message {
     Run(Task),
     /// A task that needs only the latest rows.
     RunOnLatest(Task),
+    /// A task that moves the views among the events that the engine has.
+    RunInPast(Box<dyn FnOnce(&mut Past<'_>) + Send>),
     Commit(Arc<Commit>),
     /// Commits that were not sent, because the views are far behind. The log has their events.
     MoreInLog,
@@ -134,6 +138,18 @@ impl Views {
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T, Stopped> {
         self.send(Message::RunOnLatest, task).await
+    }
+
+    /// Runs a closure that moves the views. Like [`Views::run_on_latest`], this never waits for the log.
+    /// It fails if the views cannot go on.
+    pub(crate) async fn run_in_past<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut Past<'_>) -> T + Send + 'static,
+    ) -> Result<T, Stopped> {
+        let (answer, answered) = oneshot::channel();
+        let task = Box::new(move |past: &mut Past<'_>| drop(answer.send(task(past))));
+        self.messages.send(Message::RunInPast(task)).map_err(|_| Stopped)?;
+        answered.await.map_err(|_| Stopped)
     }
 
     async fn send<T: Send + 'static>(

@@ -40,6 +40,7 @@ use crate::views::Views;
 use group::Group;
 use own::OwnLog;
 pub(crate) use precondition::{Precondition, Versions};
+pub(crate) use rows::NeededRow;
 use rows::WriterViews;
 pub(crate) use shared::ClusterJob;
 pub(crate) use user::with_user;
@@ -73,6 +74,8 @@ pub(crate) struct Dispatch {
     pub(crate) is_limited: bool,
     /// The slice of an end user, whose rights change with the log.
     pub(crate) slice: Option<Slice>,
+    /// A row without which the command is refused with [`WriteError::Precondition`].
+    pub(crate) row: Option<NeededRow>,
 }
 
 /// A request to erase a stream.
@@ -383,7 +386,8 @@ impl Writer {
         command: impl Into<Envelope>,
     ) -> Result<Outcome, WriteError> {
         let (envelope, precondition) = (command.into(), Precondition::default());
-        self.decide(Dispatch { envelope, precondition, is_limited: false, slice: None }).await
+        self.decide(Dispatch { envelope, precondition, is_limited: false, slice: None, row: None })
+            .await
     }
 
     /// Decides the command of a client like [`Writer::dispatch`].

@@ -11,7 +11,7 @@ use everview_core::{
 };
 
 use super::tree::{Fields, Node, Wrong};
-use super::{slices, span, upcaster};
+use super::{reactions, slices, span, upcaster};
 
 const VIEW: [&str; 9] =
     ["key", "each", "columns", "on", "retain", "sql", "indexes", "unique", "group"];
@@ -35,7 +35,7 @@ pub(super) fn definitions(file: &Node<'_>) -> Result<Definitions, Wrong> {
 }
 
 fn version_1(file: &Node<'_>) -> Result<Definitions, Wrong> {
-    let file = file.fields(&["views", "upcasters", "version", "slices", "app"])?;
+    let file = file.fields(&["views", "upcasters", "version", "slices", "app", "reactions"])?;
     file.text("app")?;
     let (mut definitions, mut groups) = (Definitions::default(), Vec::new());
     for (name, node) in file.need("views")?.entries()? {
@@ -61,6 +61,7 @@ fn version_1(file: &Node<'_>) -> Result<Definitions, Wrong> {
     if let Some(node) = file.get("slices") {
         slices::read(node, &mut definitions)?;
     }
+    file.get("reactions").map(reactions::read).transpose()?;
     Ok(definitions)
 }
 

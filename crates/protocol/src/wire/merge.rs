@@ -88,6 +88,11 @@ impl Merger {
         rewound
     }
 
+    /// Returns true if it has had stamps, so that the engine may have another order than the log.
+    pub const fn has_stamps(&self) -> bool {
+        !self.order.is_empty()
+    }
+
     /// Removes the events after a position of the log. Returns to where the engine was rewound.
     pub fn rewind(&mut self, engine: &mut Engine, last: Position) -> Position {
         let stays = |key: &MergeKey| key.1 <= last.get();

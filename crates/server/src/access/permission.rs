@@ -119,6 +119,8 @@ impl Need {
             ("PUT", "/definitions" | "/app")
             | ("GET", "/metrics")
             | ("POST", "/cluster/leader") => (Operate, Target::Everything),
+            ("GET", "/reactions" | "/reactions/secret")
+            | ("POST", "/reactions/retry" | "/reactions/discard") => (Operate, Target::Everything),
             _ => return None,
         };
         Some(Self::Permission(permission, target))

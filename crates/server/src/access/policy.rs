@@ -267,6 +267,11 @@ impl Identity {
         (user.is_some() || !streams.is_empty()).then_some(Reach { user, groups, streams, views })
     }
 
+    /// Returns true if it has the role of an operator, or a higher one.
+    pub(crate) const fn operates(&self) -> bool {
+        self.grant.role.may(Permission::Operate)
+    }
+
     /// Returns an error unless the identity may do this. Returns the sources of its slice if it may
     /// do so only within that.
     pub(crate) fn check(

@@ -57,6 +57,23 @@ pub(crate) struct ServeOptions {
     #[arg(long = "allow-host", value_name = "NAME")]
     hosts: Vec<String>,
 
+    /// Allow reactions to post to this host, such as localhost:9000; may be repeated
+    #[arg(long = "allow-webhook", value_name = "HOST")]
+    webhooks: Vec<String>,
+
+    /// Sign posts with this secret, or with several after commas, instead of the one in the log
+    #[arg(long, value_name = "SECRET", value_delimiter = ',')]
+    #[arg(env = "EVERVIEW_WEBHOOK_SECRET", hide_env_values = true)]
+    webhook_secret: Vec<String>,
+
+    /// How long a post waits for its answer; without it, "15 seconds"
+    #[arg(long, value_name = "SPAN", value_parser = span::parse)]
+    webhook_timeout: Option<Duration>,
+
+    /// After this many failures, the work of a reaction waits for an operator; without it, 20
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    reaction_attempts: Option<u32>,
+
     /// Encrypt connections with TLS 1.3; a certificate and its private key, in PEM
     #[arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"])]
     tls: Option<Vec<PathBuf>>,
@@ -101,6 +118,10 @@ pub(crate) fn run(options: ServeOptions) -> Result<(), ServeError> {
     server = options.max_ahead.into_iter().fold(server, Server::max_ahead);
     server = options.origins.into_iter().fold(server, Server::allow_origin);
     server = options.hosts.into_iter().fold(server, Server::allow_host);
+    server = options.webhooks.into_iter().fold(server, Server::allow_webhook);
+    server = options.webhook_secret.into_iter().fold(server, Server::webhook_secret);
+    server = options.webhook_timeout.into_iter().fold(server, Server::webhook_timeout);
+    server = options.reaction_attempts.into_iter().fold(server, Server::reaction_attempts);
     let mut scheme = "http";
     if let Some([certificate, key]) = options.tls.as_deref() {
         scheme = "https";

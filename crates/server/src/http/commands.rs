@@ -115,7 +115,11 @@ pub(super) async fn dispatch(
         Some(name) => command.metadata("identity", name),
         None => command.into(),
     };
-    match node.writer.decide(Dispatch { envelope, precondition, is_limited, slice }).await? {
+    match node
+        .writer
+        .decide(Dispatch { envelope, precondition, is_limited, slice, row: None })
+        .await?
+    {
         Outcome::Accepted { positions, version } => {
             let positions: Vec<u64> = positions.iter().map(|position| position.get()).collect();
             Ok(Json(json!({ "outcome": "accepted", "positions": positions, "version": version })))

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use utoipa::IntoParams;
 
-use super::guard::{Caller, Limited};
+use super::guard::{Caller, Limited, NoOperator};
 use super::views::progress;
 use super::{Problem, to_its_end};
 use crate::command_line::eprint_line;
@@ -26,7 +26,8 @@ const BUILD_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct DefinitionsQuery {
-    /// True for the text as it was sent, also if it has slices. Limited keys never get it.
+    /// True for the text as it was sent, also if it has slices. Limited keys never get it, and only
+    /// operators get one with reactions.
     #[serde(default)]
     #[param(example = true)]
     original: bool,
@@ -44,11 +45,14 @@ pub(super) async fn definitions(
     State(node): State<Arc<Node>>,
     Query(DefinitionsQuery { original }): Query<DefinitionsQuery>,
     Limited(is_limited): Limited,
+    NoOperator(is_no_operator): NoOperator,
 ) -> Response {
-    let text = if original && !is_limited {
-        node.definitions().await
-    } else {
+    let text = if !original || is_limited {
         node.told_definitions(is_limited).await
+    } else if is_no_operator {
+        node.definitions_for_viewers().await
+    } else {
+        node.definitions().await
     };
     let is_json = text.trim_start().starts_with('{');
     let kind = if is_json { "application/json" } else { "application/toml" };

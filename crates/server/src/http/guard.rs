@@ -68,6 +68,18 @@ impl<S: Sync> FromRequestParts<S> for Limited {
     }
 }
 
+/// True if the node asks for keys, and that of a request is not an operator's.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct NoOperator(pub(super) bool);
+
+impl<S: Sync> FromRequestParts<S> for NoOperator {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
+        Ok(parts.extensions.remove().unwrap_or_default())
+    }
+}
+
 /// The sources of a slice, if a request is allowed only within that. Its handler has to see to it.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Within(pub(super) Option<Reach>);
@@ -121,6 +133,7 @@ pub(super) async fn check(
     request.extensions_mut().insert(Caller(by.clone()));
     let is_limited = identity.as_ref().map_or(true, Identity::is_limited);
     request.extensions_mut().insert(Limited(is_limited));
+    request.extensions_mut().insert(NoOperator(!identity.as_ref().is_ok_and(Identity::operates)));
     // Caches may keep the files of the dashboard.
     let introduction = identity.as_ref().ok().filter(|_| route.is_some()).map(introduce);
     let mut response = check_with((access, identity), route.as_ref(), request, next).await;

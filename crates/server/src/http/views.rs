@@ -91,6 +91,7 @@ pub(super) async fn list(
     Within(reach): Within,
 ) -> Result<axum::Json<Value>, Problem> {
     let slices = Arc::clone(&node.views.slices);
+    let of_reactions = node.reactions.summary().notices().into_iter().map(|(_, text)| text);
     let views = node.views.run_on_latest(move |engine| {
         if let Some(reach) = reach {
             let open = engine.views().filter(|view| {
@@ -117,7 +118,7 @@ pub(super) async fn list(
             "digest": engine.digest().to_string(),
             "views": views,
             "building": engine.building().map(progress),
-            "notices": notices(engine, &slices),
+            "notices": of_reactions.chain(notices(engine, &slices)).collect::<Vec<_>>(),
         })
     });
     Ok(axum::Json(views.await?))

@@ -57,6 +57,16 @@ pub(crate) enum Action {
     SubjectErasedAgain {
         stream: String,
     },
+    WorkRetried {
+        by: Option<String>,
+        reaction: Option<String>,
+        work: usize,
+    },
+    WorkDiscarded {
+        by: Option<String>,
+        reaction: Option<String>,
+        work: usize,
+    },
     RequestsRefused {
         #[serde(flatten)]
         request: RefusedRequest,

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use everview_core::{DefineError, Definitions, Digest, Position, Progress, text_of};
 use everview_protocol::definitions::slices::is_about_rights;
-use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError, to_toml};
+use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError, reactions, to_toml};
 use everview_protocol::proposal::propose;
 
 use super::{Action, Node, module_of};
@@ -57,8 +57,8 @@ impl DefinitionsText {
         let mut parsed = definitions::parse(&text).unwrap_or_default();
         // The first release refuses the fields for slices, but folds the views that they become.
         let has_slices = parsed.views.iter().any(|(name, _)| is_about_rights(name));
-        let has_app = definitions::app_of(&text).is_some();
-        let whole = if has_slices || has_app { to_toml(&parsed) } else { text.clone() };
+        let whole =
+            if has_slices || is_for_operators(&text) { to_toml(&parsed) } else { text.clone() };
         parsed.views.retain(|(name, _)| !is_about_rights(name));
         let told = [whole, to_toml(&parsed)].map(|text| {
             let digest = Digest::of(text.as_bytes());
@@ -114,6 +114,12 @@ impl DefinitionsText {
     }
 }
 
+/// Returns true if only operators may read a text, since it names a module or has reactions. Their
+/// addresses may have secrets.
+fn is_for_operators(text: &str) -> bool {
+    definitions::app_of(text).is_some() || reactions::parse(text).is_ok_and(|it| it.is_some())
+}
+
 /// Returns an error for definitions that two regions cannot have.
 pub(crate) fn check_for_regions(definitions: &Definitions) -> Result<(), DefinitionsError> {
     let problem = "two regions cannot have slices: a removal in one would not hold in the other";
@@ -142,6 +148,12 @@ impl Node {
         self.definitions.lock().await.text.clone()
     }
 
+    /// Returns the definitions as they were sent, or as followers get them if they are for operators.
+    pub(crate) async fn definitions_for_viewers(&self) -> String {
+        let current = self.definitions.lock().await;
+        if is_for_operators(&current.text) { &current.told(false).0 } else { &current.text }.clone()
+    }
+
     /// Returns the definitions as followers get them.
     pub(crate) async fn told_definitions(&self, is_limited: bool) -> String {
         self.definitions.lock().await.told(is_limited).0.clone()
@@ -154,6 +166,7 @@ impl Node {
         // A text that cannot be read names no module either, and the first is the better reason.
         definitions::parse(text)?;
         self.check_module(&current.text, text).await?;
+        self.check_reactions(text).await??;
         let building = self.build(text).await?;
         // A proposal would take the place of this build.
         current.are_proposed = false;
@@ -185,14 +198,20 @@ impl Node {
             }
             states.wait_for(|state| state.building.is_none()).await.map_err(|_| Stopped)?;
         };
-        if let Err(error) = self.writer.in_cluster(ClusterJob::Define(text.clone())).await {
+        let shared = async {
+            self.begin_reactions(&text).await?;
+            self.writer.in_cluster(ClusterJob::Define(text.clone())).await
+        };
+        if let Err(error) = shared.await {
             self.build(&current.text).await?;
+            self.declare_reactions(&current.text).await;
             return Err(error.into());
         }
         let definitions = blake3::hash(text.as_bytes()).to_string();
         let app = module_of(&text);
         self.audit.record(&Action::DefinitionsReplaced { by, definitions, app }).await;
         self.store(CHOSEN, &text)?;
+        self.declare_reactions(&text).await;
         *current = DefinitionsText::new(text, false);
         Ok(())
     }
@@ -202,6 +221,7 @@ impl Node {
         if self.region.is_some() {
             check_for_regions(&parsed)?;
         }
+        self.let_reactions_catch_up().await;
         let building =
             self.views.run(move |engine| engine.begin_define(&parsed).map(|()| engine.building()));
         let building = building.await?;
@@ -251,6 +271,7 @@ impl Node {
                     // It fails only if the node is stopping.
                     let _ = self.writer.in_cluster(ClusterJob::Define(text.clone())).await;
                 }
+                self.declare_reactions(&text).await;
                 *current = DefinitionsText::new(text, false);
             }
             Err(error) => eprint_line(&format!(

@@ -13,6 +13,7 @@ use crate::Everview;
 use crate::access::{Access, CHECK_PAUSE};
 use crate::http::{self, Allowed, Forwarder, Guard, Listener};
 use crate::node::{Action, Node};
+use crate::reactions::Working;
 use crate::tls::{Acceptor, Certificate};
 use crate::writer::ClusterJob;
 
@@ -75,7 +76,8 @@ impl Entrance {
             // `Running` may be dropped without `stop`, which also ends the server.
             let _ = stopped.await;
         }));
-        Ok(Running { address, stop, serving, runtime, everview })
+        let working = Working::start(&runtime, Arc::clone(node));
+        Ok(Running { address, stop, serving, working, runtime, everview })
     }
 }
 
@@ -111,6 +113,7 @@ pub struct Running {
     address: SocketAddr,
     stop: oneshot::Sender<()>,
     serving: tokio::task::JoinHandle<()>,
+    working: Working,
     pub(super) runtime: Runtime,
     /// Dropped last, since it waits until no task of the runtime has the node.
     everview: Everview,
@@ -140,6 +143,7 @@ impl Running {
 
     /// Accepts no more requests, answers the current ones, and ends the node.
     pub fn stop(self) {
+        self.runtime.block_on(self.working.stop());
         // If this fails, a standby takes over when the lease has expired.
         let _ = self.runtime.block_on(self.everview.node().writer.in_cluster(ClusterJob::HandOver));
         self.everview.node().set_stopping(true);

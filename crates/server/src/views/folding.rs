@@ -14,7 +14,7 @@ use everview_core::Engine;
 use tokio::sync::watch;
 
 use super::log_engine::LogEngine;
-use super::{Message, SnapshotFile, Task, ViewsState};
+use super::{Message, Past, SnapshotFile, Task, ViewsState};
 use crate::command_line::eprint_line;
 use crate::log::LogReader;
 use crate::slices::Relations;
@@ -118,6 +118,7 @@ impl Folding {
                 Ok(Message::Run(task) | Message::RunOnLatest(task)) => {
                     self.run_task(task);
                 }
+                Ok(Message::RunInPast(task)) => self.run_in_past(task),
                 Ok(Message::Commit(commit)) => {
                     if self.goes_on() {
                         let spans = commit.spans.begin_below("fold");
@@ -192,6 +193,15 @@ impl Folding {
     fn run_task(&mut self, task: Task) {
         self.update_slices();
         task(&mut self.current.engine);
+    }
+
+    fn run_in_past(&mut self, task: impl FnOnce(&mut Past<'_>)) {
+        if self.goes_on() {
+            let (head, is_merged) = (self.current.engine.head(), self.current.is_merged());
+            let mut past = Past { views: &mut self.current, log: &mut *self.log, head, is_merged };
+            task(&mut past);
+            past.go_to(head).unwrap_or_else(|problem| self.fail(problem));
+        }
     }
 
     /// Views that cannot go on do not know the latest rights, so they open nothing.

@@ -49,6 +49,29 @@ impl LogEngine {
         self.arrive(last, &|| true).map(|()| true)
     }
 
+    /// Returns true if the engine may have the events in another order than the log.
+    pub(super) const fn is_merged(&self) -> bool {
+        self.merger.has_stamps()
+    }
+
+    /// Drops or reads events, until the engine has those of the log up to a position.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogEngine::read`].
+    pub(super) fn end_at(&mut self, log: &mut dyn LogReader, last: Position) -> Result<(), String> {
+        if last < self.engine.head() {
+            self.merger.rewind(&mut self.engine, last);
+        }
+        while self.engine.head() < last {
+            let missing = usize::try_from(last.get() - self.engine.head().get());
+            if !self.read(log, missing.unwrap_or(usize::MAX))? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
     /// Folds the events of a commit that the engine lacks, as long as `goes_on` returns true.
     ///
     /// # Errors

@@ -55,12 +55,18 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     fn try_decide(
         &mut self,
         group: &mut Group,
-        Dispatch { envelope, precondition, is_limited, slice }: &Dispatch,
+        Dispatch { envelope, precondition, is_limited, slice, row }: &Dispatch,
     ) -> Result<Outcome, Halt> {
         let command = &envelope.command;
         check_unreserved(&command.stream)?;
         if let Some(slice) = slice {
             self.check_rights(group, command, slice)?;
+        }
+        if let Some(row) = row
+            && !self.views.has(group, row).map_err(Halt::NotYet)?
+        {
+            let found = group.version(&command.stream, self.log.as_mut())?;
+            return Err(WriteError::Precondition { stream: command.stream.clone(), found }.into());
         }
         self.fold_ahead(group, command)?;
         let (mut envelope, mut unmet) = (Cow::Borrowed(envelope), None);

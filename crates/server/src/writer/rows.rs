@@ -7,7 +7,7 @@ use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::time::Duration;
 
 use everview_core::command::RowAnswer;
-use everview_core::{Definitions, Engine, EventStore as _, Value};
+use everview_core::{Definitions, Engine, EventStore as _, Key, Value};
 use everview_protocol::definitions;
 
 use super::group::Group;
@@ -23,6 +23,14 @@ pub(super) enum NotYet {
     OpenGroup,
     /// The views are busy, or lack events of the log.
     LateViews,
+}
+
+/// A row that must be in its view, with these values in some of its columns.
+#[derive(Debug)]
+pub(crate) struct NeededRow {
+    pub(crate) view: String,
+    pub(crate) key: Key,
+    pub(crate) cells: Vec<(String, Value)>,
 }
 
 /// The views as the writer sees them.
@@ -50,6 +58,12 @@ impl WriterViews {
         self.names = views.into_iter().map(|(name, _)| name).collect();
         let definitions = Definitions { upcasters, ..Definitions::default() };
         *self.upcasters.definitions() != definitions && self.upcasters.define(&definitions).is_ok()
+    }
+
+    /// Returns true if a row is there after a group.
+    pub(super) fn has(&mut self, group: &Group, needed: &NeededRow) -> Result<bool, NotYet> {
+        let Ok(Some(row)) = self.row(group, &needed.view, &needed.key)? else { return Ok(false) };
+        Ok(needed.cells.iter().all(|(column, value)| row.get(column) == Some(value)))
     }
 
     /// Returns a row as it is after a group.

@@ -16,6 +16,7 @@ mod limited;
 mod logins;
 mod odd_events;
 mod origins;
+mod reactions;
 mod rows;
 mod rules;
 mod slow;

@@ -36,11 +36,13 @@ pub(super) fn in_bundlers(gate: &mut Gate) -> Result<()> {
 
 /// Runs the tests of clusters, with the package as their client.
 pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
+    node::install("tests/cluster")?;
     let mut test = cluster::script()?;
     // Without names, Node.js runs every `*.test.mjs`.
     let quick = [
         "network.test.mjs",
         "failover.test.mjs",
+        "reactions.test.mjs",
         "released.test.mjs",
         "slices.test.mjs",
         "rules.test.mjs",

@@ -97,8 +97,10 @@ fn every_address_needs_a_key_with_the_right_role() {
             }
             assert_eq!(status("none"), 401, "{method} {path}");
             let erases = method == "DELETE";
-            let operates =
-                erases || method == "PUT" || matches!(&**path, "/metrics" | "/cluster/leader");
+            let operates = erases
+                || method == "PUT"
+                || path.starts_with("/reactions")
+                || matches!(&**path, "/metrics" | "/cluster/leader");
             let expected =
                 [method != "GET" && path != "/slice" || operates, operates, erases, false];
             let refused = [&viewer, &writer, &operator, &admin].map(|key| status(key) == 403);

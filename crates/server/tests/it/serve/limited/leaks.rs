@@ -24,6 +24,9 @@ sql = "SELECT subject, kind FROM others"
 group = "subject"
 [slices]
 streams = "SELECT subject, subject AS MARK_group FROM others"
+[reactions.MARK_reaction]
+view = "others"
+command = "MARK_command"
 "#;
 
 /// The limits of each kind of API key. Its name is the key.
@@ -205,7 +208,9 @@ fn no_answer_to_a_limited_key_has_data_of_others() {
             assert_ne!(stream.read_line(&mut answer.text).unwrap(), 0, "{}", answer.request);
         }
     }
-    let whole = ["GET /events", "GET /views"].map(|line| shop.ask(&admin(), line, "", "")).concat();
+    let whole = ["GET /events", "GET /views", "GET /reactions"]
+        .map(|line| shop.ask(&admin(), line, "", ""))
+        .concat();
     answers.extend(ask_all(&requests(&document, "DELETE")));
     shop.stop();
 
@@ -226,7 +231,15 @@ fn no_answer_to_a_limited_key_has_data_of_others() {
             );
         }
     }
-    for mark in ["MARK-id", "MARK-key", "MARK-stream", "MARK-data", "MARK_view", "MARK_column"] {
+    for mark in [
+        "MARK-id",
+        "MARK-key",
+        "MARK-stream",
+        "MARK-data",
+        "MARK_view",
+        "MARK_column",
+        "MARK_command",
+    ] {
         assert!(whole.contains(mark), "an admin is told {mark}");
     }
     for own in

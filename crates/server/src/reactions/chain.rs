@@ -1,0 +1,100 @@
+//! Chains: the command of one reaction makes rows appear, which are work for the next.
+//!
+//! The idempotency key of a command has its place in the chain, and events are named after that key.
+//! So the place is known to whichever node sees the events.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::ledger::Id;
+
+/// The most commands in a row.
+const MAX_DEPTH: u32 = 100;
+
+/// The most commands of a chain that branches, beyond those that its first command causes itself.
+const MAX_COMMANDS: u32 = 10_000;
+
+/// The most chains whose commands are counted at a time.
+const COUNTED_CHAINS: usize = 100_000;
+
+/// The beginning of the keys of commands. No header can hold it.
+const KEY_PREFIX: &str = "reaction·";
+
+/// The place of work in its chain.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Chain {
+    /// Names the chain.
+    root: u64,
+    /// The number of commands that led to the work.
+    depth: u32,
+}
+
+impl Chain {
+    /// Returns the chain that begins with a piece of work.
+    pub(super) const fn begun_by(work: Id) -> Self {
+        Self { root: (work.0 >> 64) as u64, depth: 0 }
+    }
+
+    /// Returns the idempotency key of the work at this place.
+    pub(super) fn key(self, work: Id) -> String {
+        format!("{KEY_PREFIX}{work}·{:x}·{}", self.root, self.depth)
+    }
+
+    /// Returns the work whose command caused the event with this id, and its place.
+    pub(super) fn of_event(id: &str) -> Option<(Id, Self)> {
+        let mut parts = id.strip_prefix("command/")?.strip_prefix(KEY_PREFIX)?.split(['·', '/']);
+        let work = parts.next()?.to_owned().try_into().ok()?;
+        let root = u64::from_str_radix(parts.next()?, 16).ok()?;
+        Some((work, Self { root, depth: parts.next()?.parse().ok()? }))
+    }
+}
+
+/// The number of commands that this node has noted of each chain.
+#[derive(Debug, Default)]
+pub(super) struct ChainCounts(BTreeMap<u64, u32>);
+
+impl ChainCounts {
+    /// Returns the place of a command that follows another one, or why the chain ends here.
+    pub(super) fn next(&mut self, Chain { root, depth }: Chain) -> Result<Chain, String> {
+        let depth = depth.saturating_add(1);
+        let hint = "look for reactions that cause each other. A retry begins a new chain";
+        if MAX_DEPTH <= depth {
+            return Err(format!("its chain has {MAX_DEPTH} commands in a row: {hint}"));
+        }
+        if 1 < depth {
+            if COUNTED_CHAINS <= self.0.len() {
+                self.0.clear();
+            }
+            let count = self.0.entry(root).or_default();
+            if MAX_COMMANDS <= *count {
+                return Err(format!("its chain has branched into {MAX_COMMANDS} commands: {hint}"));
+            }
+            *count += 1;
+        }
+        Ok(Chain { root, depth })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::VecDeque;
+
+    use super::*;
+
+    #[test]
+    fn a_chain_ends_however_it_branches() {
+        for (branches, expected) in [(1, MAX_DEPTH), (2, 3 + MAX_COMMANDS), (9, 10 + MAX_COMMANDS)]
+        {
+            let (mut counts, mut commands) = (ChainCounts::default(), 0);
+            let mut open = VecDeque::from([Chain::begun_by(Id(u128::MAX))]);
+            while let Some(chain) = open.pop_front() {
+                commands += 1;
+                let event = format!("command/{}/1", chain.key(Id(7)));
+                assert_eq!(Chain::of_event(&event), Some((Id(7), chain)));
+                open.extend((0..branches).filter_map(|_| counts.next(chain).ok()));
+            }
+            assert_eq!(commands, expected);
+        }
+    }
+}

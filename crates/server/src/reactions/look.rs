@@ -1,0 +1,319 @@
+//! A turn on the thread of the views: the rows that came and went since a cursor, and some at the head.
+//!
+//! A row may leave and come back within a commit, or while no node works. So the views go back to the
+//! cursor, and on from there event by event.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use everview_core::{Delta, Engine, Key, Position, Read, Row, Timestamp, Value, View};
+use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+
+use super::chain::Chain;
+use super::ledger::Id;
+use super::settings::Unfit;
+use crate::command_line::output::json::push_value;
+use crate::log::ERASED_STREAM;
+use crate::views::Past;
+
+/// How long the views follow events before other tasks get their turn.
+const TURN_TIME: Duration = Duration::from_millis(10);
+
+/// The columns of a reaction's view, and the numbers of those that it names.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Columns {
+    pub(super) names: Vec<String>,
+    pub(super) at: Option<usize>,
+    pub(super) stream: Option<usize>,
+}
+
+impl Columns {
+    pub(super) fn of(reaction: &Reaction, engine: &Engine) -> Result<Self, Unfit> {
+        let name = &reaction.view;
+        let Some(view) = engine.view(name) else {
+            let known = engine.views().map(View::name).collect::<Vec<_>>().join(", ");
+            return Err(("view", format!("no view `{name}`; there are: {known}")));
+        };
+        let names = view.columns().to_vec();
+        let find = |field, column: &String| {
+            names.iter().position(|it| it == column).ok_or_else(|| {
+                (field, format!("`{name}` has no column `{column}`; it has: {}", names.join(", ")))
+            })
+        };
+        let at = reaction.at.as_ref().map(|column| find("at", column)).transpose()?;
+        let stream = match &reaction.action {
+            ReactionAction::Command { stream, .. } => Some(find("stream", stream)?),
+            ReactionAction::Post(_) => None,
+        };
+        Ok(Self { names, at, stream })
+    }
+
+    /// Returns the numbers of the columns that say when and where the work is done.
+    pub(super) fn named(&self) -> impl Iterator<Item = usize> {
+        self.at.into_iter().chain(self.stream)
+    }
+
+    /// Returns the time of a row's work if it has one, or why the work cannot be done.
+    pub(super) fn due(&self, row: &[Value]) -> Result<Option<Timestamp>, String> {
+        // The journal keeps the reason, and must not have the value.
+        let unlike = |expected, column: usize| {
+            let (name, found) = (&self.names[column], row[column].kind());
+            format!("expected {expected} in the column `{name}`, found {found}")
+        };
+        let is_no_name = |column: &usize| row[*column].is_null() || row[*column] == Value::text("");
+        if let Some(column) = self.stream.filter(is_no_name) {
+            return Err(unlike("the name of a stream", column));
+        }
+        let time = |column: usize| {
+            let time = if let Value::Text(text) = &row[column] { text.parse().ok() } else { None };
+            time.ok_or_else(|| unlike("a time such as 2026-01-31T12:00:00Z", column))
+        };
+        self.at.map(time).transpose()
+    }
+}
+
+/// Returns the name of a row's key.
+pub(super) fn key_id(salt: &[u8; 32], key: &[Value]) -> Id {
+    let mut text = String::new();
+    for value in key {
+        // `1` and `1.0` are one key.
+        let whole = if let Value::Decimal(number) = value { number.to_i64() } else { None };
+        push_value(whole.map(Value::Int).as_ref().unwrap_or(value), &mut text);
+        text.push(',');
+    }
+    Id::of(salt, text.as_bytes())
+}
+
+/// Returns the rows whose keys have these names.
+pub(super) fn locate(
+    engine: &Engine,
+    view: &str,
+    salt: &[u8; 32],
+    wanted: &BTreeSet<Id>,
+) -> BTreeMap<Id, (Key, Row)> {
+    let named = all_rows(engine, view).map(|(key, row)| (key_id(salt, &key), (key, row)));
+    named.filter(|(id, _)| wanted.contains(id)).take(wanted.len()).collect()
+}
+
+fn all_rows<'a>(engine: &'a Engine, view: &str) -> impl Iterator<Item = (Key, Row)> + use<'a> {
+    let rows = engine.view(view).into_iter().flat_map(|view| view.keyed(0, usize::MAX));
+    rows.filter(move |(key, row)| !is_erased(engine, key, row))
+}
+
+/// Returns true if a row names an erased stream.
+fn is_erased(engine: &Engine, key: &[Value], row: &[Value]) -> bool {
+    key.iter().chain(row).any(|value| {
+        matches!(value, Value::Text(name) if name.starts_with(ERASED_STREAM) && 0 < engine.log().version(name))
+    })
+}
+
+/// The event that changed a row.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Cause {
+    /// 0 for an old row.
+    pub(super) position: u64,
+    pub(super) time: Option<Timestamp>,
+    /// The work whose command caused the event.
+    pub(super) parent: Option<(Id, Chain)>,
+    pub(super) is_erased: bool,
+}
+
+/// The question of one reaction to the views, which fill in the rest.
+#[derive(Debug)]
+pub(super) struct Look {
+    pub(super) reaction: Arc<Reaction>,
+    /// Moves on with `changes`.
+    pub(super) cursor: u64,
+    pub(super) wants_old: bool,
+    /// The keys of open work, if its rows must be searched.
+    pub(super) sought: Option<BTreeSet<Id>>,
+    /// Positions at which the rows that appear are wanted, in order.
+    pub(super) revisited: Vec<u64>,
+    /// The work whose time may have come, with its key.
+    pub(super) due: Vec<(Id, Key)>,
+    pub(super) sight: Sight,
+    /// Why the view cannot be followed. Nothing else counts then.
+    pub(super) problem: Option<String>,
+}
+
+/// The answer of the views.
+#[derive(Debug, Default)]
+pub(super) struct Sight {
+    pub(super) columns: Columns,
+    /// The rows that appeared, left, or got another time or stream, in order.
+    pub(super) changes: Vec<(Cause, Delta)>,
+    /// The rows that appear at the first of the revisited positions.
+    pub(super) appeared: Vec<(Cause, Vec<Key>)>,
+    /// True if the cursor has reached the head. Only then are there `found` and `rows`.
+    pub(super) is_at_head: bool,
+    pub(super) found: BTreeMap<Id, (Key, Row)>,
+    /// The row of each piece of due work.
+    pub(super) rows: Vec<Option<Row>>,
+}
+
+/// The subscription to each view that has reactions.
+#[derive(Debug, Default)]
+pub(super) struct Subscriptions(BTreeMap<String, u64>);
+
+impl Subscriptions {
+    /// Ends the subscriptions that these looks do not need.
+    pub(super) fn keep_for(&mut self, looks: &[Look], engine: &mut Engine) {
+        let is_idle = |view: &String| looks.iter().all(|look| look.reaction.view != *view);
+        for (_, number) in self.0.extract_if(.., |view, _| is_idle(view)) {
+            engine.unsubscribe(number);
+        }
+    }
+
+    /// Answers looks, as far as there is time.
+    pub(super) fn answer(&mut self, looks: &mut [Look], past: &mut Past<'_>, salt: &[u8; 32]) {
+        self.keep_for(looks, past.engine());
+        for look in &mut *looks {
+            match Columns::of(&look.reaction, past.engine()) {
+                Ok(columns) => look.sight.columns = columns,
+                Err((_, problem)) => look.problem = Some(problem),
+            }
+            look.check_budget(past.engine());
+        }
+        // After a start from a snapshot, the engine gets the earlier events later.
+        let known = past.engine().log().base().get()..=past.head.get();
+        let place = |look: &Look| look.problem.is_none().then_some(look.cursor);
+        looks.sort_by_key(place);
+        for group in looks.chunk_by_mut(|one, other| place(one) == place(other)) {
+            if place(&group[0]).is_some_and(|cursor| known.contains(&cursor))
+                && let Err(problem) = self.follow(group, past)
+            {
+                for look in group {
+                    look.problem = Some(problem.clone());
+                }
+            }
+        }
+        for look in looks.iter_mut().filter(|look| look.problem.is_none()) {
+            let seen = self.revisit(look, past).and_then(|()| past.go_to(past.head));
+            look.problem = seen.err();
+            look.check_budget(past.engine());
+            if look.cursor == past.head.get() && look.problem.is_none() {
+                look.read_rows(past.engine(), salt);
+            }
+        }
+    }
+
+    /// Follows the events after the cursor that some looks share.
+    fn follow(&mut self, looks: &mut [Look], past: &mut Past<'_>) -> Result<(), String> {
+        let (mut cursor, start) = (looks[0].cursor, Instant::now());
+        for look in looks.iter_mut().filter(|look| look.wants_old) {
+            past.go_to(Position::new(cursor))?;
+            let old =
+                |(key, row)| (Cause::default(), Delta { key, before: None, after: Some(row) });
+            look.sight.changes.extend(all_rows(past.engine(), &look.reaction.view).map(old));
+            look.wants_old = false;
+        }
+        let views: BTreeSet<String> = looks.iter().map(|look| look.reaction.view.clone()).collect();
+        let views: Vec<&str> = views.iter().map(String::as_str).collect();
+        let (mut is_read, mut allowed) = (BTreeMap::new(), None);
+        while cursor < past.head.get() {
+            cursor += 1;
+            let (event_type, cause) = cause_at(past, cursor)?;
+            let reads = |event_type: &String| past.engine().basis(&views).reads(event_type);
+            if *is_read.entry(event_type).or_insert_with_key(reads) {
+                if allowed.is_none() {
+                    self.begin_at(past, &views, cursor - 1)?;
+                    // A long way back must not be all that a turn does.
+                    allowed = Some(TURN_TIME + 3 * start.elapsed());
+                }
+                past.go_to(Position::new(cursor))?;
+                for view in &views {
+                    let deltas = self.poll(past.engine(), view)?;
+                    for look in looks.iter_mut().filter(|look| look.reaction.view == *view) {
+                        look.take(past.engine(), cause, &deltas);
+                    }
+                }
+            }
+            if allowed.unwrap_or(TURN_TIME) < start.elapsed() {
+                break;
+            }
+        }
+        for look in looks {
+            look.cursor = cursor;
+        }
+        Ok(())
+    }
+
+    fn revisit(&mut self, look: &mut Look, past: &mut Past<'_>) -> Result<(), String> {
+        let (view, base) = (&*look.reaction.view, past.engine().log().base().get());
+        let mut start = None;
+        for &position in look.revisited.iter().take_while(|position| base < **position) {
+            let (_, cause) = cause_at(past, position)?;
+            self.begin_at(past, &[view], position - 1)?;
+            past.go_to(Position::new(position))?;
+            let added =
+                self.poll(past.engine(), view)?.into_iter().filter(|it| it.before.is_none());
+            look.sight.appeared.push((cause, added.map(|delta| delta.key).collect()));
+            if TURN_TIME < start.get_or_insert_with(Instant::now).elapsed() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Goes to a position, from which the next polls tell the changes.
+    fn begin_at(&mut self, past: &mut Past<'_>, views: &[&str], at: u64) -> Result<(), String> {
+        past.go_to(Position::new(at))?;
+        for view in views {
+            let number = self.number(past.engine(), view)?;
+            past.engine().poll_changed(number).map_err(|error| error.to_string())?;
+        }
+        Ok(())
+    }
+
+    fn poll(&mut self, engine: &mut Engine, view: &str) -> Result<Vec<Delta>, String> {
+        let number = self.number(engine, view)?;
+        Ok(engine.poll(number, None).map_err(|error| error.to_string())?.deltas)
+    }
+
+    fn number(&mut self, engine: &mut Engine, view: &str) -> Result<u64, String> {
+        if let Some(number) = self.0.get(view) {
+            return Ok(*number);
+        }
+        let number = engine.subscribe(&Read::new(view)).map_err(|error| error.to_string())?;
+        self.0.insert(view.into(), number);
+        Ok(number)
+    }
+}
+
+/// Returns the type of an event, and the event as a cause.
+fn cause_at(past: &mut Past<'_>, position: u64) -> Result<(String, Cause), String> {
+    let event = past.event(Position::new(position))?;
+    let (parent, is_erased) =
+        (Chain::of_event(&event.id), event.subject.starts_with(ERASED_STREAM));
+    Ok((event.event_type, Cause { position, time: event.time, parent, is_erased }))
+}
+
+impl Look {
+    /// A view that has failed has no rows, and yet they have not left.
+    fn check_budget(&mut self, engine: &Engine) {
+        if let Some(view) = engine.basis(&[&self.reaction.view]).failed() {
+            self.problem = Some(format!("the view `{view}` has outgrown its budget"));
+        }
+    }
+
+    fn take(&mut self, engine: &Engine, cause: Cause, deltas: &[Delta]) {
+        let Sight { columns, changes, .. } = &mut self.sight;
+        let matters = |delta: &&Delta| match (&delta.before, &delta.after) {
+            (Some(before), Some(after)) => columns.named().any(|it| before[it] != after[it]),
+            (None, Some(row)) => !cause.is_erased && !is_erased(engine, &delta.key, row),
+            (_, None) => true,
+        };
+        changes.extend(deltas.iter().filter(matters).map(|delta| (cause, delta.clone())));
+    }
+
+    fn read_rows(&mut self, engine: &Engine, salt: &[u8; 32]) {
+        let Self { reaction, sought, due, sight, .. } = self;
+        let view = engine.view(&reaction.view);
+        let row = |(_, key): &(Id, Key)| view?.get(key).filter(|row| !is_erased(engine, key, row));
+        (sight.is_at_head, sight.rows) = (true, due.iter().map(row).collect());
+        if let Some(sought) = sought.as_ref().filter(|sought| !sought.is_empty()) {
+            sight.found = locate(engine, &reaction.view, salt, sought);
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! The hosts that a node may call, and how it signs and repeats its work.
+
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+use url::Url;
+
+use crate::server::ServeError;
+
+/// The beginning of a secret in Standard Webhooks.
+const SECRET_PREFIX: &str = "whsec_";
+
+/// A field of a reaction, and what is wrong with it.
+pub(super) type Unfit = (&'static str, String);
+
+/// The settings of a node for all reactions.
+#[derive(Clone)]
+pub(crate) struct ReactionSettings {
+    /// Names, with a port unless it is the usual one.
+    pub(crate) hosts: Vec<String>,
+    /// If there are none, posts are signed with the secret in the log.
+    pub(crate) secrets: Vec<String>,
+    pub(crate) timeout: Duration,
+    /// The number of failures after which work waits for an operator.
+    pub(crate) attempts: u32,
+    /// The number of this node's region, and that of the region which works, if it is named.
+    pub(crate) regions: Option<(u8, Option<u8>)>,
+}
+
+impl Default for ReactionSettings {
+    fn default() -> Self {
+        let timeout = Duration::from_secs(15);
+        Self { hosts: Vec::new(), secrets: Vec::new(), timeout, attempts: 20, regions: None }
+    }
+}
+
+impl ReactionSettings {
+    /// Returns an error for a host or a secret that is none.
+    pub(crate) fn checked(self) -> Result<Self, ServeError> {
+        if let Some(host) = self.hosts.iter().find(|host| address_of("http", host).is_none()) {
+            let expected = "a host such as hooks.shop.example or localhost:9000";
+            return Err(ServeError::Allowed { expected, found: host.clone() });
+        }
+        if self.secrets.iter().any(|secret| key_of(secret).is_none()) {
+            return Err(ServeError::WebhookSecret);
+        }
+        Ok(self)
+    }
+
+    /// Returns an error if this node may not do the work of a reaction.
+    pub(super) fn check(&self, reaction: &Reaction) -> Result<(), Unfit> {
+        if let Some((_, None)) = self.regions {
+            let problem = "only one of two regions may react: give the nodes of both the same \
+                           --reactions-in NUMBER";
+            return Err(("view", problem.into()));
+        }
+        match &reaction.action {
+            ReactionAction::Post(address) => {
+                self.allowed(address).map(drop).map_err(|it| ("post", it))
+            }
+            ReactionAction::Command { .. } => Ok(()),
+        }
+    }
+
+    /// Returns false if another region does the work, or none.
+    pub(super) fn is_in_working_region(&self) -> bool {
+        self.regions.is_none_or(|(own, working)| working == Some(own))
+    }
+
+    /// Returns an address in the form that is called, if its host is allowed.
+    pub(super) fn allowed(&self, address: &str) -> Result<Url, String> {
+        let expected = "expected an address such as https://shop.example/hook";
+        let url = Url::parse(address).map_err(|error| format!("{expected}: {error}"))?;
+        if !matches!(url.scheme(), "http" | "https") {
+            return Err(format!("{expected}, found the scheme `{}`", url.scheme()));
+        }
+        if !url.username().is_empty() || url.password().is_some() {
+            return Err(format!(
+                "{expected}, found one with a user: let the receiver check the signature"
+            ));
+        }
+        let is_its = |host: &String| {
+            address_of(url.scheme(), host).is_some_and(|allowed| allowed.origin() == url.origin())
+        };
+        if self.hosts.iter().any(is_its) {
+            return Ok(url);
+        }
+        let host = url.authority();
+        Err(format!("the node may not call {host}: start it with --allow-webhook {host}"))
+    }
+}
+
+/// Returns the root address of a host, or none if the text is more or less than a host and a port.
+fn address_of(scheme: &str, host: &str) -> Option<Url> {
+    let is_host = !host.contains(['/', '\\', '*', '@', '?', '#', ',', ' ']);
+    Url::parse(&format!("{scheme}://{host}")).ok().filter(|_| is_host)
+}
+
+/// Returns the bytes of a secret, or none if it is not one of Standard Webhooks.
+pub(super) fn key_of(secret: &str) -> Option<Vec<u8>> {
+    let key = BASE64_STANDARD.decode(secret.strip_prefix(SECRET_PREFIX)?).ok()?;
+    (24..=64).contains(&key.len()).then_some(key)
+}
+
+/// Returns a key as a secret of Standard Webhooks.
+pub(super) fn secret_of(key: &[u8]) -> String {
+    format!("{SECRET_PREFIX}{}", BASE64_STANDARD.encode(key))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn allowing(hosts: &[&str]) -> ReactionSettings {
+        let hosts = hosts.iter().map(|&host| host.into()).collect();
+        ReactionSettings { hosts, ..ReactionSettings::default() }
+    }
+
+    #[test]
+    fn an_address_is_allowed_only_with_its_host_and_its_port() {
+        let settings = allowing(&["Shop.example", "localhost:9000", "[::1]:443"]);
+        for (address, is_allowed) in [
+            ("https://shop.example/hook?a=1", true),
+            ("http://SHOP.example:80", true),
+            ("http://localhost:9000/", true),
+            ("https://[::1]/", true),
+            ("https://shop.example:8443/", false),
+            ("https://www.shop.example/", false),
+            ("https://shop.example.other.example/", false),
+            ("https://shop.example@other.example/", false),
+            ("https://ann:secret@shop.example/", false),
+            ("http://localhost/", false),
+            ("ftp://shop.example/", false),
+            ("localhost:9000/hook", false),
+        ] {
+            assert_eq!(settings.allowed(address).is_ok(), is_allowed, "{address}");
+        }
+    }
+
+    #[test]
+    fn hosts_and_secrets_that_are_none_are_refused() {
+        for host in ["", "*", "*.shop.example", "http://shop.example", "shop.example/hook", "a:b"] {
+            assert!(allowing(&[host]).checked().is_err(), "{host}");
+        }
+        for (secret, is_one) in
+            [(secret_of(&[7; 24]), true), (secret_of(&[7; 23]), false), ("password".into(), false)]
+        {
+            let settings = ReactionSettings { secrets: vec![secret], ..allowing(&[]) };
+            assert_eq!(settings.checked().is_ok(), is_one);
+        }
+    }
+}

@@ -1,0 +1,405 @@
+//! The task that follows the journal on every node, and does the work on one of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use everview_cluster::{History, Lineage, Term};
+use everview_protocol::definitions::reactions::ReactionAction;
+use everview_protocol::wire::{MemberReport, MemberRole};
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesOrdered;
+use tokio::runtime::Runtime;
+use tokio::sync::oneshot;
+use tokio::task::{JoinHandle, JoinSet};
+use tokio::time::{sleep, timeout};
+use ureq::Agent;
+
+use super::Declared;
+use super::action::{self, DueWork, Ending};
+use super::agenda::{Agenda, Turn};
+use super::chain::ChainCounts;
+use super::journal::Journal;
+use super::ledger::LedgerChange;
+use super::look::{Look, Subscriptions};
+use super::report::Summary;
+use super::settings::key_of;
+use crate::clock;
+use crate::command_line::eprint_line;
+use crate::command_line::output::printable;
+use crate::node::Node;
+use crate::writer::WriteError;
+
+/// How often the journal and the other nodes are looked at while nothing happens.
+const TICK: Duration = Duration::from_millis(250);
+
+/// The shortest pause between two turns, in which events and outcomes collect.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(2);
+
+/// How often a cursor is saved that has only passed events without work.
+const CURSOR_PAUSE: Duration = Duration::from_secs(10);
+
+/// How long a stop waits for work that is under way, and as long again for the journal.
+const STOP_TIME: Duration = Duration::from_secs(1);
+
+/// The worker of a node that listens.
+pub(crate) struct Working {
+    stop: oneshot::Sender<()>,
+    task: JoinHandle<()>,
+}
+
+impl Working {
+    pub(crate) fn start(runtime: &Runtime, node: Arc<Node>) -> Self {
+        let (stop, stopped) = oneshot::channel();
+        Self { stop, task: runtime.spawn(Worker::new(node).run(stopped)) }
+    }
+
+    /// Begins no more work, and records the outcomes that come soon, so that no node repeats them.
+    pub(crate) async fn stop(self) {
+        drop(self.stop);
+        // Work without an outcome is done again under the same name.
+        let _ = timeout(2 * STOP_TIME, self.task).await;
+    }
+}
+
+struct Worker {
+    node: Arc<Node>,
+    agent: Agent,
+    /// The definitions of the last turn.
+    declared: Arc<Declared>,
+    /// True once the journal has the reactions of `declared`, and no others.
+    is_settled: bool,
+    is_working: bool,
+    /// The history of the log that the cursors of the agendas are in.
+    history: History,
+    agendas: BTreeMap<String, Agenda>,
+    chains: ChainCounts,
+    subscriptions: Subscriptions,
+    flights: JoinSet<Vec<(DueWork, Ending)>>,
+    /// The attempts whose ends the log does not have yet.
+    landed: Vec<(DueWork, Ending)>,
+    /// The last time at which the cursors were saved, or none if they must be now.
+    saved: Option<Instant>,
+    /// How long the views have worked for the last turn.
+    took: Duration,
+    /// The names of the notices that hold, which were printed.
+    printed: BTreeSet<String>,
+}
+
+impl Drop for Worker {
+    fn drop(&mut self) {
+        self.node.reactions.looked.send_replace(u64::MAX);
+    }
+}
+
+impl Worker {
+    fn new(node: Arc<Node>) -> Self {
+        Self {
+            agent: action::agent(node.reactions.settings.timeout),
+            declared: node.reactions.declared(),
+            is_settled: false,
+            is_working: false,
+            history: node.feed.history(),
+            agendas: BTreeMap::new(),
+            chains: ChainCounts::default(),
+            subscriptions: Subscriptions::default(),
+            flights: JoinSet::new(),
+            landed: Vec::new(),
+            saved: None,
+            took: Duration::ZERO,
+            printed: BTreeSet::new(),
+            node,
+        }
+    }
+
+    async fn run(mut self, mut stopped: oneshot::Receiver<()>) {
+        let node = Arc::clone(&self.node);
+        let _seat = tokio::select! {
+            seat = node.reactions.seat.lock() => seat,
+            _ = &mut stopped => return,
+        };
+        let (mut states, mut declared) = (node.views.states(), node.reactions.declared.subscribe());
+        loop {
+            let head = node.feed.head().get();
+            let has_failed = !self.turn(true).await;
+            node.reactions
+                .looked
+                .send_replace(self.behind().filter(|_| !has_failed).unwrap_or(head));
+            // The views get two thirds of their time for writes and readers.
+            sleep(if has_failed { TICK } else { (2 * self.took).clamp(SHORTEST_PAUSE, TICK) })
+                .await;
+            let is_idle = self.is_settled && self.declared.reactions.is_empty() && !has_failed;
+            let (pause, follows_views) = (self.pause(), self.is_working && !is_idle);
+            tokio::select! {
+                biased;
+                _ = &mut stopped => break,
+                Some(landed) = self.flights.join_next() => self.landed.extend(landed.unwrap_or_default()),
+                _ = declared.changed() => {}
+                () = node.reactions.changed.notified() => {}
+                Ok(()) = states.changed(), if follows_views => {}
+                () = sleep(pause), if !is_idle || !self.printed.is_empty() => {}
+            }
+        }
+        let landing = async {
+            while let Some(landed) = self.flights.join_next().await {
+                self.landed.extend(landed.unwrap_or_default());
+            }
+        };
+        let _ = timeout(STOP_TIME, landing).await;
+        if self.is_working {
+            // The next start may bring other definitions.
+            while self.turn(false).await && self.behind().is_some() {}
+            self.saved = None;
+            self.turn(false).await;
+            self.rest();
+        }
+    }
+
+    /// Returns the earliest cursor that is on its way to the head.
+    fn behind(&self) -> Option<u64> {
+        self.agendas.values().filter(|it| it.is_under_way).map(|it| it.cursor).min()
+    }
+
+    /// Returns the time until the next work is due, or until the next tick.
+    fn pause(&self) -> Duration {
+        let is_ready = self.node.trouble().is_none();
+        let able = self.declared.reactions.iter().filter(|_| is_ready);
+        let able = able.filter(|it| self.node.reactions.settings.check(it).is_ok());
+        let wake = able.filter_map(|it| self.agendas.get(&it.name)?.wake()).min();
+        let millis = wake.map(|wake| wake.saturating_sub(clock::now().millis()).max(0));
+        millis.map_or(TICK, |millis| Duration::from_millis(millis.unsigned_abs()).min(TICK))
+    }
+
+    /// Takes a turn, and tells how the reactions are. Returns false if it could not be taken.
+    async fn turn(&mut self, may_act: bool) -> bool {
+        let node = Arc::clone(&self.node);
+        let mut journal = node.reactions.journal.lock().await;
+        self.took = Duration::ZERO;
+        let result = self.try_turn(&mut journal, may_act).await;
+        if journal.has_unsaved() {
+            // The work that was found must be found again.
+            for agenda in self.agendas.values_mut() {
+                agenda.cursor = 0;
+            }
+            return false;
+        }
+        let problem = |name: &str| self.agendas.get(name)?.problem.clone();
+        let summary = Summary::new(&node, &journal, self.is_working, problem);
+        let mut notices = summary.notices();
+        if let Err(WriteError::Log(error)) = &result
+            && !self.declared.reactions.is_empty()
+        {
+            notices.push(("journal".into(), format!("the reactions wait: {error}")));
+        }
+        for (_, text) in notices.iter().filter(|(name, _)| !self.printed.contains(name)) {
+            eprint_line(&format!("everview: {}", printable(text)));
+        }
+        self.printed = notices.into_iter().map(|(name, _)| name).collect();
+        *node.reactions.summary() = summary;
+        matches!(result, Ok(true))
+    }
+
+    async fn try_turn(&mut self, journal: &mut Journal, may_act: bool) -> Result<bool, WriteError> {
+        let node = Arc::clone(&self.node);
+        while let Some(landed) = self.flights.try_join_next() {
+            self.landed.extend(landed.unwrap_or_default());
+        }
+        for (task, _) in &self.landed {
+            self.agendas.get_mut(&task.reaction.name).into_iter().for_each(|it| it.release(task));
+        }
+        journal.read(&node).await?;
+        self.notice_changes(journal);
+        if !self.settle(journal).await? {
+            return Ok(false);
+        }
+        let name = node.pulse().node;
+        let is_wanted = !self.declared.reactions.is_empty() || !self.landed.is_empty();
+        if !is_wanted || !may_work(&node, journal.worker.as_deref()) {
+            self.rest();
+            return Ok(true);
+        }
+        if journal.worker.as_ref() != Some(&name) && !journal.claim(&node.writer, name).await? {
+            return Ok(false);
+        }
+        self.is_working = true;
+        self.work(journal, may_act && node.trouble().is_none()).await
+    }
+
+    /// Drops the plans that other definitions, an erasure or another hand's records have outdated.
+    fn notice_changes(&mut self, journal: &mut Journal) {
+        let (declared, history) = (self.node.reactions.declared(), self.node.feed.history());
+        let mut is_outdated = std::mem::take(&mut journal.has_news);
+        if !Arc::ptr_eq(&declared, &self.declared) {
+            (self.declared, self.is_settled, self.saved, is_outdated) =
+                (declared, false, None, true);
+        }
+        if history != self.history {
+            // An erasure changes lineages and leaves the positions. A store's loss changes those too.
+            let [old, new] = [&self.history, &history].map(|history| {
+                let plain = |term: &Term| Term { lineage: Lineage::default(), ..*term };
+                history.terms().iter().map(plain).collect::<History>()
+            });
+            let shared = old.parting(self.node.feed.head(), &new).get();
+            self.agendas.values_mut().for_each(|agenda| agenda.cursor = agenda.cursor.min(shared));
+            self.history = history;
+        }
+        if is_outdated {
+            self.agendas.values_mut().for_each(Agenda::forget);
+        }
+    }
+
+    /// Makes the journal have the reactions of definitions that the node was started with or has
+    /// taken over. Returns false if another node has written first.
+    async fn settle(&mut self, journal: &mut Journal) -> Result<bool, WriteError> {
+        if self.is_settled {
+            return Ok(true);
+        }
+        let are_latest = self.node.are_latest(&self.declared);
+        if are_latest {
+            self.declared.begin(journal, self.declared.since);
+            self.declared.end_others(journal);
+        }
+        let is_saved = journal.save(&self.node.writer).await?;
+        let is_moot =
+            self.declared.reactions.is_empty() && self.declared.others(journal).is_empty();
+        self.is_settled = is_saved && (are_latest || is_moot);
+        Ok(is_saved)
+    }
+
+    /// Leaves the work to another node, or to nobody.
+    fn rest(&mut self) {
+        self.landed.clear();
+        if std::mem::take(&mut self.is_working) {
+            self.agendas.values_mut().for_each(Agenda::forget);
+            let mut subscriptions = std::mem::take(&mut self.subscriptions);
+            self.node.views.run_detached_on_latest(move |it| subscriptions.keep_for(&[], it));
+        }
+    }
+
+    /// Records outcomes and new work, and then begins the work that is due.
+    async fn work(&mut self, journal: &mut Journal, may_act: bool) -> Result<bool, WriteError> {
+        let (node, declared) = (Arc::clone(&self.node), Arc::clone(&self.declared));
+        let (settings, salt) = (&node.reactions.settings, journal.salt(&node.writer).await?);
+        let keys: Arc<[Vec<u8>]> = if settings.secrets.is_empty() {
+            [journal.webhook_key(&node.writer).await?.to_vec()].into()
+        } else {
+            settings.secrets.iter().filter_map(|secret| key_of(secret)).collect()
+        };
+        if self.is_settled && node.are_latest(&declared) {
+            // A node that started just as a reaction was defined may have ended it.
+            declared.begin(journal, node.feed.head());
+        }
+        let (mut chains, now) = (std::mem::take(&mut self.chains), clock::now().millis());
+        let mut turn =
+            Turn { journal, chains: &mut chains, salt, definitions: declared.digest, now };
+        for (task, ending) in &self.landed {
+            if let Some(agenda) = self.agendas.get_mut(&task.reaction.name) {
+                agenda.land(&mut turn, task, ending, settings.attempts);
+            }
+        }
+        let tasks = self.look(&mut turn, may_act).await;
+        self.chains = chains;
+        self.note_cursors(journal);
+        let saved = journal.save(&node.writer).await;
+        if !matches!(saved, Ok(true)) {
+            for task in &tasks {
+                self.agendas
+                    .get_mut(&task.reaction.name)
+                    .into_iter()
+                    .for_each(|it| it.release(task));
+            }
+            return saved;
+        }
+        self.landed.clear();
+        let (commands, posts): (Vec<_>, Vec<_>) = tasks
+            .into_iter()
+            .partition(|task| matches!(task.reaction.action, ReactionAction::Command { .. }));
+        // Commands share a task, so that they reach the writer in their order.
+        for tasks in posts.into_iter().map(|post| vec![post]).chain([commands]) {
+            self.begin(tasks, Arc::clone(&keys));
+        }
+        journal.write_checkpoint(&node.writer).await.map(|()| true)
+    }
+
+    /// Asks the views for all reactions, and returns the work that is due.
+    async fn look(&mut self, turn: &mut Turn<'_>, may_act: bool) -> Vec<DueWork> {
+        let mut looks = Vec::<Look>::new();
+        for reaction in &self.declared.reactions {
+            let name = &reaction.name;
+            if turn.journal.ledger(name).cursor.is_some() {
+                let agenda = self.agendas.entry(name.clone()).or_insert_with(|| Agenda::new(name));
+                let may_act = may_act && self.node.reactions.settings.check(reaction).is_ok();
+                looks.push(agenda.ask(reaction, turn, may_act));
+            }
+        }
+        let (declared, salt) = (Arc::clone(&self.declared), turn.salt);
+        let mut subscriptions = std::mem::take(&mut self.subscriptions);
+        let answered = self.node.views.run_in_past(move |past| {
+            let start = Instant::now();
+            if *past.engine().definitions() == declared.definitions {
+                subscriptions.answer(&mut looks, past, &salt);
+            } else if past.engine().build_error().is_some() {
+                let problem = "the views of its definitions could not be built";
+                for look in &mut looks {
+                    look.problem = Some(problem.into());
+                }
+            }
+            (looks, subscriptions, start.elapsed())
+        });
+        let Ok((looks, subscriptions, took)) = answered.await else { return Vec::new() };
+        (self.subscriptions, self.took) = (subscriptions, took);
+        let mut tasks = Vec::new();
+        for look in looks {
+            if let Some(agenda) = self.agendas.get_mut(&look.reaction.name) {
+                tasks.extend(agenda.take(look, turn));
+            }
+        }
+        tasks
+    }
+
+    /// Adds the cursors to a record that is written anyway, or to one of their own now and then.
+    fn note_cursors(&mut self, journal: &mut Journal) {
+        if !journal.has_unsaved() && self.saved.is_some_and(|saved| saved.elapsed() < CURSOR_PAUSE)
+        {
+            return;
+        }
+        for (name, agenda) in &self.agendas {
+            let ledger = journal.ledger(name);
+            if !ledger.wants_old && ledger.cursor.is_some_and(|saved| saved < agenda.cursor) {
+                journal.change(name, LedgerChange::Cursor(agenda.cursor));
+            }
+        }
+        if journal.has_unsaved() {
+            self.saved = Some(Instant::now());
+        }
+    }
+
+    fn begin(&mut self, tasks: Vec<DueWork>, keys: Arc<[Vec<u8>]>) {
+        if tasks.is_empty() {
+            return;
+        }
+        let (node, agent) = (Arc::clone(&self.node), self.agent.clone());
+        self.flights.spawn(async move {
+            let mut attempts = FuturesOrdered::new();
+            for task in &tasks {
+                attempts.push_back(task.run(&node, &agent, &keys));
+            }
+            let endings: Vec<Ending> = attempts.collect().await;
+            tasks.into_iter().zip(endings).collect()
+        });
+    }
+}
+
+/// Returns true if this node may do the work, which the journal gives to `worker` so far.
+fn may_work(node: &Node, worker: Option<&str>) -> bool {
+    let nodes = node.report().nodes;
+    let Some((own, others)) = nodes.split_first() else { return false };
+    let keeps_it = |other: &MemberReport| {
+        let is_able = other.role == MemberRole::Active
+            || other.role == MemberRole::Leader && own.role == MemberRole::Active;
+        worker == Some(&other.node) && is_able && !other.is_down
+    };
+    let takes_writes = matches!(own.role, MemberRole::Leader | MemberRole::Active) && !own.is_down;
+    node.reactions.settings.is_in_working_region()
+        && (node.cluster.is_none() || takes_writes && !others.iter().any(keeps_it))
+}

@@ -1,0 +1,53 @@
+//! Takes the views back to a position of the log and on from there, for a task that must see each event.
+
+use everview_core::{Engine, NewEvent, Position};
+
+use super::LogEngine;
+use crate::log::LogReader;
+
+/// The views while a task moves them. They return to the head before anybody else sees them.
+pub(crate) struct Past<'a> {
+    pub(super) views: &'a mut LogEngine,
+    pub(super) log: &'a mut dyn LogReader,
+    /// The head of the engine before the task.
+    pub(crate) head: Position,
+    /// True if the engine sorts events of two regions, so that its positions are not the log's.
+    pub(super) is_merged: bool,
+}
+
+impl Past<'_> {
+    pub(crate) const fn engine(&mut self) -> &mut Engine {
+        &mut self.views.engine
+    }
+
+    /// Returns the event at a position of the log, without its data.
+    pub(crate) fn event(&mut self, position: Position) -> Result<NewEvent, String> {
+        let event = if self.is_merged {
+            let records = self.log.read(position.previous(), 1);
+            records.ok().and_then(|records| records.first()?.event().ok())
+        } else {
+            self.views.engine.log().get(position).map(|event| NewEvent {
+                id: event.id.into_owned(),
+                event_type: event.event_type.into(),
+                subject: event.subject.into(),
+                time: event.time,
+                source: String::new(),
+                data: String::new(),
+            })
+        };
+        event.ok_or_else(|| format!("the event at {position} cannot be read"))
+    }
+
+    /// Shows the views as they were when the log ended at a position.
+    pub(crate) fn go_to(&mut self, position: Position) -> Result<(), String> {
+        if self.is_merged {
+            self.views.end_at(self.log, position)?;
+        }
+        self.views.engine.seek(position);
+        let found = self.views.engine.position();
+        if found == position {
+            return Ok(());
+        }
+        Err(format!("expected the views at {position}, found them at {found}"))
+    }
+}
