@@ -52,6 +52,14 @@ impl Node {
     }
 }
 
+fn wait_until(holds: impl Fn() -> bool) {
+    let start = Instant::now();
+    while !holds() {
+        assert!(start.elapsed() < Duration::from_secs(30));
+        thread::sleep(Duration::from_millis(10));
+    }
+}
+
 fn assert_told((status, answer): (u16, Value), expected: u16, words: &str) {
     let detail = answer["detail"].as_str().unwrap_or_default();
     assert!(status == expected && detail.contains(words), "expected {words}, found {answer}");
@@ -75,6 +83,25 @@ fn a_decider_knows_its_circumstances_and_reads_rows() {
     let (user, row) = (json!({ "id": "$anonymous" }), json!({ "name": "kim", "n": 1.5 }));
     assert_eq!(told, json!([user, "o-1", null, true, [1, 2], row, "1152921504606846977"]));
     assert_told(node.command("Stray", "{}"), 500, "`nmes`");
+}
+
+#[test]
+fn a_reaction_of_the_module_sends_a_command_to_its_rules() {
+    let app = module(
+        "Name: (_, data) => [{ type: 'Named', data }],
+         Greet: (_, { name }, { user, reaction }) => [{ type: 'Greeted', data: [name, user.id, reaction].join() }]",
+    );
+    let reactions =
+        "reactions: { hello: { view: 'names', command: 'Greet', stream: 'name' } }, views:";
+    let mut node = Node::without_definitions();
+    let file = node.folder.path().join("app.js");
+    fs::write(&file, app.replace("views:", reactions)).unwrap();
+    node.restart_with(|server| server.app(&file));
+
+    assert_eq!(node.command("Name", r#"{"name":"kim"}"#).0, 200);
+    wait_until(|| node.text("/events").contains("kim,$reaction,hello"));
+    let stray = app.replace("views:", &reactions.replace("'names'", "'nmes'"));
+    assert_told(node.put("/app", &stray), 422, "nmes");
 }
 
 #[test]
@@ -144,11 +171,7 @@ fn a_file_is_taken_whenever_it_has_changed() {
     assert_eq!(node.reason("Tell"), "first");
 
     fs::write(&file, telling("second")).unwrap();
-    let start = Instant::now();
-    while node.reason("Tell") != "second" {
-        assert!(start.elapsed() < Duration::from_secs(30));
-        thread::sleep(Duration::from_millis(10));
-    }
+    wait_until(|| node.reason("Tell") == "second");
     node.take_app(&telling("sent"));
     node.restart_with(|server| server.app(&file));
     assert_eq!(node.reason("Tell"), "sent");
