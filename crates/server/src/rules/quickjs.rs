@@ -29,8 +29,8 @@ const ANSWER_BYTES: usize = 16 << 20;
 /// How long one call folds events.
 const FOLD_TIME: Duration = Duration::from_millis(20);
 
-/// The time in the rules after which their memory is counted, which walks over all objects.
-const COUNT_AFTER: Duration = Duration::from_millis(250);
+/// The time in the rules after which cycles are collected and the memory is counted.
+const TIDY_AFTER: Duration = Duration::from_millis(100);
 
 /// Events to fold into the state of a stream, and a command to decide then.
 pub(super) struct HostCall {
@@ -52,6 +52,8 @@ pub(super) enum HostRequest {
 pub(super) enum HostReply {
     /// The rules wait for the row of this view and key.
     Row(String, String),
+    /// The rules have ended, and the thread collects garbage before it answers.
+    Tidying,
     /// A call has ended, and has left so little memory that kept states should go.
     Done { answer: Result<String, Thrown>, is_full: bool },
 }
@@ -111,7 +113,8 @@ pub(super) fn run(module: &AppModule, line: HostLine) -> Result<(), Error> {
     runtime.set_interrupt_handler(Some(Box::new(move || asked.load(Ordering::Relaxed))));
     let (context, begun) = (Context::full(&runtime)?, Rc::new(Cell::new(Instant::now())));
     let host = context.with(|ctx| {
-        let natives = natives(&ctx, (replies.clone(), rows), Rc::clone(&begun), is_stopped)?;
+        let natives =
+            natives(&ctx, (replies.clone(), rows), Rc::clone(&begun), Arc::clone(&is_stopped))?;
         let start: Function<'_> = evaluate(&ctx, "host", HOST)?.get("start")?;
         start.call::<_, Object<'_>>((natives,)).map(|host| Persistent::save(&ctx, host))
     })?;
@@ -122,7 +125,7 @@ pub(super) fn run(module: &AppModule, line: HostLine) -> Result<(), Error> {
         };
         open().map_err(|error| Thrown::caught(&ctx, &error))
     });
-    let mut uncounted = Duration::ZERO;
+    let (mut untidy, mut tidying) = (Duration::ZERO, Duration::ZERO);
     loop {
         if runtime.is_job_pending() {
             answer = settle(&context, answer);
@@ -130,12 +133,18 @@ pub(super) fn run(module: &AppModule, line: HostLine) -> Result<(), Error> {
         if answer.as_ref().is_ok_and(|answer: &String| ANSWER_BYTES < answer.len()) {
             answer = Err(Thrown::new(format!("expected at most {} MiB", ANSWER_BYTES >> 20)));
         }
-        uncounted += begun.get().elapsed();
-        let is_full = COUNT_AFTER < uncounted && {
-            uncounted = Duration::ZERO;
-            usize::try_from(runtime.memory_usage().malloc_size)
-                .is_ok_and(|it| MEMORY_BYTES / 2 < it)
-        };
+        // Collecting takes as long as all kept states are large, and no command is to blame for that.
+        // So QuickJS does it during a call only when memory runs out.
+        runtime.set_gc_threshold(MEMORY_BYTES / 4 * 3);
+        untidy += begun.get().elapsed();
+        let mut is_full = false;
+        if TIDY_AFTER.max(4 * tidying) < untidy && !is_stopped.load(Ordering::Relaxed) {
+            let (start, _) = (Instant::now(), replies.send(HostReply::Tidying));
+            runtime.run_gc();
+            let used = usize::try_from(runtime.memory_usage().malloc_size);
+            is_full = used.is_ok_and(|used| MEMORY_BYTES / 2 < used);
+            (untidy, tidying) = (Duration::ZERO, start.elapsed());
+        }
         // The node may have given up on this thread.
         let _ = replies.send(HostReply::Done { answer, is_full });
         answer = loop {

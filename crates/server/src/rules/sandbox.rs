@@ -168,7 +168,7 @@ impl Sandbox {
 
     fn wait(&mut self, terms: &CallTerms<'_>, limit: Duration) -> Result<String, RulesError> {
         let (start, mut first, mut spent) = (Instant::now(), None, Duration::ZERO);
-        let mut stopped: Option<Instant> = None;
+        let (mut stopped, mut is_tidying) = (None::<Instant>, false);
         let thrown = loop {
             match self.replies.recv_timeout(LOOK_PAUSE) {
                 Ok(HostReply::Done { answer, is_full }) => {
@@ -180,6 +180,7 @@ impl Sandbox {
                     }
                 }
                 Ok(HostReply::Row(view, key)) => drop(self.rows.send((terms.row)(&view, &key))),
+                Ok(HostReply::Tidying) => is_tidying = true,
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => {
                     self.thread = None;
@@ -192,8 +193,10 @@ impl Sandbox {
                 all.extend(self.thread.take().map(|thread| (terms.task.into(), thread)));
                 break quickjs::Thrown::default();
             } else if stopped.is_none() && LOOK_PAUSE <= waited {
-                let used = self.processor_time().unwrap_or(waited);
-                spent = used.saturating_sub(*first.get_or_insert(used));
+                if !is_tidying {
+                    let used = self.processor_time().unwrap_or(waited);
+                    spent = used.saturating_sub(*first.get_or_insert(used));
+                }
                 if limit <= spent || terms.patience <= waited {
                     self.is_stopped.store(true, Ordering::Relaxed);
                     stopped = Some(Instant::now());

@@ -53,6 +53,16 @@ fn an_endless_loop_is_named_by_its_own_line() {
 }
 
 #[test]
+fn garbage_with_cycles_does_not_pile_up() {
+    let node = Node::with_app(&module(
+        "Litter: () => { const it = { bytes: new Uint8Array(4e6).fill(1) }; it.own = it; return [] }",
+    ));
+    for _ in 0..100 {
+        assert_eq!(node.command("Litter", "{}").0, 200);
+    }
+}
+
+#[test]
 fn a_huge_decision_is_refused() {
     let node = Node::with_app(&module(
         "Many: () => Array(10001).fill({ type: 'A' }),
