@@ -117,10 +117,10 @@ impl Need {
             },
             ("DELETE", "/streams/{stream}") => (Erase, Target::Stream(name())),
             ("PUT", "/definitions" | "/app")
-            | ("GET", "/metrics")
-            | ("POST", "/cluster/leader") => (Operate, Target::Everything),
-            ("GET", "/reactions" | "/reactions/secret")
-            | ("POST", "/reactions/retry" | "/reactions/discard") => (Operate, Target::Everything),
+            | ("GET", "/metrics" | "/reactions" | "/reactions/secret")
+            | ("POST", "/cluster/leader" | "/reactions/retry" | "/reactions/discard") => {
+                (Operate, Target::Everything)
+            }
             _ => return None,
         };
         Some(Self::Permission(permission, target))

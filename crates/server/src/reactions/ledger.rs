@@ -161,7 +161,7 @@ impl Ledger {
     pub(super) fn apply(&mut self, change: LedgerChange) {
         match change {
             LedgerChange::Begin { cursor, old } => {
-                (self.cursor, self.wants_old) = (Some(cursor), old)
+                (self.cursor, self.wants_old) = (Some(cursor), old);
             }
             LedgerChange::End => (self.cursor, self.wants_old) = (None, false),
             LedgerChange::Cursor(cursor) => (self.cursor, self.wants_old) = (Some(cursor), false),
