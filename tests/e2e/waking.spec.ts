@@ -162,6 +162,15 @@ for (const [name, prepare] of Object.entries(WAKINGS)) {
   });
 }
 
+test("the package is not live on a device that is offline, even if its stream is still open", async ({ context }) => {
+  await context.setOffline(true);
+
+  for (const { look } of clients.filter(({ name }) => name !== "dashboard")) await expect.poll(look).toBe(false);
+  await addStream();
+  await context.setOffline(false);
+  await expectCurrent();
+});
+
 test("clients go on after the device has slept", async ({ context }) => {
   const tools = await context.browser()?.newBrowserCDPSession();
   const { processInfo = [] } = (await tools?.send("SystemInfo.getProcessInfo")) ?? {};

@@ -4,6 +4,9 @@
 /** The events after which the network may be back. */
 const WAKING = ["online", "visibilitychange"];
 
+/** The time for which a device is offline before its streams are given up. Requests may still pass at first. */
+const OFFLINE_MS = 300;
+
 /** Returns an error with a code, as all errors of this package have. */
 function coded(code, message, cause) {
   return Object.assign(new Error(message, { cause }), { code });
@@ -235,6 +238,7 @@ class Connection {
   async #fetch(number, address, sent, data, check) {
     const request = new AbortController();
     this.#requests.set(number, request);
+    const wasOnline = globalThis.navigator?.onLine;
     let reason;
     try {
       const attempt = async () => {
@@ -260,7 +264,16 @@ class Connection {
       const status = mayBeOld(answer) && !this.#waits.has(0) ? 503 : answer.status;
       this.#step("head", number, linesOf(headers), status);
       const reader = body?.getReader();
-      for (let read = await reader?.read(); read && !read.done; read = await reader.read()) this.#step("bytes", number, undefined, read.value);
+      let offline;
+      for (let read = await reader?.read(); read && !read.done; read = await reader.read()) {
+        this.#step("bytes", number, undefined, read.value);
+        offline = wasOnline && !navigator.onLine ? (offline ?? performance.now()) : undefined;
+        // A stream outlasts the network in a browser's developer tools. A new request finds out if the node is still there.
+        if (performance.now() - offline > OFFLINE_MS && this.state?.node && !this.#waits.has(0)) {
+          await reader.cancel();
+          throw new Error("the device is offline");
+        }
+      }
     } catch (error) {
       // In Node.js, only the cause has the reason.
       reason = String(error?.cause?.message || error?.cause?.code || error?.message || error);
