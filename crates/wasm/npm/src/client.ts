@@ -86,6 +86,14 @@ export interface SendOptions {
 /** An API key or a signed token, or a function that returns the current one. */
 type Token = string | (() => string | null | undefined | Promise<string | null | undefined>);
 
+/** Returns the words with which a node begins to say that the data of a command is invalid. */
+const placeOf = (type: string, field = "") => `the command \`${type}\` cannot be read: ${field && `field \`${field}\`: `}`;
+
+/** Gives a node's error for invalid data the `reason` that a form can show. */
+function withReason(error: Error & { field?: string }, type: string): Error {
+  return Object.assign(error, { reason: error.message.split(placeOf(type, error.field)).at(-1) });
+}
+
 /** The events of a page after which the network may be back. A worker does not get them. */
 const WAKING = ["online", "visibilitychange"];
 
@@ -385,7 +393,7 @@ export class Everview<Types extends AppTypes = any> {
    * Without `post`, the followed Everview server decides it after all earlier ones, and this resolves when the views
    * have its events. If the deciders reject it, nothing shows, and the server is asked all the same.
    *
-   * Throws `command-invalid` with the `field` that a schema refuses, `command-rejected`, `command-undecided`,
+   * Throws `command-invalid` with the `field` that a schema refuses and its `reason`, `command-rejected`, `command-undecided`,
    * `aborted`, `server-refused`, `not-following`, and what `post` throws.
    */
   async send<Answer, Name extends string = string>(
@@ -407,7 +415,9 @@ export class Everview<Types extends AppTypes = any> {
     this.#checkData(type, command.data);
     const rejected = (reason: string) => coded("command-rejected", reason);
     if (!post) {
-      const outcome = await this.#during(signal, (wait) => call("send", wait, command, expected));
+      const outcome = await this.#during(signal, (wait) => call("send", wait, command, expected)).catch((error) => {
+        throw error?.code === "command-invalid" ? withReason(error, type) : error;
+      });
       if (outcome.status === "rejected") throw rejected(outcome.reason);
       return outcome;
     }
@@ -457,8 +467,7 @@ export class Everview<Types extends AppTypes = any> {
     }
     if (checked.problem === undefined) return;
     const { field, problem } = checked;
-    const message = `the command \`${type}\` cannot be read: ${field && `field \`${field}\`: `}${problem}`;
-    throw Object.assign(coded("command-invalid", message), { field });
+    throw Object.assign(coded("command-invalid", placeOf(type, field) + problem), { field, reason: problem });
   }
 
   /** Runs a wait until it ends or a signal aborts it. */

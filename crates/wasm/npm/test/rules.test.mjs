@@ -103,7 +103,7 @@ for (const [library, schema] of Object.entries({
 
     await assert.rejects(db.send("Add", "a", bad, { post: assert.fail }), invalid);
     await assert.rejects(db.send("Other", "a", bad, { expect: { type: "Added" } }), invalid);
-    await assert.rejects(db.send("Add", "a", null), { code: "command-invalid", field: "" });
+    await assert.rejects(db.send("Add", "a", null), { code: "command-invalid", field: "", reason: /^Invalid \w+: / });
     assert.deepEqual([db.head, db.pending], [0, []]);
     assert.deepEqual(await db.send("Add", "a", good, { post: async ({ data }) => data }), { lines: [{ n: "1" }] });
     assert.deepEqual(await shown(db, "a"), [{ lines: [{ n: 1 }] }]);
@@ -129,6 +129,7 @@ test("the field that a server refuses is in the error", async (context) => {
   await assert.rejects(db.send("PlaceOrder", "o", { customer: "ann", region: 1 }), {
     code: "command-invalid",
     field: "region",
+    reason: /^expected /,
   });
 });
 
