@@ -10,6 +10,7 @@ import { parseArgs } from "node:util";
 import { buildApp } from "./build.js";
 import { declarations } from "./generate.js";
 import { readOrigin } from "./origin.js";
+import { runProgram } from "./program.js";
 
 const USAGE = `usage: npx everview build APP [--out FILE] [--watch]
        npx everview types SOURCE [--out FILE]
@@ -26,9 +27,11 @@ types writes the types of views and commands, for Everview.open<Types>(…).
   --out FILE  the file to write; everview-types.ts by default
 
 The variable EVERVIEW_TOKEN has the key or token for a node that needs one.
-Other commands, such as serve, are those of the program everview, which is installed separately.`;
+Other commands, such as serve, are passed to the program everview, which is installed separately.`;
 
 try {
+  const given = process.argv.slice(2);
+  if (given.length > 0 && !/^(build$|types$|-)/.test(given[0])) process.exit(await runProgram(given));
   const options = { out: { type: "string" }, watch: { type: "boolean" }, help: { type: "boolean", short: "h" } };
   const { values, positionals } = parseArgs({ options, allowPositionals: true });
   const [command, source, ...others] = positionals;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { test } from "node:test";
 
 import { until } from "./network.mjs";
@@ -84,4 +84,27 @@ test("with --watch, each good change is written, and a bad one leaves the file",
   assert.match(read("app.js"), /"first"/);
   await change('export default "second";', /is in app\.js/);
   assert.match(read("app.js"), /"second"/);
+});
+
+test("other commands go to the program, although npm puts the package's command first", async () => {
+  const { folder } = project({});
+  const env = (...folders) => ({ PATH: [dirname(command), ...folders, dirname(process.execPath)].join(delimiter) });
+  const options = { cwd: folder, encoding: "utf8", env: env(dirname(process.env.EVERVIEW)) };
+
+  assert.match(spawnSync("everview", ["key", "lead", "--role", "user"], options).stdout, /^everview_/);
+  assert.equal(spawnSync("everview", ["key"], options).status, 2);
+
+  const node = spawn("everview", ["serve", "--data", "data", "--listen", "127.0.0.1:0"], options);
+  let said = "";
+  for (const output of [node.stdout, node.stderr]) output.on("data", (text) => (said += text));
+  await until(() => /http:\S+ /.test(said));
+  node.kill();
+  await until(() => node.exitCode === 0);
+  await assert.rejects(fetch(said.match(/http:\S+/)[0]));
+
+  symlinkSync(command, join(folder, "everview"));
+  for (const without of [env(), env(folder)]) {
+    const { status, stderr } = spawnSync("everview", ["serve"], { ...options, env: without });
+    assert.deepEqual([status, /not on the PATH.*cargo install/.test(stderr)], [1, true]);
+  }
 });
