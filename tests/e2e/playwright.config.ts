@@ -4,6 +4,7 @@ const address = `http://127.0.0.1:${process.env.DASHBOARD_PORT ?? 4790}`;
 
 export default defineConfig({
   testDir: ".",
+  testIgnore: "example/**",
   forbidOnly: true,
   fullyParallel: true,
   workers: 2,

@@ -3,6 +3,7 @@
 //! | command | what it does |
 //! |---|---|
 //! | `cargo xtask demo` | starts a server with its dashboard |
+//! | `cargo xtask tracker` | starts the example application |
 //! | `cargo xtask cluster` | starts a cluster whose processes the dashboard can make fail |
 //! | `cargo xtask page` | builds the dashboard into the server |
 //! | `cargo xtask lint` | checks the source |
@@ -34,6 +35,7 @@ mod shell;
 mod simulate;
 mod test;
 mod tool;
+mod tracker;
 
 use std::process::ExitCode;
 
@@ -44,6 +46,8 @@ use clap::Parser;
 #[command(name = "cargo xtask", bin_name = "cargo xtask")]
 enum Task {
     Demo(demo::DemoOptions),
+    /// Build and start the example application, an issue tracker.
+    Tracker,
     Cluster(cluster::ClusterOptions),
     Page(page::PageOptions),
     Lint(test::LintOptions),
@@ -58,6 +62,7 @@ enum Task {
 fn main() -> ExitCode {
     let done = match Task::parse() {
         Task::Demo(options) => demo::run(&options),
+        Task::Tracker => tracker::run(),
         Task::Cluster(options) => cluster::run(&options),
         Task::Page(options) => page::run(&options),
         Task::Lint(options) => return test::lint(&options),

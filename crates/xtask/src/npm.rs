@@ -95,7 +95,7 @@ pub(crate) fn build() -> Result<PathBuf> {
     build_as(Build::Published)
 }
 
-fn build_as(build: Build) -> Result<PathBuf> {
+pub(crate) fn build_as(build: Build) -> Result<PathBuf> {
     // One by one, so that no module gets the features of another.
     for module in &MODULES {
         build.compile(&format!("--package {}", module.name))?;

@@ -1,13 +1,14 @@
-//! Tests of the dashboard in a browser.
+//! Tests in a browser: of the dashboard, the example application and the tutorial.
 
 use std::path::PathBuf;
+use std::process::Command;
 
 use anyhow::Result;
 
 use super::count::Runner;
 use super::gate::Gate;
 use super::rust;
-use crate::{chromium, cluster, http, node, packages, shell};
+use crate::{chromium, cluster, http, node, npm, packages, project, shell, tracker};
 
 pub(super) const FOLDER: &str = "tests/e2e";
 
@@ -26,6 +27,27 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
         playwright.env("NGINX", nginx()?).env("PACKAGE", gate.package()?);
     }
     gate.run(Runner::Playwright, &mut playwright)
+}
+
+pub(super) fn tracker(gate: &mut Gate) -> Result<()> {
+    tracker::install(&gate.package()?)?;
+    shell::run(node::command(tracker::FOLDER, "node")?.arg("node_modules/typescript/bin/tsc"))?;
+    gate.run(Runner::Playwright, &mut of_example("tracker.spec.ts")?)
+}
+
+pub(super) fn tutorial(gate: &mut Gate) -> Result<()> {
+    let tarball = npm::pack(&gate.package()?, &project::empty_target("tutorial")?)?;
+    gate.run(Runner::Playwright, of_example("tutorial.spec.ts")?.env("TARBALL", tarball))
+}
+
+/// Returns the command that runs a spec of the folder `example`.
+fn of_example(spec: &str) -> Result<Command> {
+    let mut playwright = node::command(FOLDER, "npx")?;
+    playwright
+        .args(["--no-install", "playwright", "test", "--config", "example", spec])
+        .env("CHROMIUM", chromium::require()?.browser)
+        .env("EVERVIEW", rust::server()?);
+    Ok(playwright)
 }
 
 /// Returns the path of nginx. Debian has it on the search path only for root.

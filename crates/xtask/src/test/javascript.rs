@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::{Result, ensure};
 
 use super::gate::Gate;
-use crate::{bench, node, npm, project, shell};
+use crate::{bench, node, npm, project, shell, tracker};
 
 /// The folder whose `package.json` has the versions of Biome and TypeScript.
 const TOOLS: &str = "tests/analysis";
@@ -27,6 +27,8 @@ pub(super) fn run(_: &mut Gate) -> Result<()> {
     let mut typed = sources(&["ts", "mts", "cts", "tsx"]);
     // The package imports the types of its WebAssembly, so its build checks it, also strictly.
     typed.retain(|file| !Path::new(file).starts_with(format!("{}/src", npm::SOURCES)));
+    // The example imports the package, so the step `tracker` checks it.
+    typed.retain(|file| !Path::new(file).starts_with(tracker::FOLDER));
     if typed.is_empty() {
         return Ok(());
     }

@@ -1,12 +1,12 @@
 //! Running the commands in README.md.
 //!
 //! Every block fenced as `sh` must succeed in an empty folder, with an `everview` that is installed
-//! from the packaged crates. A line that serves the dashboard runs at the root of the project until
-//! the dashboard answers. `cargo xtask test` and `lint` are left out, since they are running. Blocks
-//! with another name, such as `console`, are not run.
+//! from the packaged crates. A line that serves a page runs at the root of the project until that
+//! page answers. `cargo xtask test` and `lint` are left out, since they are running. Blocks with
+//! another name, such as `console`, are not run.
 
-use std::net::SocketAddr;
-use std::process::{Child, Command};
+use std::io;
+use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -15,10 +15,12 @@ use anyhow::{Result, bail, ensure};
 use super::gate::Gate;
 use super::packaged;
 use crate::tool::{self, Tool};
-use crate::{dashboard, http, project, shell};
+use crate::{dashboard, http, project, shell, tracker};
 
 /// The longest time to build the dashboard on a slow machine.
 const PATIENCE: Duration = Duration::from_mins(20);
+
+const TRACKER: &str = "cargo xtask tracker";
 
 pub(super) fn run(_: &mut Gate) -> Result<()> {
     let readme = project::read("README.md")?;
@@ -63,33 +65,40 @@ pub(super) fn trunk(_: &mut Gate) -> Result<()> {
 }
 
 fn serves(line: &str) -> bool {
-    ["cargo xtask demo", "trunk serve"].iter().any(|command| line.starts_with(command))
+    ["cargo xtask demo", TRACKER, "trunk serve"].iter().any(|command| line.starts_with(command))
 }
 
 fn serve_until_it_answers(line: &str) -> Result<()> {
     let line = line.split(" #").next().unwrap_or(line).trim_end();
-    let address = http::free_address()?;
     println!("+ {line}");
-    let script = format!("exec {line} --port {}", address.port());
-    let mut child = in_own_group(shell::command("bash").args(["-c", &script])).spawn()?;
-    let answer = wait_for_dashboard(&mut child, address);
+    let (script, address, is_served): (_, _, fn(_) -> _) = if line == TRACKER {
+        tracker::check_ports()?;
+        let is_served = |address| Ok(http::ask(address, "GET /")?.contains("<title>Tracker"));
+        (format!("exec {line}"), tracker::PAGE, is_served)
+    } else {
+        let address = http::free_address()?;
+        (format!("exec {line} --port {}", address.port()), address, dashboard::is_served)
+    };
+    let mut bash = shell::command("bash");
+    let mut child = in_own_group(bash.args(["-c", &script]).stdin(Stdio::null())).spawn()?;
+    let answer = wait_for_page(&mut child, || is_served(address));
     stop(&mut child)?;
     answer
 }
 
-fn wait_for_dashboard(child: &mut Child, address: SocketAddr) -> Result<()> {
+fn wait_for_page(child: &mut Child, is_served: impl Fn() -> io::Result<bool>) -> Result<()> {
     let start = Instant::now();
     while start.elapsed() < PATIENCE {
         if let Some(status) = child.try_wait()? {
-            bail!("it ended ({status}) before the dashboard answered");
+            bail!("it ended ({status}) before its page answered");
         }
-        match dashboard::is_served(address) {
+        match is_served() {
             Ok(true) => return Ok(()),
-            Ok(false) => bail!("what it serves is not the dashboard"),
+            Ok(false) => bail!("it serves another page"),
             Err(_) => thread::sleep(Duration::from_millis(200)),
         }
     }
-    bail!("the dashboard did not answer within {PATIENCE:?}")
+    bail!("its page did not answer within {PATIENCE:?}")
 }
 
 /// Puts a command into a process group, so that its child processes can be stopped with it.

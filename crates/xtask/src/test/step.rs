@@ -65,6 +65,7 @@ pub(super) const TEST: &[Step] = &[
     step("npm", "the npm package, installed and used", package::run),
     step("cluster", "failovers on NATS and PostgreSQL; disks of releases", package::in_cluster),
     step("e2e", "the dashboard, in Chromium", e2e::run),
+    step("tracker", "the example application: its types, and in Chromium", e2e::tracker),
 ];
 
 /// The steps that only `cargo xtask test --full` runs.
@@ -76,5 +77,6 @@ pub(super) const FULL: &[Step] = &[
     step("sizes", "the downloads are as large as the docs say", |_| bench::check_sizes()),
     step("simulate", "10,000 seeds, a million resumes, controls", |_| simulate::gate()),
     step("readme", "the commands in README.md, with the packaged crates", readme::run),
+    step("tutorial", "the steps of docs/tutorial.md, as they are written", e2e::tutorial),
     step("trunk", "the dashboard alone, by trunk serve", readme::trunk),
 ];

@@ -1,0 +1,10 @@
+// The service worker. Without a network, it answers with the files that main.tsx has cached.
+
+type FetchEvent = Event & { request: Request; respondWith(response: Promise<Response>): void };
+
+addEventListener("fetch", (event) => {
+  const { request } = event as FetchEvent;
+  if (new URL(request.url).origin !== location.origin) return;
+  const cached = async () => (await caches.match(request, { ignoreVary: true })) ?? Response.error();
+  (event as FetchEvent).respondWith(fetch(request).catch(cached));
+});
