@@ -69,6 +69,7 @@ pub use memory::{Checkpointed, Memory};
 use quarantine::Quarantine;
 pub use quarantine::Quarantined;
 use reading::Subscriptions;
+pub use reading::{Scan, ScanStep};
 use retaining::Retaining;
 pub use snapshot::RestoreError;
 use timeline::Timeline;

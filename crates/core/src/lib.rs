@@ -57,6 +57,7 @@ pub use engine::{
     Intake, LogEnd, LogHalf, Memory, Progress, Quarantined, Rehearsal, RestoreError, RowHistory,
     SourceRow, Unmatched, View, ViewsHalf, Warning, Why, WhyError, Written,
 };
+pub use engine::{Scan, ScanStep};
 pub use event::{Event, NewEvent, USER_ATTRIBUTE};
 pub use input::{
     Format, Mapping, MappingError, Notice, Reader, RefuseReason, Refused, Remark, sample, text_of,

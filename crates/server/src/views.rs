@@ -8,6 +8,7 @@ mod log_engine;
 mod notices;
 mod past;
 mod point;
+mod scans;
 mod snapshot;
 
 use std::sync::{Arc, mpsc};
@@ -15,7 +16,7 @@ use std::thread;
 use std::time::Duration;
 
 use everview_cluster::History;
-use everview_core::{Engine, Position, Progress};
+use everview_core::{Answer, Engine, Position, Progress, Read, ReadError};
 use tokio::sync::{oneshot, watch};
 
 use crate::feed::Commit;
@@ -27,6 +28,7 @@ pub(crate) use log_engine::LogEngine;
 pub(crate) use notices::notices;
 pub(crate) use past::Past;
 pub(crate) use point::{NotInLog, PointInTime};
+use scans::LatestQuery;
 pub(crate) use snapshot::SnapshotFile;
 
 /// How long the start of a node waits for its views, so that the first requests find them.
@@ -44,6 +46,7 @@ enum Message {
     RunOnLatest(Task),
     /// A task that moves the views among the events that the engine has.
     RunInPast(Box<dyn FnOnce(&mut Past<'_>) + Send>),
+    Query(LatestQuery),
     Commit(Arc<Commit>),
     /// Commits that were not sent, because the views are far behind. The log has their events.
     MoreInLog,
@@ -149,6 +152,13 @@ impl Views {
         let (answer, answered) = oneshot::channel();
         let task = Box::new(move |past: &mut Past<'_>| drop(answer.send(task(past))));
         self.messages.send(Message::RunInPast(task)).map_err(|_| Stopped)?;
+        answered.await.map_err(|_| Stopped)
+    }
+
+    /// Answers a query of the latest rows. A long one lets other work go on meanwhile.
+    pub(crate) async fn query(&self, read: Read) -> Result<Result<Answer, ReadError>, Stopped> {
+        let (answer, answered) = oneshot::channel();
+        self.messages.send(Message::Query(LatestQuery { read, answer })).map_err(|_| Stopped)?;
         answered.await.map_err(|_| Stopped)
     }
 

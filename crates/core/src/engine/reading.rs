@@ -1,5 +1,7 @@
 //! Answers queries over the views, and updates subscriptions to them.
 
+mod scan;
+
 use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
@@ -12,6 +14,7 @@ use crate::{
     Answer, AsOf, Batch, DefineError, Delta, Explain, IndexDefinition, Position, Read, ReadError,
     Since, Timestamp, Violation,
 };
+pub use scan::{Scan, ScanStep};
 
 impl Engine {
     /// Answers a query at the playhead. If `now` is given, the answer includes its age.

@@ -1,8 +1,9 @@
 //! Runs a query on a view.
 
+mod scan;
+
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::cmp::Ordering;
 use core::ops::ControlFlow;
 
 use super::cursor::{Cursor, CursorError, checksum};
@@ -17,6 +18,7 @@ use crate::query::{Query, Term};
 use crate::sql::{Expr, Leaf, SortTerm, SqlError, parse_order};
 use crate::table::{Slot, Table};
 use crate::{Digest, EvaluateError, Key, Position};
+pub(crate) use scan::ScanState;
 
 /// The parts of a view that a query uses.
 #[derive(Debug)]
@@ -133,18 +135,26 @@ impl Compiled {
     pub(crate) fn cursor(
         &self,
         slot: Slot,
-        (position, digest): (Position, Digest),
+        at: (Position, Digest),
         table: &Table,
         dictionary: &Dictionary,
     ) -> Option<String> {
+        self.cursor_at((table.row(slot)?, table.key(slot)), at, dictionary)
+    }
+
+    fn cursor_at(
+        &self,
+        (row, key): (&[Cell], &[Cell]),
+        (position, digest): (Position, Digest),
+        dictionary: &Dictionary,
+    ) -> Option<String> {
         let ReadOrder::Terms(terms) = &self.order else { return None };
-        let row = table.row(slot)?;
         let cursor = Cursor {
             query: self.fingerprint,
             position,
             digest,
             terms: terms.iter().map(|term| dictionary.value(row[term.column])).collect(),
-            key: dictionary.values(table.key(slot)),
+            key: dictionary.values(key),
         };
         Some(cursor.encode())
     }
@@ -165,10 +175,7 @@ impl Compiled {
         after: Option<&Cursor>,
         dictionary: &mut Dictionary,
     ) -> FoundRows {
-        let after = after.map(|cursor| Last {
-            terms: cursor.terms.iter().map(|value| dictionary.cell(value)).collect(),
-            key: cursor.key.iter().map(|value| dictionary.cell(value)).collect(),
-        });
+        let after = after.map(|cursor| Last::of(cursor, dictionary));
         let (key, table) = (source.key(), source.table);
         let mut run = QueryRun {
             query: self,
@@ -204,6 +211,15 @@ impl Compiled {
 struct Last {
     terms: Vec<Cell>,
     key: Vec<Cell>,
+}
+
+impl Last {
+    fn of(cursor: &Cursor, dictionary: &mut Dictionary) -> Self {
+        Self {
+            terms: cursor.terms.iter().map(|value| dictionary.cell(value)).collect(),
+            key: cursor.key.iter().map(|value| dictionary.cell(value)).collect(),
+        }
+    }
 }
 
 /// The state of a running query.
@@ -335,12 +351,7 @@ impl QueryRun<'_> {
         let ReadOrder::Terms(terms) = &self.query.order else { return };
         let (table, dictionary) = (self.table, &*self.dictionary);
         let compare = |a: (&[Cell], &[Cell]), b: (&[Cell], &[Cell])| {
-            let by_term = terms.iter().enumerate().map(|(at, term)| {
-                let upwards = dictionary.compare(a.0[at], b.0[at]);
-                if term.is_downwards { upwards.reverse() } else { upwards }
-            });
-            let by_key = a.1.iter().zip(b.1).map(|(a, b)| dictionary.compare(*a, *b));
-            by_term.chain(by_key).find(|is| is.is_ne()).unwrap_or(Ordering::Equal)
+            scan::compare(terms, |at| (a.0[at], b.0[at]), (a.1, b.1), dictionary)
         };
         let mut sorted: Vec<(Vec<Cell>, Slot)> = Vec::with_capacity(self.slots.len());
         for &slot in &self.slots {

@@ -161,6 +161,9 @@ pub(super) async fn read(
     };
     let at = query.at.map(|at| at.parse::<PointInTime>()).transpose();
     let at = at.map_err(|detail| Problem::bad_request("moment-invalid", detail))?;
+    if at.is_none() && slice.is_none() {
+        return write(&view, node.views.query(read).await??, None, form);
+    }
     let is_past = at.is_some();
     let ask = move |engine: &mut Engine| {
         // The rights are those of the head, also for the past.

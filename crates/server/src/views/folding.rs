@@ -14,6 +14,7 @@ use everview_core::Engine;
 use tokio::sync::watch;
 
 use super::log_engine::LogEngine;
+use super::scans::Scans;
 use super::{Message, Past, SnapshotFile, Task, ViewsState};
 use crate::command_line::eprint_line;
 use crate::log::LogReader;
@@ -43,6 +44,7 @@ pub(super) struct Folding {
     kept: SnapshotFile,
     state: watch::Sender<ViewsState>,
     relations: Relations,
+    scans: Scans,
     /// The time at which the views noticed that the node has stopped.
     stopped: OnceCell<Instant>,
 }
@@ -74,6 +76,7 @@ impl Folding {
             kept,
             state,
             relations,
+            scans: Scans::default(),
             stopped: OnceCell::new(),
         };
         folding.read_log();
@@ -106,7 +109,7 @@ impl Folding {
             self.update_slices();
             self.publish_state();
             let has_work = self.whole.is_some() || self.current.engine.building().is_some();
-            let message = if !has_work {
+            let message = if !has_work && self.scans.is_empty() {
                 messages.recv().map_err(|RecvError| TryRecvError::Disconnected)
             } else if turn.elapsed() < MAX_TASK_TIME {
                 messages.try_recv()
@@ -119,6 +122,7 @@ impl Folding {
                     self.run_task(task);
                 }
                 Ok(Message::RunInPast(task)) => self.run_in_past(task),
+                Ok(Message::Query(query)) => self.scans.begin(&mut self.current.engine, query),
                 Ok(Message::Commit(commit)) => {
                     if self.goes_on() {
                         let spans = commit.spans.begin_below("fold");
@@ -134,7 +138,10 @@ impl Folding {
                 Ok(Message::Defined) => self.state.send_modify(|_| {}),
                 Ok(Message::FoldAgain(history)) => self.fold_again(history),
                 Err(TryRecvError::Empty) => {
-                    self.work();
+                    self.scans.take_turn(&mut self.current.engine);
+                    if has_work {
+                        self.work();
+                    }
                     turn = Instant::now();
                 }
                 Err(TryRecvError::Disconnected) => break,

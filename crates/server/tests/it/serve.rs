@@ -19,6 +19,7 @@ mod origins;
 mod reactions;
 mod rows;
 mod rules;
+mod scans;
 mod slow;
 mod times;
 mod views;

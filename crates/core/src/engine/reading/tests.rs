@@ -470,3 +470,19 @@ fn a_subscription_says_so_while_its_view_is_gone_and_goes_on_when_it_is_back() {
     let deltas = engine.poll(all, None).unwrap().deltas;
     assert_eq!((deltas.len(), deltas[0].key[0].to_string()), (1, "f".into()));
 }
+
+#[test]
+fn only_queries_that_look_at_many_rows_are_scans() {
+    for (filter, order, is_long) in [
+        ("subject = 'a'", "mail", false),
+        ("", "", false),
+        ("", "total DESC", false),
+        ("total > 12", "mail", false),
+        ("total > 5", "mail", true),
+        ("mail LIKE '%w%'", "", true),
+        ("", "region DESC, at", true),
+    ] {
+        let read = Read { limit: Some(1), ..read("orders", filter, order) };
+        assert_eq!(shop().begin_scan(&read, 2).unwrap().is_some(), is_long, "{read:?}");
+    }
+}

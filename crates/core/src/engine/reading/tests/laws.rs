@@ -8,7 +8,7 @@ use proptest::prelude::{Just, ProptestConfig, Strategy, any, prop};
 use proptest::{prop_assert, prop_assert_eq, prop_oneof, proptest};
 
 use super::{definitions, engine, happen, indexes, pages, place, read, shop};
-use crate::{Delta, Engine, IndexDefinition, Key, Position, Read, Row, Value};
+use crate::{Answer, Delta, Engine, IndexDefinition, Key, Position, Read, Row, ScanStep, Value};
 
 fn apply(rows: &mut BTreeMap<Key, Row>, deltas: &[Delta]) {
     for delta in deltas {
@@ -197,6 +197,33 @@ proptest! {
             let pages = pages(&mut engine, &paged, |_| {});
             let rows: Vec<Row> = pages.iter().flat_map(|page| page.rows.clone()).collect();
             prop_assert_eq!(rows, expected, "{:?} {}", paged, pages[0].explain);
+        }
+    }
+
+    #[test]
+    fn a_scan_gives_the_answer_of_its_beginning_whatever_happens_between_its_steps(
+        steps in prop::collection::vec(step(), 30..90),
+        (filter, order) in (prop::collection::vec(part(), 0..3), order()),
+        (limit, has_indexes) in (0_usize..6, any::<bool>()),
+    ) {
+        let indexes = if has_indexes { indexes() } else { Vec::new() };
+        let (mut engine, mut steps) = (engine(indexes.clone()), steps.iter());
+        for step in steps.by_ref().take(30) {
+            take(&mut engine, step, &indexes);
+        }
+        let mut read = Read { limit: Some(limit), ..query(&filter, &order) };
+        while let Some(mut scan) = engine.begin_scan(&read, 1).unwrap() {
+            let expected = engine.query(&read, None).unwrap();
+            let scanned = loop {
+                match engine.scan(&mut scan, 2).unwrap() {
+                    ScanStep::Partly => steps.next().into_iter().for_each(|it| take(&mut engine, it, &indexes)),
+                    scanned => break scanned,
+                }
+            };
+            let ScanStep::Done(answer) = scanned else { continue };
+            prop_assert_eq!(&*answer, &Answer { explain: answer.explain.clone(), ..expected });
+            let Some(next) = answer.next else { break };
+            read.after = Some(next);
         }
     }
 

@@ -1,0 +1,179 @@
+//! A query that looks at all rows in steps, while the view goes on changing.
+
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::cmp::Ordering;
+use core::ops::ControlFlow;
+
+use super::{Compiled, Cursor, Last, ReadOrder, ReadSource, Wanted};
+use crate::cell::{Cell, Dictionary};
+use crate::query::{Query, Term};
+use crate::sorted::Sorted;
+use crate::table::{FrozenRows, Slot, Table};
+use crate::{Digest, EvaluateError, Key, Position, Row};
+
+/// The progress of a query through the rows that a view had when it began.
+#[derive(Debug)]
+pub(crate) struct ScanState {
+    frozen: FrozenRows,
+    next: Slot,
+    pub(crate) examined: usize,
+    /// The first rows so far, in order, and one more than the limit if there are more.
+    best: Sorted<Slot>,
+    /// The last of them, once they are enough.
+    last: Option<Slot>,
+    /// The values of the first of them, once all rows were looked at.
+    pub(crate) rows: Vec<Row>,
+    pub(crate) errors: BTreeMap<Key, EvaluateError>,
+}
+
+impl ScanState {
+    pub(crate) fn new(table: &Table) -> Self {
+        Self {
+            frozen: table.frozen(),
+            next: 0,
+            examined: 0,
+            best: Sorted::default(),
+            last: None,
+            rows: Vec::new(),
+            errors: BTreeMap::new(),
+        }
+    }
+}
+
+impl Compiled {
+    /// Returns true if the query would look at more than `most` rows, and can do that in steps.
+    pub(crate) fn is_long(
+        &self,
+        source: &mut ReadSource<'_>,
+        (has_cursor, most): (bool, usize),
+        dictionary: &mut Dictionary,
+    ) -> bool {
+        let (key, table) = (source.key(), source.table);
+        let wanted = Wanted { filter: &self.filter, order: &self.order, key: &key };
+        if table.len() <= most
+            || self.order == ReadOrder::View
+            || wanted.by_key(table, dictionary).is_some()
+        {
+            return false;
+        }
+        let is_page = self.limit < most;
+        let is_kept = self.is_natural && source.query.and_then(Query::ordered).is_some();
+        if is_page && is_kept && self.filter.parts.is_empty() && !has_cursor {
+            return false;
+        }
+        let Some(found) = wanted.best(source.indexes, dictionary) else { return true };
+        let is_checked = found.served.len() < self.filter.parts.len();
+        // Pages follow each other, so they repay the time that building an index takes.
+        if is_page && found.is_sorted && (has_cursor || !is_checked) {
+            return false;
+        }
+        let index = &mut source.indexes[found.index];
+        if !index.is_made() && !found.narrows() {
+            return true;
+        }
+        let mut slots = Vec::new();
+        index.open(table, dictionary).read(&found.levels, None, &mut |slot| {
+            slots.push(slot);
+            if slots.len() <= most { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        });
+        let rows = slots.iter().filter_map(|slot| table.row(*slot));
+        let mut passing = rows.filter(|row| self.passes(row, dictionary));
+        most < slots.len() && !(found.is_sorted && passing.nth(self.limit).is_some())
+    }
+
+    /// Looks at up to `most` more rows. Returns true when the scan has all rows of the answer.
+    pub(crate) fn scan(
+        &self,
+        scan: &mut ScanState,
+        (table, after): (&Table, Option<&Cursor>),
+        most: usize,
+        dictionary: &mut Dictionary,
+    ) -> bool {
+        let ScanState { frozen, next, examined, best, last, rows, errors } = scan;
+        let terms = self.terms();
+        let place = |slot: Slot| (frozen.row(slot).unwrap_or_default(), table.key(slot));
+        let after = after.map(|cursor| Last::of(cursor, dictionary));
+        let count = Slot::try_from(most).unwrap_or(Slot::MAX).min(frozen.slots() - *next);
+        let slots = *next..*next + count;
+        *next = slots.end;
+        for (slot, row) in slots.filter_map(|slot| Some((slot, frozen.row(slot)?))) {
+            *examined += 1;
+            let passes = self.filter.passes(row, &[], dictionary).unwrap_or_else(|error| {
+                errors.insert(dictionary.values(table.key(slot)), error);
+                false
+            });
+            let by = |one: Slot, other: Slot| {
+                let (one, other) = (place(one), place(other));
+                let term = |at: usize| (one.0[terms[at].column], other.0[terms[at].column]);
+                compare(terms, term, (one.1, other.1), dictionary)
+            };
+            let is_after = |cursor: &Last| {
+                let term = |at: usize| (row[terms[at].column], cursor.terms[at]);
+                compare(terms, term, (table.key(slot), &cursor.key), dictionary).is_gt()
+            };
+            if !passes
+                || last.is_some_and(|last| by(last, slot).is_lt())
+                || !after.as_ref().is_none_or(is_after)
+            {
+                continue;
+            }
+            if let Err(free) = best.find(|other| by(other, slot)) {
+                best.insert(free, slot);
+            }
+            if let Some(Ok(beyond)) = last.map(|last| best.find(|other| by(other, last))) {
+                best.remove(beyond);
+            }
+            if self.limit < best.len() {
+                *last = best.find(|_| Ordering::Less).err().and_then(|end| best.before(end));
+            }
+        }
+        if 0 < count {
+            return false;
+        }
+        let left = best.iter().take(self.limit).skip(rows.len()).take(most);
+        rows.extend(left.map(|slot| dictionary.values(place(slot).0)));
+        rows.len() == best.len().min(self.limit)
+    }
+
+    /// Returns the cursor for the page after a finished scan, if there are more rows.
+    pub(crate) fn cursor_after(
+        &self,
+        scan: &ScanState,
+        at: (Position, Digest),
+        table: &Table,
+        dictionary: &Dictionary,
+    ) -> Option<String> {
+        let slot = scan.last.and(scan.best.iter().nth(self.limit.checked_sub(1)?))?;
+        self.cursor_at((scan.frozen.row(slot)?, table.key(slot)), at, dictionary)
+    }
+
+    /// Returns true if the query has a condition.
+    pub(crate) const fn is_filtered(&self) -> bool {
+        !self.filter.parts.is_empty()
+    }
+
+    fn terms(&self) -> &[Term] {
+        match &self.order {
+            ReadOrder::Terms(terms) => terms,
+            ReadOrder::View => &[],
+        }
+    }
+}
+
+/// Compares two rows by their sort terms, and then by their keys. `term` returns the cells of both.
+pub(super) fn compare(
+    terms: &[Term],
+    term: impl Fn(usize) -> (Cell, Cell),
+    keys: (&[Cell], &[Cell]),
+    dictionary: &Dictionary,
+) -> Ordering {
+    let by_term = terms.iter().enumerate().map(|(at, Term { is_downwards, .. })| {
+        let (one, other) = term(at);
+        let upwards = dictionary.compare(one, other);
+        if *is_downwards { upwards.reverse() } else { upwards }
+    });
+    let by_key = keys.0.iter().zip(keys.1).map(|(one, other)| dictionary.compare(*one, *other));
+    by_term.chain(by_key).find(|is| is.is_ne()).unwrap_or(Ordering::Equal)
+}

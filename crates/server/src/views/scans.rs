@@ -1,0 +1,72 @@
+//! Long queries, which take turns with each other and with all other work of the views.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use everview_core::{Answer, Engine, Read, ReadError, Scan, ScanStep};
+use tokio::sync::oneshot;
+
+/// The most rows that a query looks at in one go.
+const SHORT_ROWS: usize = 8_192;
+
+/// The rows of a step, and the time after which no more steps are taken in a turn.
+const STEP_ROWS: usize = 256;
+const TURN: Duration = Duration::from_millis(2);
+
+/// The most scans at a time, since each one keeps the rows that change. Further ones wait.
+const MOST_SCANS: usize = 8;
+
+/// A query of the latest rows.
+pub(super) struct LatestQuery {
+    pub(super) read: Read,
+    pub(super) answer: oneshot::Sender<Result<Answer, ReadError>>,
+}
+
+/// The long queries that are not answered yet.
+#[derive(Default)]
+pub(super) struct Scans {
+    running: VecDeque<(LatestQuery, Scan)>,
+    waiting: VecDeque<LatestQuery>,
+}
+
+impl Scans {
+    pub(super) fn is_empty(&self) -> bool {
+        self.running.is_empty() && self.waiting.is_empty()
+    }
+
+    /// Answers a short query, or begins a long one.
+    pub(super) fn begin(&mut self, engine: &mut Engine, query: LatestQuery) {
+        let answer = match engine.begin_scan(&query.read, SHORT_ROWS) {
+            Ok(Some(_)) if MOST_SCANS <= self.running.len() => {
+                return self.waiting.push_back(query);
+            }
+            Ok(Some(scan)) => return self.running.push_back((query, scan)),
+            Ok(None) => engine.query(&query.read, None),
+            Err(error) => Err(error),
+        };
+        // The client may have hung up.
+        let _ = query.answer.send(answer);
+    }
+
+    /// Goes on with the next scan for a moment.
+    pub(super) fn take_turn(&mut self, engine: &mut Engine) {
+        if self.running.len() < MOST_SCANS
+            && let Some(query) = self.waiting.pop_front()
+        {
+            return self.begin(engine, query);
+        }
+        let Some((query, mut scan)) = self.running.pop_front() else { return };
+        let start = Instant::now();
+        while !query.answer.is_closed() {
+            let answer = match engine.scan(&mut scan, STEP_ROWS) {
+                Ok(ScanStep::Partly) if start.elapsed() < TURN => continue,
+                Ok(ScanStep::Partly) => return self.running.push_back((query, scan)),
+                Ok(ScanStep::Done(answer)) => Ok(*answer),
+                Ok(_) => return self.waiting.push_back(query),
+                Err(error) => Err(error),
+            };
+            // The client may have hung up.
+            return drop(query.answer.send(answer));
+        }
+    }
+}
