@@ -5,6 +5,7 @@ mod declared;
 mod derived;
 mod document;
 mod fold;
+mod growth;
 mod native;
 mod report;
 mod rules;
@@ -44,6 +45,9 @@ pub(crate) struct BenchOptions {
     /// Measure one round of 50,000 events, to see that everything runs. The figures mean little.
     #[arg(long, conflicts_with_all = ["events", "rounds"])]
     quick: bool,
+    /// The `everview` command of commit 34c20cb, for `node`. Without this it is built.
+    #[arg(long, value_name = "FILE")]
+    release: Option<PathBuf>,
 }
 
 /// A measurement.
@@ -67,6 +71,8 @@ enum Bench {
     Rules,
     /// A page's scripts, second visit and clicks in Chromium, beside two other programs.
     Visit,
+    /// A node with a log of this many events and of ten times as many, beside the first release.
+    Node,
     /// The download size of the npm package.
     Package,
     /// The download size of the dashboard.
@@ -138,6 +144,9 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     }
     if options.wants(Bench::Visit) && options.wants_who("everview-chromium") {
         visit::run(size, &mut report)?;
+    }
+    if options.wants(Bench::Node) && options.wants_who("everview-native") {
+        growth::run(size, options.release.as_deref(), &mut report)?;
     }
     if options.wants(Bench::Package) {
         size::of_package(&mut report)?;

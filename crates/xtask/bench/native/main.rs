@@ -20,6 +20,7 @@ use std::io::{BufWriter, Write as _};
 
 use anyhow::{Context as _, Result, bail};
 use everview_core::orders::{OrderStream, VIEWS};
+use everview_core::{NewEvent, Rng};
 
 const SEED: u64 = 42;
 
@@ -46,7 +47,10 @@ fn main() -> Result<()> {
 }
 
 fn make(count: usize, path: &str) -> Result<()> {
-    let mut events = OrderStream::new(SEED).events();
+    // Real events have ids that cannot be guessed or compressed.
+    let mut random = Rng::new(SEED);
+    let with_uuid = |event| NewEvent { id: uuid(&mut random), ..event };
+    let mut events = OrderStream::new(SEED).events().map(with_uuid);
     for (path, count) in [(path.to_owned(), count), (format!("{path}.live"), LIVE)] {
         let mut file = BufWriter::new(File::create(path)?);
         for event in events.by_ref().take(count) {
@@ -56,4 +60,16 @@ fn make(count: usize, path: &str) -> Result<()> {
     }
     everview::store(path, &format!("{path}.batches"))?;
     fs::write(format!("{path}.views.toml"), VIEWS).context("cannot write the definitions")
+}
+
+fn uuid(random: &mut Rng) -> String {
+    let bits = [32, 16, 12, 14, 48].map(|bits| random.below(1 << bits));
+    format!(
+        "{:08x}-{:04x}-4{:03x}-{:04x}-{:012x}",
+        bits[0],
+        bits[1],
+        bits[2],
+        bits[3] | 0x8000,
+        bits[4]
+    )
 }

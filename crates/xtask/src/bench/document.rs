@@ -8,7 +8,7 @@ use std::thread;
 use anyhow::{Context as _, Result, ensure};
 
 use super::report::{Report, Row};
-use super::{Size, rules, simulator, timeline, visit};
+use super::{Size, growth, rules, simulator, timeline, visit};
 use crate::{project, shell};
 
 const FILE: &str = "docs/measured.md";
@@ -23,7 +23,7 @@ const RULES: &str = "Rules in TypeScript";
 const VISIT: &str = "A page in Chromium";
 
 /// The sections, in order.
-const SECTIONS: [(&str, Body); 8] = [
+const SECTIONS: [(&str, Body); 9] = [
     ("Order events into the four order views", folding),
     ("The same views declared and written in Rust", declared),
     ("Keeping derived views up, nanoseconds a changed row", derived),
@@ -31,6 +31,7 @@ const SECTIONS: [(&str, Body); 8] = [
     ("Simulated clusters", simulator),
     (RULES, rules),
     (VISIT, visit),
+    ("A node as its log grows", growth),
     ("Sizes", sizes),
 ];
 
@@ -198,6 +199,35 @@ fn visit(report: &Report) -> String {
             "| what | in | goal | Everview | TanStack DB | Dexie |\n|---|---|---|---|---|---|\n";
         out.insert_str(0, head);
         out.push_str("\nIn brackets: the time of Everview as a multiple of the other's.\n");
+    }
+    out
+}
+
+fn growth(report: &Report) -> String {
+    let mut out = String::new();
+    for (name, unit, peer, words) in growth::FIGURES {
+        let cells = growth::LENGTHS.map(|length| {
+            let row = |who| report.get(&format!("node-{name}-{length}x"), who);
+            match (row("everview"), row(peer)) {
+                (Some(ours), Some(other)) => {
+                    format!(
+                        "{} | {} ({:.2} ×)",
+                        number(ours),
+                        number(other),
+                        ours.value / other.value
+                    )
+                }
+                (ours, _) => format!("{} | –", ours.map_or("–".into(), number)),
+            }
+        });
+        if cells[0] != "– | –" {
+            let _ = writeln!(out, "| {words} | {unit} | {} |", cells.join(" | "));
+        }
+    }
+    if !out.is_empty() {
+        let head = "| what | in | Everview | beside it | ten times the events | beside it |\n";
+        out.insert_str(0, &[head, "|---|---|---|---|---|---|\n"].concat());
+        out.push_str("\nIn brackets: the figure of Everview as a multiple of the other.\n");
     }
     out
 }

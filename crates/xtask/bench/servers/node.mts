@@ -1,0 +1,224 @@
+// Measures a node as its log grows, in turns with an earlier release. `cargo xtask bench --only node` runs it:
+//
+//   node node.mjs EVERVIEW RELEASE PACKAGE PYTHON EVENTS ROUNDS
+//
+// It prints the figures as JSON, for logs of EVENTS events and of ten times as many. TMPDIR must be on a disk.
+
+import assert from "node:assert/strict";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { appendFileSync, cpSync, createReadStream, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
+import { setTimeout as pause } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
+
+const [everview, release, packageFolder, python] = process.argv.slice(2);
+const [EVENTS, ROUNDS] = process.argv.slice(6).map(Number);
+const PROGRAMS = Object.entries({ everview, release });
+
+/** The events of a request, the requests at a time, and the events of a round of writes. */
+const [BATCH, CONNECTIONS, WRITTEN] = [500, 4, Math.ceil(EVENTS / 5_000) * 500];
+const ORDERS = "crates/core/src/orders/views.toml";
+const HEAVY = "/views/orders?where=total_cents%20%25%207%20=%203&order=total_cents%20DESC&limit=10";
+
+const folder = mkdtempSync(join(tmpdir(), "everview-"));
+const running = new Set<ChildProcess>();
+process.on("exit", () => {
+  for (const program of running) program.kill("SIGKILL");
+  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+});
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130));
+const [FILE, ARTICLES] = [join(folder, "orders.ndjson"), join(folder, "articles.toml")];
+writeFileSync(ARTICLES, '[views.articles]\nkey = "data.sku"\non.ItemAdded.add.sold = "data.quantity"\n');
+
+/** Returns an event by its number. An order has five, and a hundred orders are open at a time. */
+function event(number: number): string {
+  const [order, step] = [Math.floor(number / 500) * 100 + (number % 100), Math.floor((number % 500) / 100)];
+  const item = [
+    "ItemAdded",
+    { sku: `sku-${number % 100}`, quantity: 1 + (number % 3), price_cents: 100 + ((number * 31) % 4_999) },
+  ];
+  const placed = {
+    customer: `customer-${(order * 7_919) % 5_000}`,
+    region: ["north", "south", "east", "west"][order % 4],
+  };
+  const [type, data] = [["OrderPlaced", placed], item, item, ["OrderPaid", { method: "card" }], ["OrderShipped", {}]][
+    step
+  ];
+  const id = createHash("md5")
+    .update(`${number}`)
+    .digest("hex")
+    .replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+  const time = new Date(1.76e12 + number * 100).toISOString();
+  return JSON.stringify({ specversion: "1.0", id, source: "/shop", type, subject: `order-${order}`, time, data });
+}
+
+/** Returns the lines of the events from a number on, in batches. */
+function batches(first: number, count: number): string[] {
+  const batch = (from: number) => Array.from({ length: BATCH }, (_, at) => `${event(from + at)}\n`).join("");
+  return Array.from({ length: count / BATCH }, (_, number) => batch(first + number * BATCH));
+}
+
+async function seconds(work: () => Promise<unknown>): Promise<number> {
+  const start = performance.now();
+  await work();
+  return (performance.now() - start) / 1_000;
+}
+
+/** Starts a node, and returns it when it is ready. */
+async function start(command: string, data: string, views: string) {
+  const options = ["serve", "--data", join(folder, data), "--views", views, "--listen", "127.0.0.1:0"];
+  const program = spawn(command, options, { stdio: ["ignore", "ignore", "pipe"] });
+  running.add(program);
+  const ended = once(program, "close").then(() => running.delete(program));
+  const url = await new Promise<string>((resolve, reject) => {
+    const said: string[] = [];
+    createInterface({ input: program.stderr }).on("line", (line) => {
+      said.push(line);
+      for (const address of line.match(/http:\/\/[\d.:]+/) ?? []) resolve(address);
+    });
+    ended.then(() => reject(new Error(said.join("\n"))));
+  });
+  const ask = async (path: string, request?: RequestInit) => {
+    const answer = await fetch(url + path, request);
+    const text = await answer.text();
+    assert(answer.ok, text);
+    return JSON.parse(text);
+  };
+  while (!(await fetch(`${url}/readyz`)).ok) await pause(10);
+  return {
+    url,
+    ask,
+    /** Returns when the views have the events too. */
+    async write(bodies: string[], view: string) {
+      const [left, headers] = [bodies.values(), { "content-type": "application/x-ndjson" }];
+      let head = 0;
+      const connection = async () => {
+        for (const body of left)
+          head = Math.max(head, ...(await ask("/events", { method: "POST", headers, body })).positions);
+      };
+      await Promise.all(Array.from({ length: CONNECTIONS }, connection));
+      await ask(`/views/${view}?limit=0&after=${head}&where=${view === "orders" ? "subject" : "sku"}=''`);
+    },
+    megabytes: () => Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${program.pid}/status`, "utf8"))?.[1]) / 1_024,
+    async end(signal: NodeJS.Signals) {
+      program.kill(signal);
+      await ended;
+    },
+  };
+}
+type Node = Awaited<ReturnType<typeof start>>;
+
+const figures = new Map<string, number[]>();
+function note(name: string, size: number, who: string, figure: number) {
+  const key = `${name} ${size} ${who}`;
+  figures.set(key, [...(figures.get(key) ?? []), figure]);
+  console.error(`${key}: ${figure.toFixed(2)}`);
+}
+
+/** Returns the milliseconds of the slowest read by key while a query sorts a seventh of all orders. */
+async function longestRead(node: Node): Promise<number> {
+  let [longest, isDone] = [0, false];
+  const heavy = node.ask(HEAVY).finally(() => (isDone = true));
+  while (!isDone) longest = Math.max(longest, await seconds(() => node.ask("/views/orders?where=subject='order-7'")));
+  assert.equal((await heavy).rows.length, 10);
+  return longest * 1_000;
+}
+
+/** Measures both programs on the same log, which this leaves longer by its rounds of writes. */
+async function measureNodes(size: number, head: number) {
+  const nodes = new Map<string, Node>();
+  for (const [who, command] of PROGRAMS) {
+    const node = await start(command, who, ORDERS);
+    // The release folds its past in the background, which would slow down what follows.
+    if (who === "release") await node.ask("/views/top_customers?at=1");
+    nodes.set(who, node);
+  }
+  for (let round = 0; round < ROUNDS; round += 1) {
+    const bodies = batches(head + round * WRITTEN, WRITTEN);
+    for (const [who, node] of nodes)
+      note("writes", size, who, WRITTEN / (await seconds(() => node.write(bodies, "orders"))));
+  }
+  for (const [who, node] of nodes) note("memory-orders", size, who, node.megabytes());
+  for (let round = 0; round < ROUNDS; round += 1) {
+    for (const [who, node] of nodes) note("longest-read", size, who, await longestRead(node));
+  }
+  for (const node of nodes.values()) await node.end("SIGKILL");
+  const answers = [];
+  for (const [who, command] of PROGRAMS) {
+    const began = performance.now();
+    const node = await start(command, who, ORDERS);
+    note("ready", size, who, (performance.now() - began) / 1_000);
+    const at = () => node.ask(`/views/top_customers?at=${Math.floor(head * 0.61)}`);
+    note("first-past", size, who, await seconds(async () => answers.push([await at()])));
+    answers.push([await node.ask("/views/top_customers")]);
+    await node.end("SIGTERM");
+  }
+  assert.deepEqual(answers.slice(0, 2), answers.slice(2), "both programs have the same rows and digests");
+}
+
+/** Measures the memory with a view of 100 rows, on a node that has folded the whole log and taken more events. */
+async function measureSmallView(size: number, head: number) {
+  const bodies = batches(head, WRITTEN);
+  for (const [who, command] of PROGRAMS) {
+    const node = await start(command, who, ARTICLES);
+    await node.write(bodies, "articles");
+    assert.equal((await node.ask("/views/articles")).rows.length, 100);
+    note("memory-articles", size, who, node.megabytes());
+    await node.end("SIGTERM");
+  }
+}
+
+/** Measures the package until it has the rows of a node, and of a file with the same events. */
+async function measureClient(size: number, node: Node) {
+  const { Everview } = await import(pathToFileURL(join(packageFolder, "everview.js")).href);
+  const [views, top] = [readFileSync(ORDERS, "utf8"), { view: "top_customers" }];
+  const { rows, position } = await node.ask("/views/top_customers");
+  for (let round = 0; round < ROUNDS; round += 1) {
+    for (const who of ["everview", "file"]) {
+      const db = await Everview.open({ views });
+      const load = async () => {
+        await (who === "file"
+          ? db.add(Readable.toWeb(createReadStream(FILE, { highWaterMark: 1 << 20 })))
+          : db.follow(node.url));
+        while (db.position < position) await pause(5);
+        assert.deepEqual(await db.query(top), rows);
+      };
+      note("catch-up", size, who, await seconds(load));
+      db.close();
+    }
+  }
+}
+
+function measureReplay(size: number) {
+  const said = execFileSync(python, ["crates/xtask/bench/command-line.py", FILE, everview], { encoding: "utf8" });
+  const [ours, theirs] = [...said.matchAll(/: ([\d.]+) s/g)].map(([, figure]) => Number(figure));
+  note("replay", size, "everview", ours);
+  note("replay", size, "duckdb", theirs);
+}
+
+let head = 0;
+for (const size of [1, 10]) {
+  const node = await start(everview, "log", ORDERS);
+  for (; head < size * EVENTS; head += WRITTEN) {
+    const bodies = batches(head, WRITTEN);
+    appendFileSync(FILE, bodies.join(""));
+    await node.write(bodies, "orders");
+  }
+  note("memory-filled", size, "everview", node.megabytes());
+  if (size === 1) await measureClient(size, node);
+  await node.end("SIGTERM");
+  measureReplay(size);
+  for (const [who] of PROGRAMS) cpSync(join(folder, "log"), join(folder, who), { recursive: true });
+  // Otherwise the copies would be written to the disk during the measurements.
+  execFileSync("sync");
+  await measureNodes(size, head);
+  await measureSmallView(size, head + ROUNDS * WRITTEN);
+  for (const [who] of PROGRAMS) rmSync(join(folder, who), { recursive: true });
+}
+const median = (all: number[]) => all.sort((a, b) => a - b)[Math.floor(all.length / 2)];
+console.log(JSON.stringify(Object.fromEntries([...figures].map(([key, all]) => [key, median(all)]))));

@@ -1,0 +1,74 @@
+//! A node as its log grows, in turns with the first release, with a file and with `DuckDB`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+
+use super::Size;
+use super::contender::measured;
+use super::report::Report;
+use crate::{node, npm, project, shell};
+
+/// The commit of the release that a node is compared with.
+const RELEASE: &str = "34c20cb";
+
+/// The lengths of the log, as multiples of the number of events.
+pub(super) const LENGTHS: [u64; 2] = [1, 10];
+
+/// The figures: their names, units and peers, and what they are in words.
+pub(super) const FIGURES: [(&str, &str, &str, &str); 9] = [
+    ("memory-articles", "MB", "release", "memory with a view of 100 rows"),
+    ("memory-orders", "MB", "release", "memory with the four views of orders"),
+    ("memory-filled", "MB", "release", "the same, on the node that took all events"),
+    ("ready", "s", "release", "ready after `kill -9`"),
+    ("first-past", "s", "release", "the first answer with `at`, after that"),
+    ("longest-read", "ms", "release", "the longest read by key beside a heavy query"),
+    ("writes", "events/s", "release", "durable events in batches"),
+    ("catch-up", "s", "file", "`follow` until the rows are right; beside it, a file"),
+    ("replay", "s", "duckdb", "`everview replay`; beside it, DuckDB"),
+];
+
+/// Builds the programs, and measures them. `release` is the command of the release, if it is built.
+pub(super) fn run(size: Size, release: Option<&Path>, report: &mut Report) -> Result<()> {
+    let release = release.map_or_else(build_release, |command| Ok(command.canonicalize()?))?;
+    let (package, python) = (npm::build()?, python_with_duckdb()?);
+    shell::run(&mut shell::cargo("build --release --package everview-server"))?;
+    let (built, mut esbuild) = (project::target("bench/node.mjs"), node::esbuild()?);
+    esbuild.args(["crates/xtask/bench/servers/node.mts", "--platform=node"]);
+    shell::run(esbuild.arg(format!("--outfile={}", built.display())))?;
+    let mut script = shell::command("node");
+    script.arg(built);
+    script.args([project::target("release/everview"), release, package, python]);
+    let found = measured("node", script.args([size.events.to_string(), size.rounds.to_string()]))?;
+    for (name, unit, peer, _) in FIGURES {
+        for (length, who) in LENGTHS.iter().flat_map(|it| [(it, "everview"), (it, peer)]) {
+            let figure = found.figure(&format!("{name} {length} {who}"));
+            report.add(&format!("node-{name}-{length}x"), who, figure, unit);
+        }
+    }
+    Ok(())
+}
+
+/// Builds the server of the release from the history of the repository.
+fn build_release() -> Result<PathBuf> {
+    let folder = project::target("bench").join(RELEASE);
+    if !folder.join("Cargo.toml").exists() {
+        let archive = folder.with_extension("tar");
+        fs::create_dir_all(&folder)?;
+        shell::run(shell::command("git").args(["archive", RELEASE, "--output"]).arg(&archive))?;
+        shell::run(shell::command("tar").arg("-xf").arg(&archive).arg("-C").arg(&folder))?;
+    }
+    let mut build = shell::cargo("build --release --package everview-server --target-dir target");
+    shell::run(build.current_dir(&folder))?;
+    Ok(folder.join("target/release/everview"))
+}
+
+fn python_with_duckdb() -> Result<PathBuf> {
+    let folder = project::target("bench/duckdb");
+    shell::run(shell::command("python3").args(["-m", "venv"]).arg(&folder))?;
+    let python = folder.join("bin/python");
+    let mut install = std::process::Command::new(&python);
+    shell::run(install.args(["-m", "pip", "install", "--quiet", "duckdb==2.0.1"]))?;
+    Ok(python)
+}
