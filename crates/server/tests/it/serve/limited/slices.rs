@@ -75,6 +75,27 @@ fn start() -> Shop {
 }
 
 #[test]
+fn no_command_of_a_user_follows_their_removal_although_both_are_sent_at_once() {
+    let (shop, ann) = (start(), user("ann"));
+    for round in 0..20 {
+        shop.add(&[&format!("join-{round} Joined north ann")]);
+        let add = || shop.begin(&ann, "POST /commands/AddItem?stream=o-1", "", ITEM);
+        let left = json!({ "id": format!("leave-{round}"), "source": "/test", "type": "Left",
+            "subject": "north", "data": { "user": "ann" } });
+        let mut sent = vec![add(), shop.begin(&admin(), "POST /events", "", &left.to_string())];
+        sent.extend([add(), add(), add()]);
+        let position = |answer: String| {
+            let body: Value = serde_json::from_str(answer.split_once("\r\n\r\n")?.1).ok()?;
+            body["positions"][0].as_u64()
+        };
+        let positions: Vec<_> = sent.into_iter().map(rest_of).map(position).collect();
+        assert_eq!(positions.iter().max(), Some(&positions[1]), "{positions:?}");
+        assert!(positions[1].is_some());
+    }
+    shop.stop();
+}
+
+#[test]
 fn streams_enter_with_their_past_and_leave_whether_the_follower_is_there_or_away() {
     for is_away in [false, true] {
         let shop = start();
