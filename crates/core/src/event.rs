@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::fmt::Write as _;
 
 use crate::command::Message;
-use crate::input::cloud_event;
+use crate::input::EventParser;
 use crate::json::{Json, quote};
 use crate::{ColumnType, Epoch, Position, RefuseReason, Timestamp};
 
@@ -73,7 +73,7 @@ impl NewEvent {
     ///
     /// Returns the reason if it cannot be read.
     pub fn from_json(json: &str) -> Result<Self, RefuseReason> {
-        cloud_event(json)
+        EventParser::default().parse(json)
     }
 
     /// Returns the event as CloudEvents 1.0 JSON, in one line if its data is in one line.

@@ -60,7 +60,8 @@ pub use engine::{
 pub use engine::{Scan, ScanStep};
 pub use event::{Event, NewEvent, USER_ATTRIBUTE};
 pub use input::{
-    Format, Mapping, MappingError, Notice, Reader, RefuseReason, Refused, Remark, sample, text_of,
+    EventParser, Format, Mapping, MappingError, Notice, Reader, RefuseReason, Refused, Remark,
+    sample, text_of,
 };
 pub use limits::Limits;
 pub use log::{

@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 use everview_cluster::{History, Lineage};
 use everview_core::command::{CommandBus, DispatchError, Envelope, Need, Outcome};
 use everview_core::json::Json;
-use everview_core::{Limits, NewEvent, Position, RefuseReason};
+use everview_core::{EventParser, Limits, NewEvent, Position, RefuseReason};
 use everview_protocol::wire::{AUDIT_STREAM, EventStamp};
 use opentelemetry::Context;
 use tokio::sync::{oneshot, watch};
@@ -233,13 +233,16 @@ pub(crate) fn as_line(event: &NewEvent) -> Result<(NewEvent, String), RefuseReas
     let json = event.to_json().replace(['\n', '\r'], " ");
     // Followers of earlier releases count the event itself as a level of nesting.
     Json::parse(&json)?;
-    with_event(json)
+    with_event(json, &mut EventParser::default())
 }
 
 /// Returns a line of JSON with its event. An event that engines refuse would stop all views.
-pub(crate) fn with_event(json: String) -> Result<(NewEvent, String), RefuseReason> {
+pub(crate) fn with_event(
+    json: String,
+    parser: &mut EventParser,
+) -> Result<(NewEvent, String), RefuseReason> {
     check_length(&json)?;
-    Ok((NewEvent::from_json(&json)?, json))
+    Ok((parser.parse(&json)?, json))
 }
 
 fn check_length(json: &str) -> Result<(), RefuseReason> {

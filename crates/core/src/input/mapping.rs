@@ -78,20 +78,36 @@ impl Mapping {
     }
 }
 
-/// Reads an event from CloudEvents 1.0 JSON.
-pub(crate) fn cloud_event(json: &str) -> Result<NewEvent, RefuseReason> {
-    let paths = CLOUD_EVENT_FIELDS.map(|name| Some([name.to_string()].into()));
-    let Record { id, source, event_type, subject, time, raw, data, .. } =
-        Roles::new(paths).read(json, "", 0)?;
-    let data = if data.is_empty() { "null" } else { &raw[data] };
-    Ok(NewEvent {
-        id: id.into(),
-        source: source.into(),
-        event_type: event_type.into(),
-        subject: subject.into(),
-        time,
-        data: data.into(),
-    })
+/// Reads events like [`NewEvent::from_json`], but more quickly if they have the same attributes.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct EventParser(Roles);
+
+impl Default for EventParser {
+    fn default() -> Self {
+        Self(Roles::new(CLOUD_EVENT_FIELDS.map(|name| Some([name.to_string()].into()))))
+    }
+}
+
+impl EventParser {
+    /// Reads an event from CloudEvents 1.0 JSON.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if it cannot be read.
+    pub fn parse(&mut self, json: &str) -> Result<NewEvent, RefuseReason> {
+        let Record { id, source, event_type, subject, time, raw, data, .. } =
+            self.0.read(json, "", 0)?;
+        let data = if data.is_empty() { "null" } else { &raw[data] };
+        Ok(NewEvent {
+            id: id.into(),
+            source: source.into(),
+            event_type: event_type.into(),
+            subject: subject.into(),
+            time,
+            data: data.into(),
+        })
+    }
 }
 
 pub(super) fn is_scalar(value: Json<'_>) -> bool {

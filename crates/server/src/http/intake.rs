@@ -6,7 +6,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use everview_core::json::{Json, quote};
-use everview_core::{NewEvent, RefuseReason};
+use everview_core::{EventParser, NewEvent, RefuseReason};
 
 use super::Problem;
 use crate::writer::{with_event, with_user};
@@ -38,9 +38,11 @@ fn as_sent(
         None => "application/json".into(),
     };
     let kind = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+    let mut parser = EventParser::default();
+    let mut event = |number, record: Json<'_>| event(number, record, stream, &mut parser);
     if is_binary(headers, &kind, body) {
         let json = binary(headers, (&content_type, &kind), body)?;
-        return Ok(vec![event(1, record(1, &json)?, stream)?]);
+        return Ok(vec![event(1, record(1, &json)?)?]);
     }
     if !kind.ends_with("json") {
         let detail = format!(
@@ -55,16 +57,16 @@ fn as_sent(
             return Err(Problem::bad_request("events-missing", "expected an event, found none"));
         }
         let lines = text.lines().filter(|line| !line.trim().is_empty());
-        let read = |(number, line)| event(number, record(number, line)?, stream);
+        let read = |(number, line)| event(number, record(number, line)?);
         return (1..).zip(lines).map(read).collect();
     }
     let json = Json::parse(text)
         .map_err(|error| Problem::bad_request("json-invalid", format!("not JSON: {error}")))?;
     if json.text().starts_with('[') {
         let elements = (1..).zip(json.elements());
-        return elements.map(|(number, one)| event(number, one, stream)).collect();
+        return elements.map(|(number, one)| event(number, one)).collect();
     }
-    Ok(vec![event(1, json, stream)?])
+    Ok(vec![event(1, json)?])
 }
 
 /// Returns true if the body is only the data of an event. A whole event may have copies of its
@@ -107,6 +109,7 @@ fn event(
     number: usize,
     record: Json<'_>,
     stream: Option<&str>,
+    parser: &mut EventParser,
 ) -> Result<(NewEvent, String), Problem> {
     let refuse = |field: &str, expected, found: &str| {
         let (field, found) = (field.into(), found.into());
@@ -121,8 +124,11 @@ fn event(
             return Err(refuse(&name, "one value", "two"));
         }
     }
+    let mut line = record.text().to_owned();
     // Outside of strings, JSON may have a space for a line end.
-    let mut line = record.text().replace(['\n', '\r'], " ");
+    if memchr::memchr2(b'\n', b'\r', line.as_bytes()).is_some() {
+        line = line.replace(['\n', '\r'], " ");
+    }
     let [.., subject] = values;
     match (subject.and_then(text_of), stream) {
         // `NewEvent::from_json` reports JSON that is not an object.
@@ -147,7 +153,8 @@ fn event(
         }
         _ => {}
     }
-    let (event, line) = with_event(line).map_err(|reason| Problem::event(number, &reason))?;
+    let (event, line) =
+        with_event(line, parser).map_err(|reason| Problem::event(number, &reason))?;
     let texts = [&event.id, &event.source, &event.event_type, &event.subject];
     match texts.iter().position(|text| text.is_empty()) {
         Some(index) => Err(refuse(NAMES[index], "a text", "an empty one")),

@@ -12,19 +12,26 @@
 
 mod answer;
 mod backup;
+mod checkpointer;
 mod copy;
 mod erased;
 mod event;
 mod file;
+mod filter;
 mod fingerprint;
 mod index;
+mod indexer;
+mod insert;
 mod keys;
+mod lookups;
 mod reader;
 mod rows;
+mod start;
 mod subjects;
 mod terms;
 mod torn;
 
+use std::cell::RefCell;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -33,9 +40,12 @@ use everview_cluster::{History, Term};
 use everview_core::Position;
 use rusqlite::{Connection, TransactionBehavior};
 
+use self::checkpointer::Checkpointer;
 use self::fingerprint::Fingerprint;
-use self::index::{Column, Indexer};
-use self::reader::{Shared, SqliteReader, read_latest};
+use self::index::Column;
+use self::indexer::Indexer;
+use self::lookups::Lookups;
+use self::reader::{Shared, SqliteReader};
 use self::terms::End;
 use super::private::create_folder_for_owner;
 use super::{Draft, ERASED_STREAM, Erasure, EventLog, LogError, LogReader, Remembered, new_term};
@@ -49,6 +59,8 @@ pub(crate) use subjects::{ERASED_SECRET, SLOT_BYTES};
 #[derive(Debug)]
 pub struct SqliteLog {
     file: PathBuf,
+    /// Dropped before the connection, which empties the write-ahead log if it is the last one.
+    checkpointer: Checkpointer,
     /// None after the disk failed. The next use opens the file again.
     connection: Option<Connection>,
     /// The terms in the file.
@@ -60,6 +72,7 @@ pub struct SqliteLog {
     end: End,
     shared: Arc<Shared>,
     indexer: Indexer,
+    lookups: RefCell<Lookups>,
     most_bytes: Option<u64>,
     cut: Option<u64>,
     /// Locks the folder while the log is open.
@@ -107,8 +120,9 @@ impl SqliteLog {
         let connection = file::open(&file, keys.as_deref().map(LogKeys::seal_of_log))?;
         let (history, end) = terms::read(&connection)?;
         let shared = Shared::new(end.position, keys);
-        read_latest(&connection, &shared, end)?;
+        let indexed = start::read_latest((&file, &connection), &shared)?;
         Ok(Self {
+            checkpointer: Checkpointer::new(&file),
             file,
             connection: Some(connection),
             history: shared.shown(&history),
@@ -116,7 +130,8 @@ impl SqliteLog {
             term: None,
             end,
             shared: Arc::new(shared),
-            indexer: Indexer::default(),
+            indexer: Indexer::new(indexed),
+            lookups: RefCell::default(),
             most_bytes: None,
             cut,
             _lock: lock,
@@ -195,8 +210,22 @@ impl SqliteLog {
         Ok(connection.pragma_update_and_check(None, "max_page_count", pages, |_| Ok(()))?)
     }
 
-    /// Runs a task with the connection, which is opened first if needed.
+    /// Runs a task with the connection, outside of a transaction.
     fn with_connection<T>(
+        &mut self,
+        task: impl FnOnce(&Self, &mut Connection) -> Result<T, LogError>,
+    ) -> Result<T, LogError> {
+        self.look_up(|log, connection| {
+            if !connection.is_autocommit() {
+                connection.prepare_cached("ROLLBACK")?.execute([])?;
+            }
+            task(log, connection)
+        })
+    }
+
+    /// Runs a task with the connection, which is opened first if needed. Earlier lookups may have
+    /// left it in a transaction that only reads.
+    fn look_up<T>(
         &mut self,
         task: impl FnOnce(&Self, &mut Connection) -> Result<T, LogError>,
     ) -> Result<T, LogError> {
@@ -235,12 +264,21 @@ impl SqliteLog {
         }
     }
 
+    fn last(
+        &self,
+        connection: &Connection,
+        column: Column,
+        name: Fingerprint,
+    ) -> rusqlite::Result<Option<(Position, StreamEnd)>> {
+        self.lookups.borrow_mut().last((connection, &self.shared.recent), column, name)
+    }
+
     fn stream_end(
         &self,
         connection: &Connection,
         stream: Fingerprint,
     ) -> Result<StreamEnd, LogError> {
-        let last = self.shared.recent.last(connection, Column::Stream, stream)?;
+        let last = self.last(connection, Column::Stream, stream)?;
         let Some((position, end)) = last else { return Ok(StreamEnd::default()) };
         if let Some(keys) = &self.shared.keys {
             let damaged = || LogError::Damaged { position, detail: "it is not encrypted".into() };
@@ -251,7 +289,7 @@ impl SqliteLog {
 
     fn end_of(&mut self, stream: &str) -> Result<StreamEnd, LogError> {
         let name = self.shared.hide(event::stream_of(stream));
-        self.with_connection(|log, connection| log.stream_end(connection, name))
+        self.look_up(|log, connection| log.stream_end(connection, name))
     }
 
     /// Begins a term at the end of the log.
@@ -316,16 +354,13 @@ impl EventLog for SqliteLog {
 
     fn find(&mut self, source: &str, id: &str) -> Result<Option<Position>, LogError> {
         let name = self.shared.hide(event::identity_of(source, id));
-        let last = self.with_connection(|log, connection| {
-            Ok(log.shared.recent.last(connection, Column::Identity, name)?)
-        });
+        let last =
+            self.look_up(|log, connection| Ok(log.last(connection, Column::Identity, name)?));
         Ok(last?.map(|(position, _)| position))
     }
 
     fn answer(&mut self, key: &str) -> Result<Option<String>, LogError> {
-        self.with_connection(|log, connection| {
-            answer::find(connection, key, log.shared.keys.as_deref())
-        })
+        self.look_up(|log, connection| answer::find(connection, key, log.shared.keys.as_deref()))
     }
 
     fn reader(&self) -> Result<Box<dyn LogReader>, LogError> {

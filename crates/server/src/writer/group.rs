@@ -1,8 +1,10 @@
 //! A group of requests that are written together.
 
 use std::collections::{BTreeSet, HashMap};
+use std::hash::BuildHasher as _;
 
 use everview_core::{NewEvent, Position};
+use hashbrown::HashTable;
 
 use super::{Answer, WriteError};
 use crate::log::{Draft, EventLog, LogError, Remembered};
@@ -14,8 +16,8 @@ pub(super) struct Group {
     pub(super) after: Position,
     pub(super) drafts: Vec<Draft>,
     answers: Vec<Remembered>,
-    /// The index of each draft by its source and id.
-    names: HashMap<(String, String), usize>,
+    /// The index of each draft with the hash of its source and id.
+    names: HashTable<(u64, usize)>,
     /// The number of events in each stream that was looked up, with those of the group.
     versions: HashMap<String, u64>,
     /// The types of the events, maybe also of some that were taken back.
@@ -62,7 +64,7 @@ impl Group {
             after,
             drafts: Vec::new(),
             answers: Vec::new(),
-            names: HashMap::new(),
+            names: HashTable::new(),
             versions: HashMap::new(),
             types: BTreeSet::new(),
             replies: Replies::default(),
@@ -119,18 +121,29 @@ impl Group {
 
     /// Returns the event of this group that has a source and id.
     pub(super) fn find(&self, source: &str, id: &str) -> Option<(Position, &Draft)> {
-        let index = *self.names.get(&(source.to_owned(), id.to_owned()))?;
+        let (_, index) = *self.names.find(self.hash(source, id), |(_, index)| {
+            let event = &self.drafts[*index].event;
+            event.id == id && event.source == source
+        })?;
         Some((self.position(index), &self.drafts[index]))
+    }
+
+    fn hash(&self, source: &str, id: &str) -> u64 {
+        self.versions.hasher().hash_one((source, id))
     }
 
     /// Adds an event and returns its position. `version` is its number in its stream.
     pub(super) fn add(&mut self, event: NewEvent, json: String, version: u64) -> Position {
-        self.versions.insert(event.subject.clone(), version);
+        match self.versions.get_mut(&event.subject) {
+            Some(known) => *known = version,
+            None => drop(self.versions.insert(event.subject.clone(), version)),
+        }
         if !self.types.contains(&event.event_type) {
             self.types.insert(event.event_type.clone());
         }
         let index = self.drafts.len();
-        self.names.insert((event.source.clone(), event.id.clone()), index);
+        let hash = self.hash(&event.source, &event.id);
+        self.names.insert_unique(hash, (hash, index), |(hash, _)| *hash);
         self.drafts.push(Draft { event, json, version });
         self.position(index)
     }
@@ -143,8 +156,8 @@ impl Group {
         }
         for Draft { event, version, .. } in self.drafts.drain(savepoint.drafts..).rev() {
             self.versions.insert(event.subject, version - 1);
-            self.names.remove(&(event.source, event.id));
         }
+        self.names.retain(|(_, index)| *index < savepoint.drafts);
     }
 
     /// Returns the answer that this group stores for an idempotency key.

@@ -12,9 +12,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use everview_cluster::History;
 use everview_core::{Epoch, Position};
 
-use super::event::StoredEvent;
+use super::event::{self, StoredEvent};
 use super::fingerprint::Fingerprint;
-use super::index::{Indexer, RecentEntries};
+use super::index::RecentEntries;
+use super::indexer::{Indexer, LONGEST_PERIOD};
 use super::keys::LogKeys;
 use super::reader::{PAGE, SqliteReader};
 use super::terms::{self, End};
@@ -39,9 +40,6 @@ pub struct Restored {
     /// The folder with the old log, if there was one.
     pub replaced: Option<PathBuf>,
 }
-
-/// The most index entries that a copy keeps in memory. They are written in order, which is faster.
-const MOST_RECENT: usize = 1 << 20;
 
 /// Copies a log to a new file. Until the copy is complete, its name ends with `.part`.
 pub(super) fn back_up(from: &SqliteReader, to: &Path) -> Result<(), LogError> {
@@ -130,7 +128,7 @@ fn copy(
     to.pragma_update_and_check(None, "journal_mode", "off", |_| Ok(()))?;
     to.pragma_update(None, "synchronous", "off")?;
     let (recent, mut indexer, mut end) =
-        (RecentEntries::default(), Indexer::default(), End::default());
+        (RecentEntries::default(), Indexer::new(Position::START), End::default());
     let mut slots = HashMap::new();
     while end.position < head {
         let left = head.get() - end.position.get();
@@ -140,12 +138,10 @@ fn copy(
             events = encrypt(events, end.checksum, keys, &mut slots)?;
         }
         let transaction = to.unchecked_transaction()?;
-        for event in &events {
-            event.insert(&transaction)?;
-            end = event.end();
-        }
+        event::insert(&transaction, &events)?;
+        end = events.last().map_or(end, StoredEvent::end);
         recent.add(&events);
-        if end.position == head || MOST_RECENT <= recent.len() {
+        if end.position == head || 2 * LONGEST_PERIOD <= indexer.lag(end) {
             indexer.write_all(&transaction, &recent, end)?;
         }
         transaction.commit()?;

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use everview_cluster::History;
+use everview_core::Position;
 use rusqlite::{Connection, OptionalExtension as _, params};
 
 use super::rows::Allot;
@@ -88,7 +89,8 @@ impl SqliteLog {
             Ok(transaction.commit()?)
         })?;
         (self.stored, self.history) = (History::default(), History::default());
-        (self.term, self.end, self.indexer) = (None, End::default(), Indexer::default());
+        (self.term, self.end, self.indexer) = (None, End::default(), Indexer::new(Position::START));
+        self.lookups.take();
         Ok(())
     }
 }

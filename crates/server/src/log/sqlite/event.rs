@@ -2,9 +2,11 @@
 
 use everview_core::{Epoch, Position};
 use rusqlite::types::{ToSqlOutput, ValueRef};
-use rusqlite::{Connection, Row, Rows, params};
+use rusqlite::{Connection, Row, Rows, Statement};
 
 use super::fingerprint::{Fingerprint, Kind};
+use super::index::IndexEntry;
+use super::insert::insert_rows;
 use super::keys::{LogKeys, Sealed};
 use super::terms::End;
 use crate::log::{LogError, PAGE_BYTES, Record};
@@ -77,39 +79,57 @@ impl StoredEvent {
         End { position: self.record.position, checksum: self.checksum }
     }
 
-    /// Inserts the row.
-    pub(super) fn insert(&self, connection: &Connection) -> rusqlite::Result<()> {
+    /// Returns the slot of its subject, if it is encrypted.
+    pub(super) fn slot(&self) -> Option<u32> {
+        self.sealed.as_ref().map(|(slot, _)| *slot)
+    }
+
+    /// Returns its entries of the index.
+    pub(super) fn entries(&self) -> [IndexEntry; 2] {
+        let position = self.record.position.get().cast_signed();
+        [self.stream, self.identity].map(|name| (name.half(), position))
+    }
+
+    /// Sets the parameters of [`INSERT`], from the number `first` on.
+    fn bind(&self, statement: &mut Statement<'_>, first: usize) -> rusqlite::Result<()> {
         let Record { position, epoch, version, json } = &self.record;
-        let (key, nonce, content) = match &self.sealed {
-            Some((_, sealed)) => {
-                (Some(sealed.key), Some(sealed.nonce), ValueRef::Blob(&sealed.bytes))
+        let number = |number: u64| ValueRef::Integer(number.cast_signed());
+        let [content, key, nonce, slot] = match &self.sealed {
+            Some((slot, Sealed { key, nonce, bytes })) => [
+                ValueRef::Blob(bytes),
+                number((*key).into()),
+                ValueRef::Blob(nonce),
+                number((*slot).into()),
+            ],
+            None => {
+                [ValueRef::Text(json.as_bytes()), ValueRef::Null, ValueRef::Null, ValueRef::Null]
             }
-            None => (None, None, ValueRef::Text(json.as_bytes())),
         };
-        connection.prepare_cached(INSERT)?.execute(params![
-            position.get().cast_signed(),
-            self.checksum,
-            epoch.get().cast_signed(),
-            version.cast_signed(),
-            self.stream,
-            self.identity,
-            ToSqlOutput::Borrowed(content),
+        let values = [
+            number(position.get()),
+            ValueRef::Blob(self.checksum.bytes()),
+            number(epoch.get()),
+            number(*version),
+            ValueRef::Blob(self.stream.bytes()),
+            ValueRef::Blob(self.identity.bytes()),
+            content,
             key,
             nonce,
-            self.sealed.as_ref().map(|(slot, _)| slot),
-        ])?;
-        Ok(())
+            slot,
+        ];
+        (first..).zip(values).try_for_each(|(parameter, value)| {
+            statement.raw_bind_parameter(parameter, ToSqlOutput::Borrowed(value))
+        })
     }
 
     /// Reads a row. Returns None if its checksum does not match, or if it cannot be decrypted.
     /// `previous` is the checksum of the event before.
     fn from_row(
-        row: &Row<'_>,
+        (row, position): (&Row<'_>, u64),
         previous: Fingerprint,
         keys: Option<&LogKeys>,
     ) -> Result<Option<Self>, LogError> {
         let number = |column| row.get(column).map(i64::cast_unsigned);
-        let position = number(0)?;
         let sealed = match (row.get(7)?, row.get(8)?, row.get(9)?) {
             (None, None, None) => None,
             (Some(key), Some(nonce), Some(slot)) => {
@@ -132,9 +152,16 @@ impl StoredEvent {
     }
 }
 
-const INSERT: &str = "INSERT INTO events \
-    (position, checksum, epoch, version, stream, identity, record, key, nonce, slot) \
-    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)";
+/// A failure ends the whole transaction. `OR FAIL` spares SQLite a journal for the statement alone.
+const INSERT: &str = "INSERT OR FAIL INTO events \
+    (position, checksum, epoch, version, stream, identity, record, key, nonce, slot)";
+
+/// Inserts rows.
+pub(super) fn insert(connection: &Connection, events: &[StoredEvent]) -> rusqlite::Result<()> {
+    let bind =
+        |statement: &mut Statement<'_>, first, event: &StoredEvent| event.bind(statement, first);
+    insert_rows(connection, (INSERT, 10), events, bind)
+}
 
 const SELECT: &str = "SELECT \
     position, checksum, epoch, version, stream, identity, record, key, nonce, slot \
@@ -167,11 +194,11 @@ pub(super) fn read(
     let (mut last, mut bytes) = (after, 0);
     while last < head && events.len() < most {
         let next = last.next();
-        let event =
-            match take(&mut rows, next, next, |row| StoredEvent::from_row(row, previous, keys)) {
-                Err(LogError::Damaged { .. }) if !events.is_empty() => break,
-                event => event?,
-            };
+        let read = |row: &Row<'_>| StoredEvent::from_row((row, next.get()), previous, keys);
+        let event = match take(&mut rows, next, next, read) {
+            Err(LogError::Damaged { .. }) if !events.is_empty() => break,
+            event => event?,
+        };
         bytes += event.record.json.len();
         if PAGE_BYTES < bytes && !events.is_empty() {
             break;

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, Error, ErrorCode, OpenFlags};
 
+use super::checkpointer::MOST_PAGES;
 use super::fingerprint::Fingerprint;
 use crate::log::{LogError, create_folder_for_owner, for_owner};
 
@@ -69,6 +70,12 @@ const TABLES: &str = "
 /// The cache of the writer. It holds mostly index entries.
 const CACHE_KIB: i32 = 16 << 10;
 
+/// The size to which a longer write-ahead log is cut when it begins anew. A start reads all of it.
+const WAL_BYTES: i32 = 48 << 20;
+
+/// The prepared statements that the writer keeps, which are all that it uses.
+const STATEMENTS: usize = 32;
+
 /// Opens a log for writing, and creates it if there is none. `seal` is that of its keys
 /// ([`LogKeys::seal_of_log`](super::LogKeys)), if it is encrypted.
 ///
@@ -79,12 +86,26 @@ pub(super) fn open(file: &Path, seal: Option<Fingerprint>) -> Result<Connection,
     let connection = make(file, seal)?;
     // A file that is not a log was not changed up to here.
     connection.pragma_update_and_check(None, "journal_mode", "wal", |_| Ok(()))?;
+    sync_fully(&connection)?;
+    connection.pragma_update(None, "cache_size", -CACHE_KIB)?;
+    connection.pragma_update_and_check(None, "wal_autocheckpoint", MOST_PAGES, |_| Ok(()))?;
+    connection.pragma_update_and_check(None, "journal_size_limit", WAL_BYTES, |_| Ok(()))?;
+    connection.set_prepared_statement_cache_capacity(STATEMENTS);
+    Ok(connection)
+}
+
+/// Opens a log that is open for writing once more, to copy pages from its write-ahead log.
+pub(super) fn open_to_checkpoint(file: &Path) -> Result<Connection, LogError> {
+    let connection = connect(file, OpenFlags::SQLITE_OPEN_READ_WRITE)?;
+    sync_fully(&connection)?;
+    Ok(connection)
+}
+
+fn sync_fully(connection: &Connection) -> rusqlite::Result<()> {
     connection.pragma_update(None, "synchronous", "full")?;
     // On macOS, `fsync` alone may leave data in the memory of the disk.
     connection.pragma_update(None, "fullfsync", true)?;
-    connection.pragma_update(None, "checkpoint_fullfsync", true)?;
-    connection.pragma_update(None, "cache_size", -CACHE_KIB)?;
-    Ok(connection)
+    connection.pragma_update(None, "checkpoint_fullfsync", true)
 }
 
 /// Like [`open`], but does not sync what is written.

@@ -3,6 +3,9 @@
 use rusqlite::ToSql;
 use rusqlite::types::{FromSql, FromSqlResult, ToSqlOutput, ValueRef};
 
+/// The most bytes that are put together first, which is quicker than hashing them in parts.
+const SHORT_BYTES: usize = 768;
+
 /// The first 16 bytes of a BLAKE3 hash.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize,
@@ -32,21 +35,34 @@ pub(super) enum Kind {
 impl Fingerprint {
     /// Returns the fingerprint of some parts.
     pub(super) fn of(kind: Kind, parts: &[&[u8]]) -> Self {
+        // The length keeps different lists of parts from hashing the same bytes.
+        let length = |part: &[u8]| (part.len() as u64).to_le_bytes();
+        let total = parts.iter().fold(1, |total, part| total + 8 + part.len());
+        if total <= SHORT_BYTES {
+            let (mut bytes, mut at) = ([0; SHORT_BYTES], 1);
+            bytes[0] = kind as u8;
+            for part in parts {
+                bytes[at..at + 8].copy_from_slice(&length(part));
+                bytes[at + 8..][..part.len()].copy_from_slice(part);
+                at += 8 + part.len();
+            }
+            return Self::first_of(&blake3::hash(&bytes[..total]));
+        }
         let mut hasher = blake3::Hasher::new();
         hasher.update(&[kind as u8]);
         for part in parts {
-            // The length keeps different lists of parts from hashing the same bytes.
-            hasher.update(&(part.len() as u64).to_le_bytes()).update(part);
+            hasher.update(&length(part)).update(part);
         }
-        let mut bytes = [0; 16];
-        hasher.finalize_xof().fill(&mut bytes);
-        Self(bytes)
+        Self::first_of(&hasher.finalize())
+    }
+
+    fn first_of(hash: &blake3::Hash) -> Self {
+        Self(hash.as_bytes().first_chunk().copied().unwrap_or_default())
     }
 
     /// Returns the fingerprint that only the owner of a key can compute from this one.
     pub(super) fn keyed(self, key: &[u8; 32]) -> Self {
-        let hash = blake3::keyed_hash(key, &self.0);
-        Self(hash.as_bytes().first_chunk().copied().unwrap_or_default())
+        Self::first_of(&blake3::keyed_hash(key, &self.0))
     }
 
     /// Returns all 16 bytes.
@@ -74,5 +90,23 @@ impl ToSql for Fingerprint {
 impl FromSql for Fingerprint {
     fn column_result(value: ValueRef<'_>) -> FromSqlResult<Self> {
         FromSql::column_result(value).map(Self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn short_and_long_parts_are_hashed_as_the_format_says() {
+        for length in 0..SHORT_BYTES + 9 {
+            let long = vec![7; length];
+            let [two, length] = [2, length as u64].map(u64::to_le_bytes);
+            let hash = blake3::hash(&[&[2], &two[..], b"ab", &length, &long].concat());
+
+            let found = Fingerprint::of(Kind::Identity, &[b"ab", &long]);
+
+            assert_eq!(found.bytes(), &hash.as_bytes()[..16]);
+        }
     }
 }

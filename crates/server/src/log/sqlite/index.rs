@@ -4,13 +4,10 @@
 //! of successive events are on different pages. Writing each with its event would write a page per
 //! entry.
 //!
-//! The latest entries are therefore kept in memory. When there are enough, they are written in the
-//! order of the file, a few with each append, so that a page takes several at once. Entries that
-//! were not written when the process ended are built from the events at the next start.
+//! The latest entries are therefore kept in memory, until `indexer.rs` moves them to the file.
+//! Entries that were not written when the process ended are built from the events at the next start.
 
-use std::collections::BTreeSet;
-use std::mem;
-use std::ops::Bound;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use everview_core::Position;
@@ -19,27 +16,31 @@ use rusqlite::{Connection, OptionalExtension as _, params};
 use super::StreamEnd;
 use super::event::StoredEvent;
 use super::fingerprint::Fingerprint;
-use super::terms::End;
 
 /// Half of a fingerprint, and the position of an event that has it.
-type IndexEntry = (i64, i64);
+pub(super) type IndexEntry = (i64, i64);
 
-/// The fewest events whose entries stay in memory: this many, or the length of the log divided by
-/// the second number if that is more. The more pages there are, the more entries must be written
-/// together for a page to take several.
-const MIN_RECENT_EVENTS: u64 = 1 << 15;
-const RECENT_DIVISOR: u64 = 32;
+/// The number of first bits of a half that choose its bucket. A bucket has some 40 entries at most,
+/// and those of its long streams.
+const BUCKET_BITS: u32 = 14;
 
-/// The entries that may not be in the file yet, shared by the writer and the readers.
-#[derive(Debug, Default)]
-pub(super) struct RecentEntries(RwLock<EntrySets>);
+/// The entries that may not be in the file yet, shared by the writer and the readers. The buckets
+/// and their entries are in the order of the file.
+#[derive(Debug)]
+pub(super) struct RecentEntries(RwLock<EntryBuckets>);
 
-#[derive(Debug, Default)]
-struct EntrySets {
-    /// Entries of the latest events.
-    latest: BTreeSet<IndexEntry>,
-    /// Earlier entries, which are being written to the file.
-    leaving: BTreeSet<IndexEntry>,
+type EntryBuckets = Vec<VecDeque<IndexEntry>>;
+
+impl Default for RecentEntries {
+    fn default() -> Self {
+        Self(vec![VecDeque::new(); 1 << BUCKET_BITS].into())
+    }
+}
+
+/// Returns the number that the first bits of a half make. It grows with the half.
+#[expect(clippy::cast_possible_truncation, reason = "it has fewer than 32 bits")]
+pub(super) const fn part_of(half: i64, bits: u32) -> usize {
+    ((half ^ i64::MIN).cast_unsigned() >> (64 - bits)) as usize
 }
 
 /// The columns by which events are found.
@@ -50,31 +51,62 @@ pub(super) enum Column {
 }
 
 impl RecentEntries {
-    fn parts(&self) -> RwLockReadGuard<'_, EntrySets> {
+    fn buckets(&self) -> RwLockReadGuard<'_, EntryBuckets> {
         self.0.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn parts_mut(&self) -> RwLockWriteGuard<'_, EntrySets> {
+    fn buckets_mut(&self) -> RwLockWriteGuard<'_, EntryBuckets> {
         self.0.write().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Removes all entries.
     pub(super) fn clear(&self) {
-        *self.parts_mut() = EntrySets::default();
+        self.buckets_mut().fill_with(VecDeque::new);
     }
 
     /// Adds the entries of events that were written.
     pub(super) fn add(&self, events: &[StoredEvent]) {
-        let latest = &mut self.parts_mut().latest;
-        for event in events {
-            let position = event.record.position.get().cast_signed();
-            latest.extend([event.stream, event.identity].map(|name| (name.half(), position)));
+        let mut buckets = self.buckets_mut();
+        for entry in events.iter().flat_map(StoredEvent::entries) {
+            let bucket = &mut buckets[part_of(entry.0, BUCKET_BITS)];
+            bucket.insert(bucket.partition_point(|other| *other < entry), entry);
         }
     }
 
-    /// Returns the number of entries that are not being written yet.
-    pub(super) fn len(&self) -> usize {
-        self.parts().latest.len()
+    /// Adds entries in any order. For very many, that is quicker than [`RecentEntries::add`].
+    pub(super) fn add_all(&self, entries: impl Iterator<Item = IndexEntry>) {
+        let mut buckets = self.buckets_mut();
+        for entry in entries {
+            buckets[part_of(entry.0, BUCKET_BITS)].push_back(entry);
+        }
+        for bucket in &mut *buckets {
+            bucket.make_contiguous().sort_unstable();
+        }
+    }
+
+    /// Returns up to `most` entries from a bucket on, and the first bucket that has others.
+    pub(super) fn first_from(&self, first: usize, most: usize) -> (Vec<IndexEntry>, Option<usize>) {
+        let mut entries = Vec::new();
+        for (number, bucket) in self.buckets().iter().enumerate().skip(first) {
+            let room = most - entries.len();
+            entries.extend(bucket.iter().take(room));
+            if room < bucket.len() {
+                return (entries, Some(number));
+            }
+        }
+        (entries, None)
+    }
+
+    /// Removes entries that [`RecentEntries::first_from`] has just returned.
+    pub(super) fn remove_first(&self, entries: &[IndexEntry]) {
+        let mut buckets = self.buckets_mut();
+        for (half, _) in entries {
+            let bucket = &mut buckets[part_of(*half, BUCKET_BITS)];
+            bucket.pop_front();
+            if bucket.is_empty() {
+                bucket.shrink_to_fit();
+            }
+        }
     }
 
     /// Returns true if the index has both entries of an event.
@@ -130,18 +162,19 @@ impl RecentEntries {
         half: i64,
         before: i64,
     ) -> rusqlite::Result<Option<i64>> {
-        {
-            let parts = self.parts();
-            let mut recent = [&parts.latest, &parts.leaving]
-                .into_iter()
-                .filter_map(|part| part.range((half, 0)..(half, before)).next_back());
-            if let Some(&(_, position)) = recent.next() {
-                return Ok(Some(position));
-            }
+        if let Some(position) = self.in_memory(half, before) {
+            return Ok(Some(position));
         }
         let select = "SELECT position FROM entries WHERE half = ?1 AND position < ?2 \
                       ORDER BY position DESC LIMIT 1";
         connection.prepare_cached(select)?.query_row([half, before], |row| row.get(0)).optional()
+    }
+
+    /// Returns the same as [`RecentEntries::last_entry`], if it is in memory.
+    pub(super) fn in_memory(&self, half: i64, before: i64) -> Option<i64> {
+        let bucket = &self.buckets()[part_of(half, BUCKET_BITS)];
+        let last = bucket.partition_point(|entry| *entry < (half, before)).checked_sub(1)?;
+        Some(bucket[last]).filter(|entry| entry.0 == half).map(|(_, position)| position)
     }
 
     /// Returns up to `most` positions after `after`, up to `head`, that have an entry for this
@@ -157,10 +190,10 @@ impl RecentEntries {
             (name.half(), after.get().cast_signed(), head.get().cast_signed());
         // Memory is read first, because an entry is removed from it only after it is in the file.
         let mut found: BTreeSet<i64> = {
-            let parts = self.parts();
-            let range = (Bound::Excluded((half, after)), Bound::Included((half, head)));
-            let recent = [&parts.latest, &parts.leaving].map(|part| part.range(range).take(most));
-            recent.into_iter().flatten().map(|&(_, position)| position).collect()
+            let bucket = &self.buckets()[part_of(half, BUCKET_BITS)];
+            let later = bucket.range(bucket.partition_point(|entry| *entry <= (half, after))..);
+            let recent = later.take_while(|entry| **entry <= (half, head)).take(most);
+            recent.map(|&(_, position)| position).collect()
         };
         let select = "SELECT position FROM entries WHERE half = ?1 AND ?2 < position AND position <= ?3 \
                       ORDER BY position LIMIT ?4";
@@ -170,92 +203,6 @@ impl RecentEntries {
             found.insert(position?);
         }
         Ok(found.into_iter().take(most).map(|at| Position::new(at.cast_unsigned())).collect())
-    }
-}
-
-/// Moves entries from memory to the file.
-#[derive(Debug)]
-pub(super) struct Indexer {
-    /// The fewest events whose entries stay in memory.
-    pub(super) fewest: u64,
-    /// The last entry that was written of the current batch. None if no batch is being written.
-    last: Option<IndexEntry>,
-    /// The end of the log up to which the file has all entries when the current batch is written.
-    end: End,
-}
-
-impl Default for Indexer {
-    fn default() -> Self {
-        Self { fewest: MIN_RECENT_EVENTS, last: None, end: End::default() }
-    }
-}
-
-impl Indexer {
-    /// Writes up to `most` entries of the current batch. Returns the last one, for [`Self::wrote`],
-    /// or None when the batch is complete.
-    pub(super) fn write(
-        &self,
-        connection: &Connection,
-        recent: &RecentEntries,
-        most: usize,
-    ) -> rusqlite::Result<Option<IndexEntry>> {
-        let Some(mut last) = self.last else { return Ok(None) };
-        // The file may have some of them since an earlier start.
-        let mut insert =
-            connection.prepare_cached("INSERT OR IGNORE INTO entries VALUES (?1, ?2)")?;
-        let mut written = 0;
-        for &entry in recent.parts().leaving.range((Bound::Excluded(last), Bound::Unbounded)) {
-            if written == most {
-                return Ok(Some(last));
-            }
-            insert.execute([entry.0, entry.1])?;
-            (last, written) = (entry, written + 1);
-        }
-        let replace =
-            "INSERT OR REPLACE INTO indexed (rowid, position, checksum) VALUES (1, ?1, ?2)";
-        let End { position, checksum } = self.end;
-        connection.execute(replace, params![position.get().cast_signed(), checksum])?;
-        Ok(None)
-    }
-
-    /// Records the result of [`Self::write`] after the transaction. When a batch is complete and
-    /// enough entries are in memory, the next batch begins. Memory must have the entries of all
-    /// events up to `end`.
-    pub(super) fn wrote(&mut self, last: Option<IndexEntry>, recent: &RecentEntries, end: End) {
-        if last.is_some() {
-            self.last = last;
-        } else {
-            let fewest = self.fewest.max(end.position.get() / RECENT_DIVISOR);
-            self.next(recent, end, 2 * fewest);
-        }
-    }
-
-    /// Writes all entries of a log that ends at `end`.
-    pub(super) fn write_all(
-        &mut self,
-        connection: &Connection,
-        recent: &RecentEntries,
-        end: End,
-    ) -> rusqlite::Result<()> {
-        loop {
-            self.write(connection, recent, usize::MAX)?;
-            self.next(recent, end, 1);
-            if self.last.is_none() {
-                return Ok(());
-            }
-        }
-    }
-
-    fn next(&mut self, recent: &RecentEntries, end: End, enough: u64) {
-        let mut parts = recent.parts_mut();
-        // Dropped after the lock is released, because freeing many entries takes time.
-        let _written = mem::take(&mut parts.leaving);
-        self.last = None;
-        if enough <= parts.latest.len() as u64 {
-            parts.leaving = mem::take(&mut parts.latest);
-            (self.last, self.end) = (Some((i64::MIN, 0)), end);
-        }
-        drop(parts);
     }
 }
 

@@ -10,17 +10,13 @@ use rusqlite::Connection;
 
 use super::event::{self, StoredEvent, stream_of};
 use super::fingerprint::Fingerprint;
-use super::index::{self, RecentEntries};
+use super::index::RecentEntries;
 use super::keys::LogKeys;
-use super::terms::{self, End};
-use super::{answer, backup, file};
+use super::{answer, backup, file, start, terms};
 use crate::log::{LogError, LogReader, PAGE_BYTES, Record, whole_stream};
 
 /// How many events are read at a time from a whole log.
 pub(super) const PAGE: usize = 1_000;
-
-/// How many of the last events are checked when a log is opened.
-const CHECKED_AT_START: u64 = 4_096;
 
 /// The state that the writer shares with its readers.
 #[derive(Debug)]
@@ -77,6 +73,11 @@ impl Shared {
         (position != u64::MAX).then(|| Position::new(position))
     }
 
+    /// Records that an event is damaged.
+    pub(super) fn note_damage(&self, position: Position) {
+        self.damaged.fetch_min(position.get(), Ordering::AcqRel);
+    }
+
     /// Reads events with [`event::read`], and records a damaged one.
     pub(super) fn read(
         &self,
@@ -86,35 +87,10 @@ impl Shared {
     ) -> Result<Vec<StoredEvent>, LogError> {
         let events = event::read(connection, after, self.head(), most, self.keys.as_deref());
         if let Err(LogError::Damaged { position, .. }) = &events {
-            self.damaged.fetch_min(position.get(), Ordering::AcqRel);
+            self.note_damage(*position);
         }
         events
     }
-}
-
-/// Reads the last events, to check them and to build the index entries that the file lacks.
-pub(super) fn read_latest(
-    connection: &Connection,
-    shared: &Shared,
-    end: End,
-) -> Result<(), LogError> {
-    let indexed = index::indexed(connection)?;
-    let checked = Position::new(end.position.get().saturating_sub(CHECKED_AT_START));
-    let mut after = indexed.min(checked);
-    while after < end.position {
-        match shared.read(connection, after, PAGE) {
-            Ok(mut events) => {
-                after = events.last().map_or(end.position, |event| event.record.position);
-                events.retain(|event| indexed < event.record.position);
-                shared.recent.add(&events);
-            }
-            // `Shared::read` recorded the damage. The events after it are still needed for the
-            // index.
-            Err(LogError::Damaged { position, .. }) => after = position,
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(())
 }
 
 /// A connection for reading.
@@ -130,7 +106,7 @@ impl SqliteReader {
         let connection = file::open_to_read(file)?;
         let (_, end) = terms::read(&connection)?;
         let shared = Shared::new(end.position, None);
-        read_latest(&connection, &shared, end)?;
+        start::read_latest((file, &connection), &shared)?;
         Ok(Self { connection, shared: Arc::new(shared) })
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use everview_core::NewEvent;
+use everview_core::{EventParser, NewEvent};
 use rusqlite::{Connection, TransactionBehavior};
 use serde::{Deserialize, Serialize};
 
@@ -11,13 +11,10 @@ use super::answer::{AnswerRow, StoredAnswer};
 use super::event::{self, StoredEvent};
 use super::fingerprint::Fingerprint;
 use super::index::Column;
+use super::indexer::Step;
 use super::keys::{LogKeys, Sealed};
 use super::{End, SqliteLog, StreamEnd, terms};
 use crate::log::{Draft, LogError, Record, Remembered};
-
-/// The index entries that are written with each event. An event adds two, so a batch of entries is
-/// written before the next one is due.
-const ENTRIES_PER_EVENT: usize = 4;
 
 /// A group as it is stored. This is part of the format of the shared log.
 #[derive(Debug, Serialize, Deserialize)]
@@ -41,8 +38,7 @@ struct EventRow {
 pub(super) struct Written {
     events: Vec<StoredEvent>,
     end: End,
-    /// The last index entry that was written.
-    last_entry: Option<(i64, i64)>,
+    step: Step,
 }
 
 /// Returns the slot for the secret of a new subject.
@@ -72,12 +68,14 @@ impl SqliteLog {
     ) -> Result<GroupRows, LogError> {
         let (mut position, keys) = (self.end.position, self.shared.keys.as_deref());
         let mut events = Vec::with_capacity(drafts.len());
-        let (mut streams, mut identities) = (HashMap::new(), HashSet::new());
+        let mut streams = HashMap::with_capacity(drafts.len());
+        let mut identities = HashSet::with_capacity(drafts.len());
+        self.lookups.borrow_mut().prepare(connection, drafts.len())?;
         for draft in drafts {
             let NewEvent { source, id, subject, .. } = &draft.event;
             let stream = self.shared.hide(event::stream_of(subject));
             let identity = self.shared.hide(event::identity_of(source, id));
-            let known = self.shared.recent.last(connection, Column::Identity, identity)?;
+            let known = self.last(connection, Column::Identity, identity)?;
             if !identities.insert(identity) || known.is_some() {
                 return Err(LogError::Duplicate { source_name: source.clone(), id: id.clone() });
             }
@@ -112,13 +110,18 @@ impl SqliteLog {
         make: impl FnOnce(&Self, &Connection) -> Result<GroupRows, LogError>,
     ) -> Result<(), LogError> {
         self.check_whole()?;
-        let Written { events, end, last_entry } =
+        let Written { events, end, step } =
             self.with_connection(|log, connection| log.commit(connection, make))?;
         self.end = end;
+        self.lookups.get_mut().wrote(&events, &step.entries);
+        self.indexer.wrote(&step, &self.shared.recent);
         // The entries come first: readers expect them for every event up to the head.
         self.shared.recent.add(&events);
         self.shared.set_head(end.position);
-        self.indexer.wrote(last_entry, &self.shared.recent, end);
+        self.indexer.begin_if_due(end);
+        if let Some(connection) = &self.connection {
+            self.checkpointer.after_commit(connection);
+        }
         Ok(())
     }
 
@@ -128,31 +131,31 @@ impl SqliteLog {
         make: impl FnOnce(&Self, &Connection) -> Result<GroupRows, LogError>,
     ) -> Result<Written, LogError> {
         let term = self.term.ok_or_else(|| LogError::Other("no term has begun".into()))?;
-        let (mut end, mut events) = (self.end, Vec::new());
         let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         let rows = make(self, &transaction)?;
+        let (mut end, mut events) = (self.end, Vec::with_capacity(rows.events.len()));
         for EventRow { names, version, json, sealed } in rows.events {
             let record = Record { position: end.position.next(), epoch: term.epoch, version, json };
             let event = StoredEvent::new(record, names, end.checksum, sealed);
-            event.insert(&transaction)?;
             end = event.end();
             events.push(event);
         }
         if !events.is_empty() {
+            event::insert(&transaction, &events)?;
             terms::write(&transaction, term, end)?;
         }
         for answer in rows.answers {
             answer.at(end.position).insert(&transaction)?;
         }
-        let most = ENTRIES_PER_EVENT * events.len();
-        let last_entry = self.indexer.write(&transaction, &self.shared.recent, most)?;
+        let most = self.indexer.pace(events.len(), end);
+        let step = self.indexer.write(&transaction, &self.shared.recent, most)?;
         transaction.commit()?;
-        Ok(Written { events, end, last_entry })
+        Ok(Written { events, end, step })
     }
 
     /// Returns the events of rows that follow the head, decrypted.
     pub(crate) fn drafts(&self, rows: &GroupRows) -> Result<Vec<Draft>, LogError> {
-        let mut position = self.end.position;
+        let (mut position, mut parser) = (self.end.position, EventParser::default());
         let draft = |row: &EventRow| {
             position = position.next();
             let damaged = |detail| LogError::Damaged { position, detail };
@@ -162,7 +165,7 @@ impl SqliteLog {
                     .ok_or_else(|| damaged("the key of its subject does not fit".into()))?,
                 _ => row.json.clone(),
             };
-            let event = NewEvent::from_json(&json).map_err(|error| damaged(error.to_string()))?;
+            let event = parser.parse(&json).map_err(|error| damaged(error.to_string()))?;
             Ok(Draft { event, json, version: row.version })
         };
         rows.events.iter().map(draft).collect()

@@ -3,12 +3,13 @@
 //! The file is a row of slots with 32 random bytes each, and the log says which subject has which
 //! slot. Slots are written ahead in blocks, so a new subject seldom costs a second sync of the disk.
 //! A process uses only slots that it wrote itself, so none is given out twice after a restore.
+//! Only the pages that were used last are in memory.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError, RwLock};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::file::sync_folder_of;
 use crate::log::{LogError, for_owner};
@@ -23,99 +24,183 @@ pub(crate) const ERASED_SECRET: &[u8; SLOT_BYTES] = b"everview: this subject is 
 const FIRST_BLOCK: usize = 64;
 const LARGEST_BLOCK: usize = 16_384;
 
+/// The slots that are read together, and the number of such pages in memory: 4 MiB.
+const PAGE_SLOTS: usize = 128;
+const PAGES: usize = if cfg!(test) { 2 } else { 1_024 };
+
+type Secret = [u8; SLOT_BYTES];
+
 /// The secrets of all subjects.
 pub(crate) struct SubjectSecrets {
     file: PathBuf,
-    slots: RwLock<Vec<[u8; SLOT_BYTES]>>,
+    slots: Mutex<Slots>,
+}
+
+struct Slots {
+    /// None while there is no file.
+    file: Option<File>,
+    /// The numbers of all slots in the file, and of the erased ones.
+    count: usize,
+    erased: usize,
+    /// Pages with their numbers. Each has one place, which it shares with others.
+    pages: Vec<(usize, Vec<Secret>)>,
     /// The slots that no subject has yet, and the size of the next block.
-    free: Mutex<(Range<usize>, usize)>,
+    free: Range<usize>,
+    block: usize,
+    /// All secrets of a cluster, which keeps them in its store instead of the file.
+    of_cluster: Option<Vec<Secret>>,
+}
+
+impl Slots {
+    /// Counts the slots of a file that follow the known ones.
+    fn count_added(&mut self, mut file: File) -> io::Result<()> {
+        file.seek(SeekFrom::Start(offset(self.count)))?;
+        let mut bytes = Vec::new();
+        let file = self.file.insert(file);
+        while 0 < (&*file).take(offset(LARGEST_BLOCK)).read_to_end(&mut bytes)? {
+            self.count += bytes.len() / SLOT_BYTES;
+            self.erased += count_erased(bytes.as_chunks().0);
+            // Another process may be adding the rest of the last slot.
+            if !bytes.len().is_multiple_of(SLOT_BYTES) {
+                break;
+            }
+            bytes.clear();
+        }
+        Ok(())
+    }
+
+    fn len(&self) -> usize {
+        self.of_cluster.as_ref().map_or(self.count, Vec::len)
+    }
+
+    /// Returns the content of a slot, if there is such a slot.
+    fn get(&mut self, slot: usize) -> io::Result<Option<Secret>> {
+        if let Some(secrets) = &self.of_cluster {
+            return Ok(secrets.get(slot).copied());
+        }
+        let Some(file) = self.file.as_mut().filter(|_| slot < self.count) else { return Ok(None) };
+        let (number, index) = (slot / PAGE_SLOTS, slot % PAGE_SLOTS);
+        let page = &mut self.pages[number % PAGES];
+        if page.0 != number || page.1.len() <= index {
+            let first = number * PAGE_SLOTS;
+            let mut secrets = vec![[0; SLOT_BYTES]; PAGE_SLOTS.min(self.count - first)];
+            file.seek(SeekFrom::Start(offset(first)))?;
+            file.read_exact(secrets.as_flattened_mut()).map_err(|error| match error.kind() {
+                io::ErrorKind::UnexpectedEof => shortened(),
+                _ => error,
+            })?;
+            *page = (number, secrets);
+        }
+        Ok(Some(page.1[index]))
+    }
 }
 
 impl SubjectSecrets {
-    /// Reads the secrets that belong to a key file.
+    /// Opens the secrets that belong to a key file.
     pub(super) fn read(key_file: &Path) -> io::Result<Self> {
         let file = key_file.with_added_extension("subjects");
-        let bytes = if file.try_exists()? { fs::read(&file)? } else { Vec::new() };
-        let slots = RwLock::new(bytes.as_chunks().0.to_vec());
-        Ok(Self { file, slots, free: Mutex::new((0..0, FIRST_BLOCK)) })
+        let mut slots = Slots {
+            file: None,
+            count: 0,
+            erased: 0,
+            pages: vec![(0, Vec::new()); PAGES],
+            free: 0..0,
+            block: FIRST_BLOCK,
+            of_cluster: None,
+        };
+        if file.try_exists()? {
+            slots.count_added(File::open(&file)?)?;
+        }
+        Ok(Self { file, slots: slots.into() })
+    }
+
+    fn slots(&self) -> MutexGuard<'_, Slots> {
+        self.slots.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the secret in a slot, or none if it is erased.
-    pub(crate) fn get(&self, slot: u32) -> Result<Option<[u8; SLOT_BYTES]>, LogError> {
-        let slots = self.slots.read().unwrap_or_else(PoisonError::into_inner);
-        let secret = slots.get(slot as usize).ok_or_else(|| {
+    pub(crate) fn get(&self, slot: u32) -> Result<Option<Secret>, LogError> {
+        let mut slots = self.slots();
+        let secret = slots.get(slot as usize).map_err(|error| self.failed(error))?;
+        let secret = secret.ok_or_else(|| {
             self.failed(format!(
                 "expected the keys of more than {slot} subjects, found {}: put back the latest \
                  copy of this file",
                 slots.len()
             ))
         })?;
-        Ok(Some(*secret).filter(|secret| secret != ERASED_SECRET))
+        Ok(Some(secret).filter(|secret| secret != ERASED_SECRET))
     }
 
-    /// Changes the secrets in memory only. A cluster keeps them in its store instead of the file.
-    pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Vec<[u8; SLOT_BYTES]>) -> T) -> T {
-        change(&mut self.slots.write().unwrap_or_else(PoisonError::into_inner))
+    /// Changes the secrets of a cluster, which are in memory only. From then on the file is not read.
+    pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Vec<Secret>) -> T) -> T {
+        change(self.slots().of_cluster.get_or_insert_default())
     }
 
     /// Returns the number of erased subjects.
     pub(super) fn erased(&self) -> usize {
-        let slots = self.slots.read().unwrap_or_else(PoisonError::into_inner);
-        slots.iter().filter(|secret| *secret == ERASED_SECRET).count()
+        let slots = self.slots();
+        slots.of_cluster.as_deref().map_or(slots.erased, count_erased)
     }
 
     /// Returns the slot for a new subject. Its secret is on disk.
     pub(super) fn allot(&self) -> Result<u32, LogError> {
-        let (free, block) = &mut *self.free.lock().unwrap_or_else(PoisonError::into_inner);
-        if Range::is_empty(free) {
-            *free = self.grow(*block).map_err(|error| self.failed(error))?;
-            *block = LARGEST_BLOCK.min(2 * *block);
+        let mut slots = self.slots();
+        if slots.free.is_empty() {
+            self.grow(&mut slots).map_err(|error| self.failed(error))?;
         }
-        let slot = free.next().and_then(|slot| u32::try_from(slot).ok());
+        let slot = slots.free.next().and_then(|slot| u32::try_from(slot).ok());
         slot.ok_or_else(|| self.failed("it has no room for another subject"))
     }
 
-    /// Adds slots to the end of the file, and returns them.
-    fn grow(&self, count: usize) -> io::Result<Range<usize>> {
-        let mut file = self.open()?;
+    /// Adds a block of free slots to the end of the file.
+    fn grow(&self, slots: &mut Slots) -> io::Result<()> {
+        let mut file = self.open(slots)?;
         // Another log with the same keys may have added slots, or a crash a part of one.
-        let known = self.slots.read().unwrap_or_else(PoisonError::into_inner).len();
-        if file.metadata()?.len() < (known * SLOT_BYTES) as u64 {
-            return Err(io::Error::other("it has become shorter: put back its latest copy"));
-        }
-        let mut added = Vec::new();
-        file.seek(SeekFrom::Start((known * SLOT_BYTES) as u64))?;
-        let found = file.read_to_end(&mut added)?;
-        added.resize(found.next_multiple_of(SLOT_BYTES) + count * SLOT_BYTES, 0);
-        getrandom::fill(&mut added[found..]).map_err(io::Error::other)?;
-        file.write_all(&added[found..])?;
+        let found = usize::try_from(file.seek(SeekFrom::End(0))?).map_err(io::Error::other)?;
+        let first = found.div_ceil(SLOT_BYTES);
+        let mut added = vec![0; (first + slots.block) * SLOT_BYTES - found];
+        getrandom::fill(&mut added).map_err(io::Error::other)?;
+        file.write_all(&added)?;
         file.sync_all()?;
         sync_folder_of(&self.file)?;
-        let mut slots = self.slots.write().unwrap_or_else(PoisonError::into_inner);
-        slots.extend(added.as_chunks().0);
-        Ok(slots.len() - count..slots.len())
+        file.unlock()?;
+        slots.count_added(file)?;
+        slots.free = first..first + slots.block;
+        slots.block = LARGEST_BLOCK.min(2 * slots.block);
+        Ok(())
     }
 
     /// Overwrites the secret in a slot, on disk and in memory.
     pub(super) fn erase(&self, slot: u32) -> Result<(), LogError> {
-        let overwrite = || {
-            let mut file = self.open()?;
-            file.seek(SeekFrom::Start(u64::from(slot) * SLOT_BYTES as u64))?;
+        let overwrite = |slots: &mut Slots, slot: usize| {
+            let mut file = self.open(slots)?;
+            file.seek(SeekFrom::Start(offset(slot)))?;
             file.write_all(ERASED_SECRET)?;
-            file.sync_all()
+            file.sync_all()?;
+            file.unlock()?;
+            let (number, secrets) = &mut slots.pages[slot / PAGE_SLOTS % PAGES];
+            if *number == slot / PAGE_SLOTS
+                && let Some(secret) = secrets.get_mut(slot % PAGE_SLOTS)
+            {
+                *secret = *ERASED_SECRET;
+            }
+            // A copy may have taken the place of the file that was read so far.
+            slots.file = Some(file);
+            slots.erased += 1;
+            Ok::<_, io::Error>(())
         };
         if self.get(slot)?.is_some() {
-            overwrite().map_err(|error| self.failed(error))?;
-            self.slots.write().unwrap_or_else(PoisonError::into_inner)[slot as usize] =
-                *ERASED_SECRET;
+            overwrite(&mut self.slots(), slot as usize).map_err(|error| self.failed(error))?;
         }
         Ok(())
     }
 
-    fn open(&self) -> io::Result<File> {
+    /// Opens and locks the file for a change.
+    fn open(&self, slots: &Slots) -> io::Result<File> {
         let file = for_owner().read(true).write(true).create(true).open(&self.file)?;
         file.lock()?;
-        Ok(file)
+        if file.metadata()?.len() < offset(slots.count) { Err(shortened()) } else { Ok(file) }
     }
 
     fn failed(&self, problem: impl std::fmt::Display) -> LogError {
@@ -123,8 +208,22 @@ impl SubjectSecrets {
     }
 }
 
+const fn offset(slot: usize) -> u64 {
+    slot as u64 * SLOT_BYTES as u64
+}
+
+fn count_erased(secrets: &[Secret]) -> usize {
+    secrets.iter().filter(|secret| *secret == ERASED_SECRET).count()
+}
+
+fn shortened() -> io::Error {
+    io::Error::other("it has become shorter: put back its latest copy")
+}
+
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     #[test]
@@ -141,5 +240,40 @@ mod tests {
 
         let again = read();
         assert!(given.iter().all(|(slot, secret)| again.get(*slot).unwrap() == *secret));
+    }
+
+    #[test]
+    fn secrets_and_erasures_outlast_their_pages_in_memory_and_a_restart() {
+        let folder = tempfile::tempdir().unwrap();
+        let read = || SubjectSecrets::read(&folder.path().join("keys")).unwrap();
+        let secrets = read();
+        let allot = |_| secrets.get(secrets.allot().unwrap()).unwrap();
+        let mut expected: Vec<_> = (0..5 * PAGE_SLOTS).map(allot).collect();
+
+        for slot in [0, 130, 130, 639] {
+            secrets.erase(slot).unwrap();
+            assert_eq!(secrets.get(slot).unwrap(), None);
+            expected[slot as usize] = None;
+        }
+
+        for secrets in [secrets, read()] {
+            assert!((0..).zip(&expected).all(|(slot, it)| secrets.get(slot).unwrap() == *it));
+            assert_eq!(secrets.erased(), 3);
+        }
+    }
+
+    #[test]
+    fn a_file_that_has_become_shorter_is_neither_read_nor_changed() {
+        let folder = tempfile::tempdir().unwrap();
+        let secrets = SubjectSecrets::read(&folder.path().join("keys")).unwrap();
+        let last = (0..500).map(|_| secrets.allot().unwrap()).last().unwrap();
+        secrets.get(last).unwrap();
+        let file = folder.path().join("keys.subjects");
+        fs::write(&file, [7; SLOT_BYTES]).unwrap();
+
+        for error in [secrets.erase(last).unwrap_err(), secrets.get(5).unwrap_err()] {
+            assert!(error.to_string().contains("has become shorter"), "{error}");
+        }
+        assert_eq!(fs::read(&file).unwrap(), [7; SLOT_BYTES]);
     }
 }

@@ -1,6 +1,7 @@
 //! Tests of the log on disk.
 
 mod damage;
+mod growth;
 mod model;
 
 use std::path::Path;
@@ -324,7 +325,8 @@ fn an_event_that_was_forged_without_the_keys_is_damage_despite_its_checksum() {
     let forger = rusqlite::Connection::open(file("new/log/log.sqlite")).unwrap();
     forger.execute("DELETE FROM events", []).unwrap();
     let none = super::Fingerprint::default();
-    super::event::StoredEvent::new(record, [none; 2], none, None).insert(&forger).unwrap();
+    let event = super::event::StoredEvent::new(record, [none; 2], none, None);
+    super::event::insert(&forger, &[event]).unwrap();
 
     let mut log = SqliteLog::open_with(&file("new"), Some(keys)).unwrap();
 

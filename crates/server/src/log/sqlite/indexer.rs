@@ -1,0 +1,124 @@
+//! Moves index entries from memory to the file.
+//!
+//! A sweep goes through the entries in the order of the file, and writes a few with each append, so
+//! that a page takes several at once. When it ends, the file has the entries of all events from
+//! before it began. A start builds the others from the events.
+
+use everview_core::Position;
+use rusqlite::{Connection, params};
+
+use super::index::{IndexEntry, RecentEntries};
+use super::insert::insert_rows;
+use super::terms::End;
+
+/// The events from one sweep to the next: the length of the log divided by the last number, but
+/// within these bounds. The more pages there are, the more entries must be written together for a
+/// page to take several. The upper bound limits the memory and the time of a start.
+const SHORTEST_PERIOD: u64 = 1 << 15;
+pub(super) const LONGEST_PERIOD: u64 = if cfg!(test) { 1 << 8 } else { 1 << 18 };
+const PERIOD_DIVISOR: u64 = 8;
+
+/// The entries that are written with each event. An event adds two, so a sweep takes 0.4 periods.
+const ENTRIES_PER_EVENT: usize = 5;
+
+/// The progress of the file's index.
+#[derive(Debug)]
+pub(super) struct Indexer {
+    /// The fewest events from one sweep to the next.
+    pub(super) fewest: u64,
+    /// The position up to which the file has all entries.
+    indexed: Position,
+    sweep: Option<Sweep>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Sweep {
+    /// The first bucket that the sweep has not emptied.
+    bucket: usize,
+    /// The end of the log when the sweep began.
+    end: End,
+}
+
+/// The part of a sweep that one transaction writes.
+#[derive(Debug, Default)]
+pub(super) struct Step {
+    pub(super) entries: Vec<IndexEntry>,
+    /// The bucket at which the next step begins, unless this is the last one.
+    next: Option<usize>,
+}
+
+impl Indexer {
+    /// Creates the indexer of a file that has all entries up to a position.
+    pub(super) const fn new(indexed: Position) -> Self {
+        Self { fewest: SHORTEST_PERIOD, indexed, sweep: None }
+    }
+
+    /// Returns the number of events whose entries a start would have to build.
+    pub(super) const fn lag(&self, end: End) -> u64 {
+        end.position.get() - self.indexed.get()
+    }
+
+    /// Returns the number of entries to write with so many events. A restart begins its sweep anew,
+    /// so a sweep that is late gets quicker. Otherwise frequent restarts would let none end.
+    pub(super) fn pace(&self, events: usize, end: End) -> usize {
+        match 2 * self.lag(end) / LONGEST_PERIOD {
+            ..3 => ENTRIES_PER_EVENT * events,
+            3 => 3 * ENTRIES_PER_EVENT * events,
+            _ => 3 * ENTRIES_PER_EVENT * events.max(1_000),
+        }
+    }
+
+    /// Writes up to `most` entries, if a sweep is under way.
+    pub(super) fn write(
+        &self,
+        connection: &Connection,
+        recent: &RecentEntries,
+        most: usize,
+    ) -> rusqlite::Result<Step> {
+        let Some(Sweep { bucket, end }) = self.sweep else { return Ok(Step::default()) };
+        let (entries, next) = recent.first_from(bucket, most);
+        // The file may have some of them since an earlier start.
+        let insert = ("INSERT OR IGNORE INTO entries", 2);
+        insert_rows(connection, insert, &entries, |statement, first, (half, position)| {
+            statement.raw_bind_parameter(first, half)?;
+            statement.raw_bind_parameter(first + 1, position)
+        })?;
+        if next.is_none() {
+            let replace =
+                "INSERT OR REPLACE INTO indexed (rowid, position, checksum) VALUES (1, ?1, ?2)";
+            connection.execute(replace, params![end.position.get().cast_signed(), end.checksum])?;
+        }
+        Ok(Step { entries, next })
+    }
+
+    /// Removes the entries of a step from memory, after its transaction and before others are added.
+    pub(super) fn wrote(&mut self, step: &Step, recent: &RecentEntries) {
+        let Some(Sweep { end, .. }) = self.sweep else { return };
+        recent.remove_first(&step.entries);
+        self.sweep = step.next.map(|bucket| Sweep { bucket, end });
+        if self.sweep.is_none() {
+            self.indexed = end.position;
+        }
+    }
+
+    /// Begins a sweep if one is due. Memory must have the entries of the events up to `end`.
+    pub(super) fn begin_if_due(&mut self, end: End) {
+        let period = (end.position.get() / PERIOD_DIVISOR).min(LONGEST_PERIOD).max(self.fewest);
+        if period <= self.lag(end) {
+            self.sweep.get_or_insert(Sweep { bucket: 0, end });
+        }
+    }
+
+    /// Writes all entries of a log that ends at `end`.
+    pub(super) fn write_all(
+        &mut self,
+        connection: &Connection,
+        recent: &RecentEntries,
+        end: End,
+    ) -> rusqlite::Result<()> {
+        self.sweep = Some(Sweep { bucket: 0, end });
+        let step = self.write(connection, recent, usize::MAX)?;
+        self.wrote(&step, recent);
+        Ok(())
+    }
+}

@@ -1,0 +1,84 @@
+//! Reads the last events when a log is opened, to check them and to build the index entries that the
+//! file lacks.
+
+use std::path::Path;
+use std::{panic, thread};
+
+use everview_core::Position;
+use rusqlite::Connection;
+
+use super::index::{self, IndexEntry};
+use super::reader::{PAGE, Shared};
+use super::{event, file};
+use crate::log::LogError;
+
+/// How many of the last events are always checked, and also decrypted.
+const ALWAYS_CHECKED: u64 = 4_096;
+
+/// The fewest earlier events that two threads read.
+const FEWEST_SHARED: u64 = 4_096;
+
+/// Reads the last events, and returns the position up to which the file has all entries.
+pub(super) fn read_latest(
+    (file, connection): (&Path, &Connection),
+    shared: &Shared,
+) -> Result<Position, LogError> {
+    let (indexed, head) = (index::indexed(connection)?, shared.head());
+    // Another process may have written since the head was read.
+    let indexed = indexed.min(head);
+    let checked = Position::new(head.get().saturating_sub(ALWAYS_CHECKED));
+    let first = indexed.min(checked);
+    let middle = Position::new(first.get().midpoint(checked.get()));
+    let (earlier, later) = if checked.get() - first.get() < FEWEST_SHARED {
+        (entries(connection, shared, (first, checked), false)?, Vec::new())
+    } else {
+        thread::scope(|scope| {
+            let earlier =
+                scope.spawn(|| entries(&file::open_to_read(file)?, shared, (first, middle), false));
+            let later = entries(connection, shared, (middle, checked), false);
+            let earlier = earlier.join().unwrap_or_else(|panic| panic::resume_unwind(panic));
+            Ok::<_, LogError>((earlier?, later?))
+        })?
+    };
+    let last = entries(connection, shared, (checked, head), true)?;
+    let all = [earlier, later, last].into_iter().flatten();
+    shared.recent.add_all(all.filter(|(_, position)| indexed.get() < position.cast_unsigned()));
+    Ok(indexed)
+}
+
+/// Checks the events after a position up to another, and returns their entries.
+fn entries(
+    connection: &Connection,
+    shared: &Shared,
+    (mut after, until): (Position, Position),
+    decrypts: bool,
+) -> Result<Vec<IndexEntry>, LogError> {
+    let (keys, mut entries, mut highest_slot) = (shared.keys.as_deref(), Vec::new(), None);
+    while after < until {
+        match event::read(connection, after, until, PAGE, keys.filter(|_| decrypts)) {
+            Ok(events) => {
+                after = events.last().map_or(until, |event| event.record.position);
+                for event in events {
+                    // Anybody could have written it: checksums need no key.
+                    if keys.is_some() && event.slot().is_none() {
+                        shared.note_damage(event.record.position);
+                    } else {
+                        highest_slot = highest_slot.max(event.slot());
+                        entries.extend(event.entries());
+                    }
+                }
+            }
+            // The events after it are still needed for the index.
+            Err(LogError::Damaged { position, .. }) => {
+                shared.note_damage(position);
+                after = position;
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    // This fails if the file of secrets is an older copy.
+    if let Some((keys, slot)) = keys.zip(highest_slot) {
+        keys.subjects.get(slot)?;
+    }
+    Ok(entries)
+}
