@@ -40,7 +40,7 @@ pub(crate) const fn unfold_sign(number: u64) -> i64 {
 pub(crate) const LENGTH_BYTES: usize = 5;
 
 /// The bytes that [`Packer::part`] copies at once.
-const SHORT_PART: usize = 32;
+const SHORT_PART: usize = 48;
 
 /// Writes into room at the end of some bytes. That is faster than [`put`], since a `Vec` checks its
 /// capacity and stores its length for each byte.

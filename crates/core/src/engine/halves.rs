@@ -9,7 +9,7 @@ use crate::{Limits, Notice, Position, Reader};
 
 /// The number of events after which derived views are updated. Until then, a row that changes
 /// again costs them nothing.
-const SETTLED_TOGETHER: u64 = if cfg!(test) { 40 } else { 1 << 16 };
+const SETTLED_TOGETHER: u64 = if cfg!(test) { 40 } else { 1 << 18 };
 
 /// The half of an engine that reads inputs. [`ViewsHalf`] has an example.
 #[derive(Debug)]

@@ -108,6 +108,8 @@ pub(crate) enum Finding<'a> {
     Constant(&'a str),
     /// The path ends at an object or leads into a value, so the text must be searched.
     Inside,
+    /// The path leads into an empty object, so there is no value.
+    BehindEmpty,
 }
 
 impl Shape {
@@ -162,6 +164,9 @@ impl Shape {
                 }
                 Field::Constant(json) if same == names.len() && same == path.len() => {
                     return Finding::Constant(json);
+                }
+                Field::Constant(json) if same == names.len() && json == "{}" => {
+                    return Finding::BehindEmpty;
                 }
                 // The path ends at an object or leads into a value.
                 _ if same == path.len() || same == names.len() => return Finding::Inside,

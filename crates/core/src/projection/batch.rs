@@ -237,7 +237,7 @@ impl ShapePlan {
         };
         for (slot, (name, is_json)) in from.paths.iter().enumerate() {
             match shape.find(&name.steps[1..]) {
-                Finding::Nothing => {}
+                Finding::Nothing | Finding::BehindEmpty => {}
                 Finding::Hole(hole) => plan.holes[hole].slots.push(slot),
                 Finding::Constant(json) if !is_json => {
                     match Value::from_json(Json::from_checked(json)) {
@@ -425,5 +425,52 @@ impl BatchColumns {
                 self.value_of(json, (start + slot, slot), from)
             };
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::format;
+    use alloc::string::{String, ToString as _};
+    use alloc::vec::Vec;
+
+    use crate::{
+        Clause, Definitions, Engine, Format, Limits, Mapping, Reader, TableDefinition,
+        ViewDefinition,
+    };
+
+    #[test]
+    fn empty_objects_have_no_values_and_texts_of_any_length_are_whole() {
+        let set = [("text", "data.a.text"), ("first", "data.a[0]"), ("other", "data.b")];
+        let set = set.map(|(name, value)| (name.into(), value.into())).into();
+        let on = [("*".into(), Clause { set, ..Clause::default() })].into();
+        let table = TableDefinition { key: ["id".into()].into(), on, ..TableDefinition::default() };
+        let views = [("v".into(), ViewDefinition::Table(table))].into();
+        let mut engine = Engine::default();
+        engine.define(&Definitions { views, ..Definitions::default() }).unwrap();
+        let (mut lines, mut expected) = (Vec::new(), Vec::new());
+        for length in 1..70 {
+            let text = "x".repeat(length);
+            let with_text = format!(r#"{{"a":{{"text":"{text}"}}}}"#);
+            for (data, values) in
+                [("{}", &[][..]), (r#"{"a":{},"b":7}"#, &["7"]), (&with_text, &[&text])]
+            {
+                let id = 100 + expected.len();
+                lines.push(format!(r#"{{"id":"{id}","source":"/s","type":"T","data":{data}}}"#));
+                expected.push(format!("{id}{}", values.concat()));
+            }
+        }
+
+        let reader = Reader::new(Format::Ndjson, &Mapping::cloud_events(), "in", Limits::default());
+        engine.read(&mut reader.unwrap(), (lines.join("\n") + "\n").as_bytes());
+
+        let values = |row: crate::Row| -> String {
+            row.iter()
+                .filter(|it| **it != crate::Value::Null)
+                .map(crate::Value::to_string)
+                .collect()
+        };
+        let found: Vec<_> = engine.view("v").unwrap().rows().map(values).collect();
+        assert_eq!(found, expected);
     }
 }

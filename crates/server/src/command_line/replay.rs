@@ -167,10 +167,10 @@ impl ReplayError {
 
 #[cfg(target_os = "linux")]
 impl ReplayOptions {
-    /// Returns true if the files have room for several million events.
+    /// Returns true if the files have room for half a million events or more.
     pub(crate) fn is_large(&self) -> bool {
         let files = self.sources.files.iter().filter_map(|file| file.metadata().ok());
-        files.map(|file| file.len()).sum::<u64>() >= 1 << 29
+        files.map(|file| file.len()).sum::<u64>() >= 1 << 27
     }
 }
 

@@ -46,7 +46,10 @@ struct TrieNode {
 const HEAD_BYTES: usize = 2 * LANES;
 
 /// A short piece and a short value behind it are read with one check of bounds.
-const WINDOW_BYTES: usize = 2 * HEAD_BYTES;
+const WINDOW_BYTES: usize = HEAD_BYTES + VALUE_BYTES;
+
+/// A short value and its quote have so many bytes at most. A UUID fits.
+const VALUE_BYTES: usize = 3 * LANES;
 
 fn head_of(piece: &[u8]) -> ([Lanes; 2], u32) {
     let (mut head, len) = ([[0; LANES]; 2], piece.len().min(HEAD_BYTES));
@@ -252,7 +255,7 @@ type Step = ControlFlow<FoundShape, Place>;
 
 /// Returns the length of a plain text or a count, if it fits the hole and ends within these bytes.
 #[inline]
-fn short_value(kind: HoleKind, bytes: &[u8; HEAD_BYTES]) -> Option<usize> {
+fn short_value(kind: HoleKind, bytes: &[u8; VALUE_BYTES]) -> Option<usize> {
     if kind == HoleKind::Scalar {
         return count(bytes);
     }
