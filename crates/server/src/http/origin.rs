@@ -10,6 +10,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use axum::body::HttpBody as _;
 use axum::extract::{MatchedPath, Request, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
@@ -135,8 +136,10 @@ pub(super) async fn check(
         let detail = format!(
             "the node does not accept requests for the host `{host}`: allow it with --allow-host"
         );
-        return Problem::new(StatusCode::MISDIRECTED_REQUEST, "host-unknown", detail)
-            .into_response();
+        return refuse(
+            &request,
+            Problem::new(StatusCode::MISDIRECTED_REQUEST, "host-unknown", detail),
+        );
     }
     let Some(origin) = origin else { return guarded(next.run(request).await) };
     // The dashboard of a lost node goes on with the others.
@@ -149,7 +152,7 @@ pub(super) async fn check(
         let detail = format!(
             "pages of {origin} may not send requests to this node: allow them with --allow-origin"
         );
-        return Problem::new(StatusCode::FORBIDDEN, "origin-refused", detail).into_response();
+        return refuse(&request, Problem::new(StatusCode::FORBIDDEN, "origin-refused", detail));
     }
     let mut response = if request.method() == Method::OPTIONS {
         preflight(request.headers())
@@ -158,6 +161,12 @@ pub(super) async fn check(
     };
     allow(response.headers_mut(), &origin);
     guarded(response)
+}
+
+/// Returns a refusal. A body is not read, so the client is told not to use the connection again.
+fn refuse(request: &Request, problem: Problem) -> Response {
+    let close = (!request.body().is_end_stream()).then_some([(header::CONNECTION, "close")]);
+    (close, problem).into_response()
 }
 
 /// Keeps browsers from guessing that the text of an event is a page, and caches from giving an
