@@ -334,6 +334,10 @@ for (let first = 0; first < SEEDS.length; first += TOGETHER) {
     await cluster.start(new JetStream({ servers: 1 }), { count: 2, options, rate: 0.01 });
     const leader = await cluster.leader();
     await leader.ask("/definitions", { method: "PUT", body: VIEWS });
+    // With these, the clients begin with a piece.
+    const early = (_, id) => ({ specversion: "1.0", id: `${id}`, source: "/test", type: "Noted", subject: "early" });
+    const headers = { "content-type": "application/cloudevents-batch+json" };
+    assert.equal((await leader.ask("/events", { body: Array.from({ length: 40 }, early), headers })).status, 201);
     await cluster.agree();
     await Promise.all(runs.map((run) => run.start(cluster.nodes, leader)));
 

@@ -16,6 +16,7 @@ mod phase;
 mod predictions;
 mod queue;
 mod slice;
+mod snapshot;
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -30,12 +31,15 @@ use following::Feed;
 use keeping::KeepState;
 pub use keeping::Kept;
 use line::Line;
-pub use message::{AnswerHead, ClientError, ClientInput, ClientOutput, Fetch, Status, Target};
+pub use message::{
+    AnswerHead, ClientError, ClientInput, ClientOutput, Fetch, Progress, Status, Target,
+};
 use opening::Opening;
 pub use phase::{Phase, Signal, TRANSITIONS};
 pub use predictions::{Ahead, CommandStage, Predictions};
 use queue::Queue;
 pub use slice::Identity;
+use snapshot::SnapshotState;
 
 /// The longest time between two steps, in milliseconds.
 const STEP_MS: i64 = 500;
@@ -45,6 +49,9 @@ const LATE_MS: i64 = 250;
 
 /// The time of silence after which a connection is stale, and any wait has a problem.
 const STALE_MS: i64 = 2_000;
+
+/// The number of events by which a client that follows may lag before it counts as catching up.
+const BEHIND: u64 = 1_000;
 
 /// A client of a cluster, of a single node, or of any source of server-sent events.
 ///
@@ -89,6 +96,7 @@ pub struct Client {
     agreement: Agreement,
     queue: Queue,
     keeping: KeepState,
+    snapshot: SnapshotState,
     /// The reason why no events come.
     problem: Option<String>,
     outputs: VecDeque<ClientOutput>,
@@ -118,6 +126,7 @@ impl Client {
             agreement: Agreement::default(),
             queue: Queue::default(),
             keeping: KeepState::default(),
+            snapshot: SnapshotState::default(),
             problem: None,
             outputs: VecDeque::new(),
         };
@@ -172,7 +181,7 @@ impl Client {
 
     /// Returns true if there are changes to apply to the engine.
     pub fn has_news(&self) -> bool {
-        self.mirror.as_ref().is_some_and(Mirror::has_news)
+        self.mirror.as_ref().is_some_and(Mirror::has_news) || self.snapshot.has_arrived()
     }
 
     /// Applies them, as [`Mirror::apply`] does.
@@ -182,10 +191,14 @@ impl Client {
     /// Returns [`MirrorError`] if the engine cannot have the server's log. Close the client then.
     pub fn apply(&mut self, engine: &mut Engine) -> Result<Mirrored, MirrorError> {
         let Some(mirror) = &mut self.mirror else { return Ok(Mirrored::default()) };
-        let mirrored = mirror.apply(engine)?;
+        let mut mirrored = mirror.apply(engine)?;
         if mirrored.rewound.is_some() {
             self.agreement.forget_digests();
         }
+        if self.snapshot.has_arrived() {
+            mirrored.has_events = self.restore(engine);
+        }
+        self.check_regions();
         Ok(mirrored)
     }
 
@@ -207,6 +220,18 @@ impl Client {
             Phase::Following if is_followed => Status::Live,
             _ => Status::Reconnecting,
         }
+    }
+
+    /// Returns how far it has got while it loads the log, or is at least 1,000 events behind.
+    pub fn progress(&self) -> Option<Progress> {
+        let link = self.link()?;
+        let (loaded, head) = (link.reached(), link.head);
+        let total = match self.phase {
+            Phase::Loading | Phase::Reloading => head.max(self.opening.goal.unwrap_or_default()),
+            Phase::Following if head.get().saturating_sub(loaded.get()) >= BEHIND => head,
+            _ => return None,
+        };
+        (loaded < total).then_some(Progress { loaded, total })
     }
 
     /// Returns the time at which the last bytes of events came.

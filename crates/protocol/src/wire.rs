@@ -3,13 +3,15 @@
 //! A server answers `GET /events?after=CURSOR` with server-sent events: first a [`Frame::Continue`]
 //! or a [`Frame::Rewind`], then the events in order, with a [`Frame::Heartbeat`] from time to time.
 //! The id of each event is its [`Cursor`](everview_cluster::Cursor), so a browser's `EventSource`
-//! resumes by itself.
+//! resumes by itself. A follower that sends [`ACCEPT_PIECES`] gets many events in one message while it
+//! is behind.
 
 mod cluster;
 mod decode;
 mod link;
 mod merge;
 mod mirror;
+mod piece;
 mod resume;
 mod slice;
 
@@ -22,10 +24,12 @@ use everview_core::{Digest, Epoch, Position};
 
 pub use cluster::{ClusterReport, IncidentReport, MemberReport, MemberRole, RegionReport};
 pub use decode::{Decoder, FrameError};
+pub(crate) use decode::{bits, cursor};
 pub(crate) use link::{LONE_SUSPICION_MS, Proof, SUSPICION_MS};
 pub use link::{Link, LinkInput, LinkOutput};
 pub use merge::{EventStamp, Merger};
 pub use mirror::{Mirror, MirrorError, Mirrored, Request, Wanted};
+pub use piece::{ACCEPT_PIECES, PieceWriter};
 pub use resume::{Resume, ResumeError};
 pub use slice::{
     COMPARE, NO_TAG, SLICE_HEADER, SliceSum, USER_HEADER, own_key, write_later, write_left,
@@ -167,12 +171,18 @@ pub fn write_event(lineage: Lineage, position: Position, json: &str, out: &mut S
 }
 
 fn write_data(json: &str, out: &mut String) {
-    if json.as_bytes().contains(&b'\n') || json.as_bytes().contains(&b'\r') {
+    write_line(json, out);
+    out.push('\n');
+}
+
+/// Appends JSON as one line.
+pub(crate) fn write_line(json: &str, out: &mut String) {
+    if memchr::memchr2(b'\n', b'\r', json.as_bytes()).is_some() {
         out.extend(json.chars().map(|char| if matches!(char, '\n' | '\r') { ' ' } else { char }));
     } else {
         out.push_str(json);
     }
-    out.push_str("\n\n");
+    out.push('\n');
 }
 
 impl Pulse {

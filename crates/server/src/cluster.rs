@@ -27,7 +27,7 @@ use crate::log::{LogError, SqliteLog};
 pub(crate) use entry::Change;
 pub(crate) use incident::Recorder;
 pub(crate) use members::Members;
-pub(crate) use replica::Replica;
+pub(crate) use replica::{Copied, Replica};
 
 /// The folder in a data folder that has the copy of the shared log.
 const COPY: &str = "copy";

@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use bytes::Bytes;
 use everview_cluster::{History, Lineage, Term};
 use everview_core::{Epoch, Position};
-use everview_protocol::wire;
+use everview_protocol::wire::{self, PieceWriter};
 use tokio::sync::{Notify, watch};
 
 use crate::log::{Draft, Record};
@@ -23,6 +23,11 @@ pub(crate) use uniform::{for_followers, uniform};
 
 /// The most text that is kept, in bytes.
 const MAX_RECENT_BYTES: usize = 16 << 20;
+
+/// The fewest events that a follower has to lack to get a piece from memory, and the bytes after which
+/// that ends. Fewer events are sent as the text that all followers share.
+const MIN_PIECE_EVENTS: u64 = 32;
+const PIECE_BYTES: usize = 400 << 10;
 
 /// Events that were committed together.
 #[derive(Debug)]
@@ -263,6 +268,34 @@ impl Feed {
         (event.stream == stream).then(|| commit.frames.slice(event.json.clone()))
     }
 
+    /// Returns the next events after a position as a piece, with the position after it, if they are
+    /// many and still in memory.
+    pub(crate) fn piece_after(&self, position: Position) -> Option<Next> {
+        let head = self.head();
+        if head.get() < position.get() + MIN_PIECE_EVENTS {
+            return None;
+        }
+        let recent = self.recent.read().unwrap_or_else(PoisonError::into_inner);
+        let at = recent.commits.partition_point(|commit| commit.last() <= position);
+        let first = recent.commits.get(at).filter(|first| first.after <= position)?;
+        // The follower may not have been told of the next term.
+        let lineage = first.term.lineage;
+        let commits = recent.commits.range(at..).take_while(|it| it.term.lineage == lineage);
+        let events = commits.flat_map(|commit| {
+            let events = &commit.events[commit.known(position)..];
+            events.iter().map(|event| &commit.frames[event.json.clone()])
+        });
+        let (mut piece, mut last, mut bytes) = (PieceWriter::new(head), position, 0);
+        for json in events {
+            (last, bytes) = (last.next(), bytes + json.len());
+            piece.add(lineage, last, str::from_utf8(json).ok()?);
+            if bytes >= PIECE_BYTES {
+                break;
+            }
+        }
+        Some(Next::Frames(piece.finish().into(), last))
+    }
+
     /// Returns the next events after a position that the filter lets through.
     pub(crate) fn after(&self, position: Position, wanted: &EventFilter) -> Next {
         if self.head() <= position {
@@ -300,6 +333,19 @@ pub(crate) fn frames(records: &[Record], history: &History, wanted: &EventFilter
         }
     }
     frames.into()
+}
+
+/// Returns the same as pieces, for a log that ends at `head`.
+pub(crate) fn pieces(
+    records: &[Record],
+    (history, head): (&History, Position),
+    wanted: &EventFilter,
+) -> Bytes {
+    let mut pieces = PieceWriter::new(head);
+    for Record { position, json, .. } in records.iter().filter(|it| wanted.has_record(it)) {
+        pieces.add(lineage_at(history, *position), *position, &for_followers(*position, json));
+    }
+    pieces.finish().into()
 }
 
 /// Returns the cursor of a position, from which a client continues.

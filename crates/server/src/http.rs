@@ -21,6 +21,7 @@ mod page;
 mod problem;
 mod reactions;
 mod slice;
+pub(crate) mod starting;
 mod state;
 mod views;
 

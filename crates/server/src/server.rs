@@ -350,14 +350,15 @@ impl Server {
         self
     }
 
-    /// Starts the node and returns it once it listens.
+    /// Starts the node and returns it once it answers requests. While a node of a cluster copies the
+    /// shared log, it answers `/healthz`, and all else with 503 and its progress.
     ///
     /// # Errors
     ///
     /// When the log, the definitions or the address cannot be used.
     pub fn start(mut self) -> Result<Running, ServeError> {
         self = self.with_budget_applied();
-        let entrance = self.entrance()?;
+        let mut entrance = self.entrance()?;
         let app = self.open_app()?;
         let reactions = self.reactions.checked()?;
         let keys = self.log_keys.map(|file| open_keys(&file, &self.folder)).transpose()?;
@@ -371,6 +372,7 @@ impl Server {
                 &self.folder,
                 keys.clone(),
                 (tls.transpose()?, self.is_unguarded),
+                entrance.listen_while_copying()?,
             )?;
             first = replica.cluster.definitions.borrow().clone().or(first);
             NodeLog::Shared(Box::new(replica))
@@ -465,6 +467,7 @@ impl Server {
             certificate,
             tls,
             forwarder,
+            socket: None,
         })
     }
 }

@@ -36,13 +36,24 @@ pub struct Follower {
     changes: u32,
     /// True while the views of the server's new definitions are built.
     is_building: bool,
+    /// The bytes that have arrived since the engine last got events.
+    unread: usize,
 }
 
 #[wasm_bindgen]
 impl Follower {
     /// Sets what is followed.
-    pub fn begin(&mut self, addresses: Vec<String>, has_views: bool, may_be_other: bool, now: f64) {
+    #[expect(clippy::too_many_arguments, reason = "JavaScript passes them one by one")]
+    pub fn begin(
+        &mut self,
+        addresses: Vec<String>,
+        has_views: bool,
+        may_be_other: bool,
+        starts_from_snapshot: bool,
+        now: f64,
+    ) {
         let mut target = Target::nodes(addresses);
+        target.starts_from_snapshot = starts_from_snapshot;
         (target.has_views, target.may_be_other) = (has_views, may_be_other);
         let client = Client::new(target, Math::random().to_bits(), moment(now));
         (self.client, self.has_views) = (client, has_views);
@@ -153,23 +164,27 @@ impl Follower {
             rewinds: 0,
             changes: 0,
             is_building: false,
+            unread: 0,
         }
     }
 
     /// Brings the engine up to date.
-    fn receive(&mut self, engine: &mut Engine, mut read: usize) -> Result<(), JsValue> {
+    fn receive(&mut self, engine: &mut Engine, read: usize) -> Result<(), JsValue> {
+        self.unread = self.unread.saturating_add(read);
         if self.identity != *self.client.identity() {
             self.identity = self.client.identity().clone();
             let user = self.identity.name.as_deref().unwrap_or(ANONYMOUS);
             engine.commands.circumstances.user.replace(Some(user.to_owned()));
             engine.predict(|all, ahead| all.set_identity(ahead, &self.identity));
         }
-        if !self.client.has_news() && self.client.status() == Status::Live {
+        let is_current = self.client.status() == Status::Live && self.client.progress().is_none();
+        if !self.client.has_news() && is_current {
             // Rows can be compared only when they are folded.
             engine.follow();
         }
         while self.client.has_news() {
-            let mirrored = engine.receive(take(&mut read), |engine| self.client.apply(engine))?;
+            let mirrored =
+                engine.receive(take(&mut self.unread), |engine| self.client.apply(engine))?;
             let mirrored = mirrored.map_err(with_code(Code::FollowFailed))?;
             self.rewinds += u32::from(mirrored.rewound.is_some());
         }
@@ -241,8 +256,11 @@ impl Follower {
         let millis = |time: i64| exact(time.unsigned_abs());
         let pause = if self.is_building { 0 } else { client.until().millis_since(now) };
         let heard = (client.status() != Status::Live).then(|| millis(client.heard().millis()));
+        let progress = client.progress();
         list(&[
             millis(pause).into(),
+            progress.map(|it| number(it.loaded)).into(),
+            progress.map(|it| number(it.total)).into(),
             ["live", "stale", "reconnecting", "closed"][client.status() as usize].into(),
             heard.into(),
             number(client.position()).into(),

@@ -7,6 +7,9 @@ const WAKING = ["online", "visibilitychange"];
 /** The time for which a device is offline before its streams are given up. Requests may still pass at first. */
 const OFFLINE_MS = 300;
 
+/** The events of a node on this machine. Compressing them takes longer than sending them. Browsers always ask for it. */
+const NEAR = /^https?:\/\/(localhost|127\.0\.0\.1|\[::1\])(:\d+)?\/events\?after=/;
+
 /** Returns an error with a code, as all errors of this package have. */
 function coded(code, message, cause) {
   return Object.assign(new Error(message, { cause }), { code });
@@ -39,12 +42,12 @@ export function target(url, options) {
   if (options != null && (typeof options !== "object" || Array.isArray(options) || ArrayBuffer.isView(options))) {
     throw invalid("object", "options", typeof options);
   }
-  const { views, token, signal, watch, ...others } = options ?? {};
+  const { views, token, signal, watch, start, ...others } = options ?? {};
   const [unknown] = Object.keys(others);
-  if (unknown !== undefined) throw invalid("only `views`, `token`, `signal` and `watch`", "options", unknown);
+  if (unknown !== undefined) throw invalid("only `views`, `token`, `signal`, `watch` and `start`", "options", unknown);
   if (views !== undefined && typeof views !== "string") throw invalid("string", "views", typeof views);
   if (!["undefined", "string", "function"].includes(typeof token)) throw invalid("string or function", "token", typeof token);
-  return { addresses, views, hasViews: views !== undefined, token, signal, watch };
+  return { addresses, views, hasViews: views !== undefined, token, signal, watch, start };
 }
 
 /** Gives an engine the members of `Live`. Resolves to it once it has every event of the server. */
@@ -137,9 +140,10 @@ class Connection {
   }
 
   begin() {
-    const { addresses, hasViews, signal, messages, keeping } = this.#options;
+    const { addresses, hasViews, signal, messages, keeping, start = "first" } = this.#options;
+    if (start !== "first" && start !== "snapshot") throw invalid('"first" or "snapshot"', "start", start);
     const begin = (head, events = []) => {
-      this.#follower.begin(addresses, hasViews, messages !== undefined, performance.now());
+      this.#follower.begin(addresses, hasViews, messages !== undefined, start === "snapshot", performance.now());
       this.#isResumed = head !== undefined;
       return !keeping || this.#follower.keep(this.#engine, head, events);
     };
@@ -199,7 +203,7 @@ class Connection {
     } finally {
       engine.isWorking = false;
     }
-    const [[pause, ...parts], ...outputs] = report;
+    const [[pause, loaded, total, ...parts], ...outputs] = report;
     clearTimeout(this.#timer);
     if (parts[0] === "closed") {
       for (const name of WAKING) globalThis.removeEventListener?.(name, this.wake);
@@ -220,7 +224,7 @@ class Connection {
       if (kind === "failed" && one === "user-changed") this.#options.keeping.disown();
       if (kind === "done" && one === true && this.#follower) this.#options.found?.();
     }
-    this.#update(parts);
+    this.#update(parts, loaded, total);
     if (!this.#follower) this.#waits.get(0)?.reject(coded("closed", "the server is not followed any more"));
     else if (isFirst !== undefined) this.#pass(input[3], isFirst);
   }
@@ -245,6 +249,7 @@ class Connection {
         const token = await this.#token();
         const all = token ? [...sent, ["authorization", `Bearer ${token}`]] : sent;
         const options = { headers: Object.fromEntries(all), ...(data !== undefined && { method: "POST", body: data, redirect: "manual" }) };
+        if (NEAR.test(address)) options.headers["accept-encoding"] = "identity";
         this.#step("sent", number);
         // Without a token, a cookie may say who the user is.
         if (check && !(token && token === this.#checked)) {
@@ -295,12 +300,13 @@ class Connection {
   }
 
   /** Updates the state, and calls the listeners if it or the rows have changed. */
-  #update(parts) {
-    const before = this.#parts;
-    if (parts.every((part, at) => part === before[at])) return;
+  #update(parts, loaded, total) {
+    const [before, told] = [this.#parts, this.state?.progress];
+    if (parts.every((part, at) => part === before[at]) && loaded === told?.loaded && total === told?.total) return;
+    const progress = total !== undefined && { progress: Object.freeze({ loaded, total }) };
     const [status, heard, position, rewinds, node, problem, reloads] = (this.#parts = parts);
     const since = heard === before[1] ? this.state?.since : Math.round(Date.now() - performance.now() + heard) || undefined;
-    const state = (this.state = Object.freeze({ status, since, position, rewinds, reloads, node, problem }));
+    const state = (this.state = Object.freeze({ status, since, position, rewinds, reloads, node, problem, ...progress }));
     for (const listener of this.#listeners) {
       try {
         if (state === this.state) listener(state);

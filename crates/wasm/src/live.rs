@@ -31,6 +31,19 @@ export interface ConnectOptions {
     signal?: Signal | undefined;
     /** A listener as for `watch`, which is called from the start, so it learns why `connect` waits. */
     watch?: ((state: LiveState) => void) | undefined;
+    /**
+     * `snapshot` starts from the rows that the node has now, without the events before them. If that
+     * is not possible, all events are loaded, and `notices` says why. By default `first`.
+     */
+    start?: "first" | "snapshot" | undefined;
+}
+
+/** The progress of a client that catches up, in positions of the server's log. */
+export interface LoadProgress {
+    /** The position up to which the events have arrived. */
+    readonly loaded: number;
+    /** The last position of the log. It may grow meanwhile. */
+    readonly total: number;
 }
 
 /** The state of a live engine. */
@@ -54,6 +67,8 @@ export interface LiveState {
     readonly rewinds: number;
     /** The number of times that all events were loaded anew, because they or their rows differed from the server's. */
     readonly reloads?: number;
+    /** Present while the log is loaded, and while the engine is at least 1,000 events behind. */
+    readonly progress?: LoadProgress;
     /** The address of the node that is followed, or was followed last. */
     readonly node: string;
     /** The cause of a wait for events or for a command, or what else is wrong. */

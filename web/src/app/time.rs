@@ -129,9 +129,17 @@ fn whereabouts(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Whereab
     let age = || {
         let late = |connection: &ConnectionState| {
             let age = duration(1_000 * connection.silent_s);
+            let percent = connection.progress.map(|(loaded, total)| loaded * 100 / total.max(1));
+            let catching_up =
+                percent.map_or("Catching up".into(), |it| format!("Catching up: {it} %"));
             match connection.condition {
                 Condition::Live | Condition::Reconnecting if !connection.is_complete => {
-                    Some("Catching up".to_owned())
+                    Some(catching_up)
+                }
+                Condition::Live | Condition::Reconnecting
+                    if percent.is_some() && connection.silent_s == 0 =>
+                {
+                    Some(catching_up)
                 }
                 Condition::Live => None,
                 Condition::Silent | Condition::Reconnecting => Some(format!("{age} old")),

@@ -112,17 +112,22 @@ fn Summary() -> impl IntoView {
 /// Says how a server is, and how old what the page shows is.
 fn of_server(store: Store, url: &str) -> AnyView {
     let host = host(url).to_owned();
-    let state =
-        store.connection().with(|now| now.as_ref().map(|now| (now.condition, now.silent_s)));
+    let state = store
+        .connection()
+        .with(|now| now.as_ref().map(|now| (now.condition, now.silent_s, now.progress)));
     match state {
-        None | Some((Condition::Live, _)) => {
+        Some((Condition::Live | Condition::Reconnecting, 0, Some((loaded, total)))) => {
+            let reached = format!(" This page is at event {} of {}.", grouped(loaded), grouped(total));
+            view! { <b>{format!("Catching up with {host}.")}</b>{reached} }.into_any()
+        }
+        None | Some((Condition::Live, ..)) => {
             view! { <b>"Everything works."</b>{format!(" {host} sends its events as they happen.")} }
                 .into_any()
         }
-        Some((Condition::Stopped, _)) => {
+        Some((Condition::Stopped, ..)) => {
             view! { <b>"Reading has stopped."</b>" The events so far stay." }.into_any()
         }
-        Some((_, silent)) => {
+        Some((_, silent, _)) => {
             let age = duration(1_000 * silent);
             view! { <b>{format!("{host} does not answer.")}</b>{format!(" You see it as it was {age} ago.")} }
                 .into_any()

@@ -61,6 +61,11 @@ impl Agreement {
         self.theirs = definitions::parse(text).ok().map(Rc::new);
     }
 
+    /// Returns true if an engine has the server's definitions.
+    pub(super) fn is_of(&self, engine: &Engine) -> bool {
+        self.theirs.as_deref() == Some(engine.definitions())
+    }
+
     pub(super) fn forget_digests(&mut self) {
         self.digests.clear();
         (self.check, self.doubt, self.is_apart) = (None, None, false);
@@ -89,6 +94,11 @@ impl Client {
             |known: &Option<Rc<Definitions>>| known.as_deref() == Some(engine.definitions());
         let is_same = are_own(&agreement.theirs);
         let was_same = !is_same && are_own(&agreement.shared);
+        let is_without_past = engine.log().base() > Position::START && !self.target.has_views;
+        if agreement.is_new && was_same && agreement.theirs.is_some() && is_without_past {
+            // New views cannot be folded. The engine takes them when it is empty, and then a snapshot.
+            return self.start_again();
+        }
         let takes = core::mem::take(&mut agreement.is_new) && !self.target.has_views;
         if takes && (was_same || is_same) {
             self.outputs.push_back(ClientOutput::Redefined(agreement.text.clone()));
@@ -132,7 +142,7 @@ impl Client {
     }
 
     /// Returns a sentence for a view of an engine that the server defines otherwise, and for each
-    /// one whose rows differ in a slice.
+    /// one whose rows differ in a slice, and for a snapshot that was wanted and is not used.
     pub fn notices(&self, engine: &Engine) -> Vec<String> {
         let differs =
             |name| format!("the view `{name}` differs from the server's view of that name");
@@ -140,6 +150,7 @@ impl Client {
         if self.needs_slice() {
             notices.append(&mut definitions::slices::notices(engine.definitions()));
         }
+        notices.extend(self.snapshot.notice());
         notices
     }
 

@@ -22,8 +22,8 @@ pub(super) const ANSWER_MS: i64 = 1_000;
 /// The longest `Retry-After` that is obeyed: an hour.
 const LONGEST_RETRY_S: u32 = 3_600;
 
-/// The largest answer, other than events.
-const MOST_BYTES: usize = 32 << 20;
+/// The largest snapshot, and the largest other answer but events, in MiB.
+const MOST_MIB: (usize, usize) = (512, 32);
 
 /// The reason for a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,6 +34,7 @@ pub(super) enum Purpose {
     Definitions,
     Views,
     Commands,
+    Snapshot,
     /// The events, with the number that the link gave this request.
     Events(u64),
     /// The command with this ticket.
@@ -186,6 +187,8 @@ impl Client {
         exchange.is_stream = is_stream && matches!(purpose, Purpose::Source | Purpose::Events(_));
         if purpose == Purpose::Source {
             self.hear_source(head, is_stream);
+        } else if purpose == Purpose::Snapshot {
+            self.snapshot.hear_head(head);
         }
     }
 
@@ -194,6 +197,7 @@ impl Client {
         let has_lasted = self.now - self.exchanges[at].begun > 2 * self.patience_ms(at);
         let exchange = &mut self.exchanges[at];
         let gap = self.now - core::mem::replace(&mut exchange.alive, self.now);
+        let most = if exchange.purpose == Purpose::Snapshot { MOST_MIB.0 } else { MOST_MIB.1 };
         match exchange.purpose {
             Purpose::Source if exchange.is_stream => self.hear_messages(bytes),
             Purpose::Events(request) if exchange.is_stream => {
@@ -203,9 +207,9 @@ impl Client {
                 }
                 self.hear_events(request, bytes);
             }
-            _ if exchange.body.len() + bytes.len() > MOST_BYTES => {
+            _ if exchange.body.len() + bytes.len() > most << 20 => {
                 let exchange = self.take_away(at);
-                self.conclude(&exchange, Some("its answer is longer than 32 MiB"));
+                self.conclude(&exchange, Some(&format!("its answer is longer than {most} MiB")));
             }
             _ => exchange.body.extend_from_slice(bytes),
         }
@@ -214,6 +218,9 @@ impl Client {
     pub(super) fn hear_end(&mut self, request: u64, error: Option<&str>) {
         if let Some(at) = self.place_of(request) {
             let exchange = self.exchanges.remove(at);
+            if (exchange.purpose, exchange.status, error) == (Purpose::Snapshot, Some(200), None) {
+                return self.hear_snapshot(Ok(exchange.body));
+            }
             self.conclude(&exchange, error);
         }
     }
@@ -293,6 +300,7 @@ impl Client {
             Purpose::Events(request) => self.lose_events(request, node, setback),
             Purpose::Command(ticket) => self.hear_decision((ticket, node), json, setback),
             Purpose::Source => self.lose_opening(setback),
+            Purpose::Snapshot => self.hear_snapshot(Err(setback.error.message)),
             Purpose::Cluster if self.mirror.is_some() && is_read => self.hear_nodes(node, json),
             _ if self.mirror.is_some() && is_read => self.hear_views(purpose, &text, json),
             // They are asked for again as long as there is a reason to.

@@ -8,7 +8,7 @@ use everview_core::Timestamp;
 
 use super::exchange::{ANSWER_MS, Exchange, Purpose, Setback};
 use super::{Client, ClientOutput, Phase, STALE_MS, Signal};
-use crate::wire::{Link, LinkInput, Mirror, Proof, Request};
+use crate::wire::{ACCEPT_PIECES, Link, LinkInput, Mirror, Proof, Request};
 
 /// The time over which the followers of a lost node spread their next requests, in milliseconds: so
 /// much for each of them, at most so much, and so much if the node has not said how many they are.
@@ -40,6 +40,7 @@ impl Client {
         } else if self.needs_slice() {
             link.narrow_to_slice();
         }
+        self.plan_start();
         link
     }
 
@@ -63,6 +64,9 @@ impl Client {
 
     /// Makes the request that is due, and notices when the engine has caught up.
     pub(super) fn follow(&mut self) {
+        if self.awaits_snapshot() {
+            return;
+        }
         self.step_link(LinkInput::Tick);
         let due = self.feed.next.as_ref().map(|(_, at)| *at);
         let is_due = due.is_some_and(|at| self.is_due(at));
@@ -72,7 +76,7 @@ impl Client {
         let is_followed = is_followed && link.proof().is_none_or(|proof| proof == Proof::Equal);
         let head = link.pulse().map(|pulse| pulse.head);
         if let Some((Request { number, address }, _)) = next {
-            let mut headers = vec![("accept", "text/event-stream".into())];
+            let mut headers = vec![("accept", ACCEPT_PIECES.into())];
             let body = self.mirror.as_mut().and_then(|mirror| mirror.link_mut().body.take());
             headers.extend(body.as_ref().map(|_| ("content-type", "application/json".into())));
             self.fetch((Purpose::Events(number), node), address, headers, body);
@@ -92,13 +96,9 @@ impl Client {
     }
 
     pub(super) fn hear_events(&mut self, request: u64, bytes: &[u8]) {
-        let state = |client: &Self| client.link().map(|it| (it.position(), it.address().is_some()));
-        let Some((position, was_followed)) = state(self) else { return };
+        let Some(was_followed) = self.link().map(|link| link.address().is_some()) else { return };
         self.heard = self.now;
         self.step_link(LinkInput::Bytes { request, bytes });
-        if position != self.position() {
-            self.opening.note_progress(self.now);
-        }
         let Some(link) = self.link().filter(|link| link.address().is_some()) else { return };
         (self.feed.node, self.feed.followers) = (link.asked, link.decoder.notes.followers);
         if self.phase != Phase::Closed {
@@ -144,8 +144,12 @@ impl Client {
         while let Some(mirror) = self.mirror.as_mut().filter(|_| self.phase != Phase::Closed) {
             // The client knows the line, so it decides how long a node may be silent.
             mirror.link_mut().follower.keep_until(now.plus_millis(1));
-            let was_followed = mirror.link().address().is_some();
+            let (was_followed, position) =
+                (mirror.link().address().is_some(), mirror.link().position());
             let wanted = mirror.step(now, input);
+            if position != mirror.link().position() {
+                self.opening.note_progress(self.now);
+            }
             let (node, is_pausing) = (mirror.link().asked, mirror.link().follower.is_pausing());
             let is_listing = wanted.open.is_some() && mirror.link().body.is_some();
             if is_pausing {

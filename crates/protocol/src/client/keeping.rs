@@ -3,9 +3,9 @@
 //! They belong to one user. So the client ends when a node names another one, and a command leaves
 //! only with a token that a node has confirmed.
 
-use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::fmt::Write as _;
 use core::ops::Range;
 
 use everview_core::json::{Json, quote};
@@ -15,7 +15,7 @@ use super::address::decoded;
 use super::exchange::{Purpose, text_at};
 use super::opening::{add, add_members};
 use super::{AnswerHead, Client, ClientError, ClientOutput, Identity, Phase, Signal, Status};
-use crate::wire::USER_HEADER;
+use crate::wire::{USER_HEADER, write_line};
 
 /// The longest time for which the kept events of a user wait until a node names the user of the
 /// token, in milliseconds. Without a network, the request fails sooner.
@@ -124,8 +124,10 @@ impl Client {
         for (arrival, place) in (range.start + 1..).zip(mirror.places(range)) {
             let position = mirror.link().server_position(Position::new(arrival))?;
             let event = engine.log().get(Position::new(place))?;
+            // Writing to a String cannot fail.
+            let _ = write!(text, "{} ", position.get());
             // JSON that the engine has unpacked from a string may have line ends.
-            text.extend([&format!("{} ", position.get()), &event.raw.replace('\n', " "), "\n"]);
+            write_line(&event.raw, &mut text);
         }
         Some(text)
     }

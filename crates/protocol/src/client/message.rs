@@ -3,11 +3,12 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use everview_core::{Command, Outcome};
+use everview_core::{Command, Outcome, Position};
 
 /// The nodes or the other server that a client follows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub struct Target {
     /// The absolute addresses of nodes, or of their events with a filter.
     pub addresses: Vec<String>,
@@ -17,6 +18,9 @@ pub struct Target {
     pub has_views: bool,
     /// True if [`ClientOutput::Opened`] shall list the commands of the server.
     pub lists_commands: bool,
+    /// True to start from a snapshot of the node's views where that is possible, without the events
+    /// before it. The driver has to pass on the headers `everview-cursor` and `everview-digest`.
+    pub starts_from_snapshot: bool,
 }
 
 impl Target {
@@ -190,6 +194,15 @@ impl ClientError {
     pub(super) fn new(code: &str, message: String) -> Self {
         Self { code: code.into(), message, field: None }
     }
+}
+
+/// The progress of a client that catches up, in positions of the server's log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Progress {
+    /// The position up to which the events have arrived.
+    pub loaded: Position,
+    /// The last position of the log.
+    pub total: Position,
 }
 
 /// How current the events of a client are.

@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use everview_core::command::{AnyDecider, Decision, Draft, Outbox, is_event_of};
 use everview_core::json::{Json, quote};
 use everview_core::{
-    Command, CommandBus, DispatchError, Engine, Event, Outcome, Position, Timestamp, Value,
+    Command, CommandBus, DispatchError, Engine, Event, Log, Outcome, Position, Timestamp, Value,
 };
 
 use super::Identity;
@@ -22,6 +22,9 @@ use crate::wire::own_key;
 
 /// The type of the commands whose data is the events that are expected.
 const EXPECTED: &str = "everview.expected";
+
+/// The number of new events from which it pays to look for the streams of the commands first.
+const MANY_EVENTS: u64 = 256;
 
 /// How far a command has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -158,9 +161,7 @@ impl Predictions {
         if self.shown.is_empty() {
             return;
         }
-        for event in ahead.engine.log().after(seen).take_while(|it| it.position <= confirmed) {
-            self.place(&event);
-        }
+        self.place_all(ahead.engine.log(), (seen, confirmed));
         let mut is_moving = false;
         self.shown.retain_mut(|shown| {
             let is_over = match shown.stage {
@@ -188,6 +189,28 @@ impl Predictions {
             true
         });
         self.look(ahead, 0);
+    }
+
+    /// Places the events after the first position, up to the second.
+    fn place_all(&mut self, log: &Log, (seen, last): (Position, Position)) {
+        let are_queued = self.shown.iter().all(|shown| shown.stage == CommandStage::Queued);
+        if !are_queued || last.get().saturating_sub(seen.get()) < MANY_EVENTS {
+            for event in log.after(seen).take_while(|event| event.position <= last) {
+                self.place(&event);
+            }
+            return;
+        }
+        // A node puts the events of a command into its stream, so the others need not be unpacked.
+        let code =
+            |shown: &Shown| log.stream_code(log.stream(&shown.command.stream).next()?.position);
+        let codes: Vec<u32> = self.shown.iter().filter_map(code).collect();
+        for position in (seen.max(log.base()).get() + 1..=last.get()).map(Position::new) {
+            if log.stream_code(position).is_some_and(|code| codes.contains(&code))
+                && let Some(event) = log.get(position)
+            {
+                self.place(&event);
+            }
+        }
     }
 
     /// Gives an event to the command that it belongs to, if there is one.

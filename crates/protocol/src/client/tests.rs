@@ -2,6 +2,8 @@
 
 mod keeping;
 mod phases;
+mod pieces;
+mod snapshots;
 mod waiting;
 
 use everview_cluster::{History, Lineage, Role, Term};
@@ -28,6 +30,10 @@ impl Driver {
     fn new(addresses: &[&str], seed: u64) -> Self {
         let mut target = Target::nodes(addresses.iter().map(|it| (*it).to_owned()).collect());
         target.may_be_other = addresses == ["http://a/events"];
+        Self::of(target, seed)
+    }
+
+    fn of(target: Target, seed: u64) -> Self {
         let client = Client::new(target, seed, Timestamp::from_millis(0));
         let (open, asked, told) = (Vec::new(), Vec::new(), Vec::new());
         let mut driver = Self { client, engine: Engine::default(), now: 0, open, asked, told };
@@ -51,7 +57,7 @@ impl Driver {
 
     fn step(&mut self, input: ClientInput<'_>) {
         self.client.step(Timestamp::from_millis(self.now), input);
-        if self.client.has_news() {
+        while self.client.has_news() {
             self.client.apply(&mut self.engine).unwrap();
             self.engine.seek(self.engine.head());
         }

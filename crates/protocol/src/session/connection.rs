@@ -23,6 +23,8 @@ pub struct ConnectionState {
     pub silent_s: u64,
     /// True once all events have arrived that the server had when the page connected.
     pub is_complete: bool,
+    /// While the page catches up, the position that it has reached and the last one of the log.
+    pub progress: Option<(u64, u64)>,
     /// The end of the last interruption, for some seconds after it.
     pub caught_up: Option<CaughtUp>,
     /// The current problem, if there is one.

@@ -7,6 +7,7 @@ use everview_cluster::{History, Lineage, Role, Term};
 use everview_core::json::Json;
 use everview_core::{Digest, Epoch, Position};
 
+use super::piece::Piece;
 use super::{Frame, Pulse, PulseNotes, SliceSum};
 
 /// The longest line that is accepted. A record of a log has at most 16 MiB.
@@ -38,6 +39,8 @@ pub enum FrameError {
 pub(super) enum Heard {
     /// A frame, with the notes of the latest heartbeat up to it.
     Frame(Frame, PulseNotes),
+    /// Events of a piece: all of them, or those that have arrived.
+    Piece(Piece),
     /// These streams have left the slice.
     Left(Vec<String>),
     /// The follower of a slice has to list its streams.
@@ -67,6 +70,8 @@ pub struct Decoder {
     data: String,
     /// The cursor of the last event, from which the next one may give only its distance.
     last: Option<(Lineage, Position)>,
+    /// The piece whose end has not come yet.
+    piece: Option<Piece>,
     /// The notes of the latest heartbeat.
     pub(crate) notes: PulseNotes,
     /// The reason that the node gave for ending the connection.
@@ -83,11 +88,25 @@ impl Decoder {
     ///
     /// Returns [`FrameError`] if a server does not send such bytes.
     pub fn feed(&mut self, chunk: &[u8], take: &mut impl FnMut(Frame)) -> Result<(), FrameError> {
-        self.hear(chunk, &mut |heard| {
-            if let Heard::Frame(frame, _) = heard {
-                take(frame);
+        self.hear(chunk, &mut |heard| match heard {
+            Heard::Frame(frame, _) => take(frame),
+            Heard::Piece(piece) => {
+                for (position, json) in piece.events() {
+                    take(Frame::Event { lineage: piece.lineage, position, json: json.into() });
+                }
             }
+            Heard::Left(_) | Heard::Compare => {}
         })
+    }
+
+    /// Returns true if events wait for the end of their piece.
+    pub(super) fn has_part(&self) -> bool {
+        self.piece.as_ref().is_some_and(|piece| !piece.positions.is_empty())
+    }
+
+    /// Takes out these events.
+    pub(super) fn take_part(&mut self) -> Option<Piece> {
+        self.piece.as_mut().filter(|piece| !piece.positions.is_empty()).map(Piece::take_part)
     }
 
     /// Reads a chunk like [`Decoder::feed`], and also passes on the messages about a slice.
@@ -97,7 +116,7 @@ impl Decoder {
         take: &mut dyn FnMut(Heard),
     ) -> Result<(), FrameError> {
         let mut rest = chunk;
-        while let Some(end) = rest.iter().position(|byte| *byte == b'\n') {
+        while let Some(end) = memchr::memchr(b'\n', rest) {
             let (line, behind) = (&rest[..end], &rest[end + 1..]);
             rest = behind;
             if self.line.is_empty() {
@@ -120,6 +139,19 @@ impl Decoder {
     fn take_line(&mut self, line: &[u8], take: &mut dyn FnMut(Heard)) -> Result<(), FrameError> {
         let line = core::str::from_utf8(line).map_err(|_| FrameError::Utf8)?;
         let line = line.strip_suffix('\r').unwrap_or(line);
+        if let Some(piece) = &mut self.piece
+            && let Some(event) = line.strip_prefix("data: ")
+        {
+            piece.read(event).ok_or_else(|| wrong("piece", "a position", event))?;
+            if piece.lines.len() > LONGEST_LINE {
+                take(Heard::Piece(piece.take_part()));
+            }
+            return Ok(());
+        }
+        // Proxies may add comments.
+        if let Some(piece) = self.piece.take_if(|_| !line.starts_with(':')) {
+            take(Heard::Piece(piece));
+        }
         if line.is_empty() {
             let heard = match self.event.as_str() {
                 "left" => Some(Heard::Left(names(&self.data).ok_or_else(|| self.wrong("names"))?)),
@@ -140,6 +172,10 @@ impl Decoder {
         match field {
             "event" => self.event = value.into(),
             "id" => self.id = value.into(),
+            "data" if self.event == "piece" => {
+                let piece = Piece::begin(value);
+                self.piece = Some(piece.ok_or_else(|| wrong("piece", "a digest", value))?);
+            }
             "data" => {
                 if !self.data.is_empty() {
                     self.data.push('\n');
@@ -200,21 +236,24 @@ impl Decoder {
     }
 
     fn wrong(&self, expected: &'static str) -> FrameError {
-        let event = if self.event.is_empty() { "message" } else { &self.event };
-        let found = if self.event.is_empty() { &self.id } else { &self.data };
-        FrameError::Content {
-            event: event.into(),
-            expected,
-            found: found.chars().take(80).collect(),
+        if self.event.is_empty() {
+            wrong("message", expected, &self.id)
+        } else {
+            wrong(&self.event, expected, &self.data)
         }
     }
+}
+
+fn wrong(event: &str, expected: &'static str, found: &str) -> FrameError {
+    FrameError::Content { event: event.into(), expected, found: found.chars().take(80).collect() }
 }
 
 fn names(list: &str) -> Option<Vec<String>> {
     Json::parse(list).ok()?.elements().map(|name| name.as_str().map(Into::into)).collect()
 }
 
-fn cursor(text: &str) -> Option<(Lineage, Position)> {
+/// Reads `LINEAGE.POSITION`.
+pub(crate) fn cursor(text: &str) -> Option<(Lineage, Position)> {
     let (lineage, position) = text.split_once('.')?;
     Some((Lineage::new(bits(lineage)?), Position::new(position.parse().ok()?)))
 }
@@ -226,7 +265,7 @@ fn later((lineage, last): (Lineage, Position), text: &str) -> Option<(Lineage, P
 }
 
 /// Returns the number that 32 hexadecimal digits represent.
-pub(super) fn bits(text: &str) -> Option<u128> {
+pub(crate) fn bits(text: &str) -> Option<u128> {
     let is_hex = text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     is_hex.then(|| u128::from_str_radix(text, 16).ok()).flatten()
 }

@@ -5,6 +5,8 @@
 
 mod kept;
 mod part;
+mod pieces;
+mod snapshot;
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -112,12 +114,24 @@ pub struct Link {
     pub(crate) body: Option<String>,
     /// None if the whole log is followed.
     part: Option<Part>,
+    /// The last position of the node's log, as a heartbeat or a piece has told it.
+    pub(crate) head: Position,
+    /// The time since which events wait for the end of their piece.
+    held_since: Option<Timestamp>,
+    /// True if it has begun after a snapshot that no node has gone on from.
+    pub(crate) is_unconfirmed: bool,
 }
 
-/// An output of a link, with those that only a slice has.
+/// An output of a link, with those that only a mirror takes.
 #[derive(Debug)]
 pub(super) enum Action {
     Link(LinkOutput),
+    /// Append these events, a line each.
+    Lines {
+        epoch: Epoch,
+        last: Position,
+        lines: String,
+    },
     Splice(Splice),
 }
 
@@ -154,6 +168,9 @@ impl Link {
             asked: 0,
             body: None,
             part: None,
+            head: Position::START,
+            held_since: None,
+            is_unconfirmed: false,
         }
     }
 
@@ -235,8 +252,16 @@ impl Link {
     /// Handles an input at the time `now`, and adds the resulting actions to `out`.
     pub fn step(&mut self, now: Timestamp, input: LinkInput<'_>, out: &mut Vec<LinkOutput>) {
         for action in self.act(now, input) {
-            if let Action::Link(output) = action {
-                out.push(output);
+            match action {
+                Action::Link(output) => out.push(output),
+                Action::Lines { epoch, last, lines } => {
+                    let first = last.get() - lines.matches('\n').count() as u64;
+                    for (position, json) in (first..).zip(lines.split('\n')) {
+                        let (position, json) = (Position::new(position), json.into());
+                        out.push(LinkOutput::Apply { epoch, position, json });
+                    }
+                }
+                Action::Splice(_) => {}
             }
         }
     }
@@ -245,6 +270,9 @@ impl Link {
         let mut out = Vec::new();
         match input {
             LinkInput::Closed { request } => {
+                if request == self.request {
+                    self.hear_unfinished(now, &mut out);
+                }
                 let session = Session(request);
                 self.step_follower(now, FollowerInput::Closed { session }, &mut out);
             }
@@ -253,6 +281,7 @@ impl Link {
             }
             // Bytes of a cancelled request are ignored.
             LinkInput::Tick | LinkInput::Bytes { .. } => {
+                self.hear_overdue(now, &mut out);
                 self.step_follower(now, FollowerInput::Tick, &mut out);
             }
         }
@@ -266,6 +295,7 @@ impl Link {
         let mut messages = Vec::new();
         let fed = self.decoder.hear(bytes, &mut |heard| messages.push(heard));
         let mut problem = fed.err().map(|error| error.to_string());
+        messages.extend(problem.as_ref().and_then(|_| self.decoder.take_part()).map(Heard::Piece));
         for heard in messages {
             // An earlier frame may have made the follower choose another node.
             if self.request != request {
@@ -277,9 +307,12 @@ impl Link {
             }
         }
         if problem.is_some() {
+            // Later events of the piece would leave a gap, which a filter does not notice.
+            self.decoder.take_part();
             self.problem = problem;
             self.step_follower(now, FollowerInput::Closed { session: Session(request) }, out);
         } else {
+            self.hear_overdue(now, out);
             self.step_follower(now, FollowerInput::Tick, out);
         }
     }
@@ -292,6 +325,7 @@ impl Link {
                 if self.slice().is_some() {
                     event_id = self.follower.cursor().event_id;
                 }
+                self.confirm_snapshot(&history);
                 self.history = history.clone();
                 Answer::Continue { epoch, history, event_id }
             }
@@ -300,17 +334,9 @@ impl Link {
                 Answer::RewindTo { epoch, history, position }
             }
             Heard::Frame(Frame::Event { lineage, position, json }, _) => {
-                let entry = self.entry(lineage, position, json)?;
-                let cursor = self.follower.position();
-                let entry = match self.followed_slice() {
-                    Some(slice) => slice.hear(entry, cursor),
-                    None => Some(entry),
-                };
-                if let Some(entry) = entry {
-                    self.pass_on(now, entry, out);
-                }
-                return Ok(());
+                return self.hear_event(now, (lineage, position), json, out);
             }
+            Heard::Piece(piece) => return self.hear_piece(now, &piece, out),
             Heard::Frame(Frame::Heartbeat(pulse), notes) => {
                 self.hear_heartbeat(now, (pulse, notes), out);
                 return Ok(());
@@ -331,6 +357,25 @@ impl Link {
             }
         };
         self.step_follower(now, FollowerInput::Answer { session, answer }, out);
+        Ok(())
+    }
+
+    fn hear_event(
+        &mut self,
+        now: Timestamp,
+        (lineage, position): (Lineage, Position),
+        json: String,
+        out: &mut Vec<Action>,
+    ) -> Result<(), String> {
+        let entry = self.entry(lineage, position, json)?;
+        let cursor = self.follower.position();
+        let entry = match self.followed_slice() {
+            Some(slice) => slice.hear(entry, cursor),
+            None => Some(entry),
+        };
+        if let Some(entry) = entry {
+            self.pass_on(now, entry, out);
+        }
         Ok(())
     }
 
@@ -385,7 +430,7 @@ impl Link {
             // With a filter, the events up to the head need not come.
             head: if self.part.is_some() { Position::START } else { pulse.head },
         };
-        (self.pulse, self.problem) = (Some(pulse), None);
+        (self.head, self.pulse, self.problem) = (pulse.head, Some(pulse), None);
         let session = Session(self.request);
         self.step_follower(now, FollowerInput::Heartbeat { session, heartbeat }, out);
         let is_followed = self.follower.node().is_some();
@@ -414,7 +459,7 @@ impl Link {
             out.push(Action::Link(match output {
                 FollowerOutput::Connect { node, session, after, .. } => {
                     self.request = session.0;
-                    self.decoder = Decoder::default();
+                    (self.decoder, self.held_since) = (Decoder::default(), None);
                     self.asked = usize::from(node.get());
                     LinkOutput::Open { request: self.request, address: self.ask(&after) }
                 }

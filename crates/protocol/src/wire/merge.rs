@@ -66,7 +66,9 @@ impl Merger {
 
     /// Logs the next events, a line each. If the engine was rewound for them, returns to where.
     pub fn receive(&mut self, engine: &mut Engine, epoch: Epoch, lines: &str) -> Option<Position> {
-        if self.order.is_empty() && lines.lines().all(|line| EventStamp::of(line).is_none()) {
+        let is_plain = |start: usize| EventStamp::of(&lines[start..]).is_none();
+        let mut ends = memchr::memchr_iter(b'\n', lines.as_bytes());
+        if self.order.is_empty() && is_plain(0) && ends.all(|end| is_plain(end + 1)) {
             engine.receive_in(epoch, &mut self.reader, lines.as_bytes());
             return None;
         }

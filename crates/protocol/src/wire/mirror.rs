@@ -121,6 +121,11 @@ impl Mirror {
         merger.map_or_else(Vec::new, |merger| merger.places(range, self.link.count()))
     }
 
+    /// Returns true if the engine has an event of one of two regions.
+    pub(crate) fn has_stamps(&self) -> bool {
+        self.merger.as_ref().is_some_and(Merger::has_stamps)
+    }
+
     /// Handles an input at the time `now`.
     pub fn step(&mut self, now: Timestamp, input: LinkInput<'_>) -> Wanted {
         let mut wanted = Wanted { open: None, until: now };
@@ -158,6 +163,9 @@ impl Mirror {
         for action in self.changes.drain(..splice.map_or(self.changes.len(), |at| at.max(1))) {
             let change = match action {
                 Action::Link(change) => change,
+                Action::Lines { epoch, last, lines } => {
+                    LinkOutput::Apply { epoch, position: last, json: lines }
+                }
                 Action::Splice(splice) => {
                     note(splice.kept);
                     return rearrange(engine, merger, splice);
@@ -169,6 +177,8 @@ impl Mirror {
                         mirrored.note_rewind(lines.take(engine, merger)?);
                     }
                     (lines.epoch, lines.last) = (epoch, position);
+                    // The rest of a piece is short.
+                    lines.text.reserve(json.len() + 4_096);
                     lines.text.push_str(&json);
                     lines.text.push('\n');
                     mirrored.has_events = true;
@@ -180,6 +190,10 @@ impl Mirror {
                         _ => Position::START,
                     };
                     note(position);
+                    if position < engine.log().base() {
+                        engine.clear().map_err(|error| MirrorError::Storage(error.to_string()))?;
+                        *merger = Merger::new(engine.limits());
+                    }
                     mirrored.note_rewind(Some(merger.rewind(engine, position)));
                     check(engine)?;
                     mirrored.has_events = mirrored.rewound < Some(engine.head());

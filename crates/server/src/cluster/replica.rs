@@ -5,6 +5,7 @@ mod connection;
 mod erasure;
 mod lease;
 mod secrets;
+mod start;
 mod trouble;
 
 use std::path::{Path, PathBuf};
@@ -31,6 +32,7 @@ use crate::traces::Spans;
 use crate::writer::Publish;
 use apply::Mark;
 use connection::StoreConnection;
+pub(crate) use start::Copied;
 use trouble::Trouble;
 
 /// How long a node waits for the store when it starts. An election of `JetStream` fits in.
@@ -73,6 +75,8 @@ pub(crate) struct Replica {
     /// The number of the entry since which this node has been waiting for its turn.
     waiting_since: Option<u64>,
     next_heartbeat: Instant,
+    /// Tells how far the copy is, until it is up to date for the first time.
+    starting: Option<watch::Sender<Copied>>,
 }
 
 /// The entry that a node has sent last.
@@ -97,6 +101,7 @@ impl Replica {
         folder: &Path,
         keys: Option<Arc<LogKeys>>,
         (tls, is_unguarded): (Option<ClientConfig>, bool),
+        progress: watch::Sender<Copied>,
     ) -> Result<Self, LogError> {
         if SqliteLog::is_in(folder) {
             return Err(LogError::Unsuitable(format!(
@@ -151,9 +156,10 @@ impl Replica {
             sent: SentEntry::default(),
             waiting_since: None,
             next_heartbeat: Instant::now(),
+            starting: Some(progress),
         };
         replica.read_notes()?;
-        patiently(|| replica.catch_up())?;
+        replica.copy_at_start()?;
         Ok(replica)
     }
 

@@ -63,5 +63,6 @@ fn is_usual(json: &str) -> bool {
     };
     id.find_iter(bytes).all(|at| value(at + id.needle().len()).starts_with(b"\""))
         && time.find_iter(bytes).all(|at| begins_with_year(value(at + time.needle().len())))
-        && escaped_letters.iter().all(|escape| escape.find(bytes).is_none())
+        && (memchr::memchr(b'\\', bytes).is_none()
+            || escaped_letters.iter().all(|escape| escape.find(bytes).is_none()))
 }

@@ -5,6 +5,7 @@ use axum::extract::{MatchedPath, Request};
 use axum::http::{HeaderMap, HeaderName, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use everview_protocol::wire::ACCEPT_PIECES;
 
 use super::Problem;
 use super::guard::Limited;
@@ -13,7 +14,8 @@ use super::guard::Limited;
 pub(super) const LAST_EVENT_ID: &str = "last-event-id";
 
 /// The routes that can be followed.
-const FOLLOWED: [&str; 3] = ["/events", "/streams/{stream}/events", "/views/{view}/changes"];
+pub(super) const FOLLOWED: [&str; 3] =
+    ["/events", "/streams/{stream}/events", "/views/{view}/changes"];
 
 /// The most milliseconds by which the pause of an `EventSource` is lengthened.
 const RETRY_SPREAD_MS: u64 = 2_000;
@@ -22,6 +24,12 @@ const RETRY_SPREAD_MS: u64 = 2_000;
 pub(super) fn is_accepted(headers: &HeaderMap) -> bool {
     let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
     accept.is_some_and(|accept| accept.contains("text/event-stream"))
+}
+
+/// Returns true if a follower reads pieces. A proxy may have changed the spaces in the header.
+pub(super) fn takes_pieces(headers: &HeaderMap) -> bool {
+    let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
+    accept.is_some_and(|accept| accept.replace(' ', "") == ACCEPT_PIECES.replace(' ', ""))
 }
 
 /// Returns a response with server-sent events.

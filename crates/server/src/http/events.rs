@@ -152,8 +152,9 @@ async fn answer(
         fields = format!("{fields}id: {}\n", cursor_at(&history, shared));
     }
     let (pause, start) = (heartbeat_pause(query.heartbeat), (history, shared, wanted));
-    let body = FollowerStream::new(node, start, (fields, &answer), pause, (limited, slice)).body();
-    Ok((cursor, event_stream::response(body)).into_response())
+    let mut events = FollowerStream::new(node, start, (fields, &answer), pause, (limited, slice));
+    events.takes_pieces = event_stream::takes_pieces(headers);
+    Ok((cursor, event_stream::response(events.body())).into_response())
 }
 
 /// Reads the cursor of a request.

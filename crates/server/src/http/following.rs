@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::guard::Limited;
 use super::{event_stream, slice};
-use crate::feed::{EventFilter, Next, frames};
+use crate::feed::{EventFilter, Next, frames, pieces};
 use crate::log::LogError;
 use crate::metrics::FollowerGuard;
 use crate::node::Node;
@@ -31,6 +31,8 @@ pub(super) struct FollowerStream {
     /// The history that the follower was told. The connection ends with it.
     history: History,
     wanted: EventFilter,
+    /// True if the follower reads pieces.
+    pub(super) takes_pieces: bool,
     limited: Limited,
     /// The slice of an end user. The stream that is followed may leave it at any time.
     slice: Option<Slice>,
@@ -71,6 +73,7 @@ impl FollowerStream {
             node,
             history,
             wanted,
+            takes_pieces: false,
             limited,
             slice,
             position,
@@ -122,7 +125,9 @@ impl FollowerStream {
             let mut news = pin!(stream.notified());
             // Subscribed before the feed is read, so no event in between is missed.
             news.as_mut().enable();
-            match self.node.feed.after(self.position, &self.wanted) {
+            let (feed, takes_all) = (&self.node.feed, self.takes_pieces && self.wanted.is_all());
+            let piece = takes_all.then(|| feed.piece_after(self.position)).flatten();
+            match piece.unwrap_or_else(|| feed.after(self.position, &self.wanted)) {
                 Next::Frames(bytes, last) => {
                     self.position = last;
                     if !bytes.is_empty() {
@@ -162,7 +167,11 @@ impl FollowerStream {
         } else {
             records.clear();
         }
-        Ok(frames(&records, &self.history, &self.wanted))
+        Ok(if self.takes_pieces {
+            pieces(&records, (&self.history, range.1), &self.wanted)
+        } else {
+            frames(&records, &self.history, &self.wanted)
+        })
     }
 }
 

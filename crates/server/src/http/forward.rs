@@ -43,7 +43,7 @@ const PASSED: [&str; 7] =
     ["authorization", "cookie", "content-type", "idempotency-key", "if-", "ce-", "trace"];
 
 /// Marks a request that was passed on, so that it never goes round in a circle.
-const FORWARDED: &str = "everview-forwarded";
+pub(super) const FORWARDED: &str = "everview-forwarded";
 
 /// How long it may take to connect, and to get the answer. A leader gives up after about 10 s.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);

@@ -197,6 +197,14 @@ async fn check_with(
     }
 }
 
+/// Returns true if there is an access file, and a request has no key or a limited one.
+pub(super) async fn is_limited(access: Option<&Access>, headers: &HeaderMap) -> bool {
+    let (Some(access), Some(credential)) = (access, credential(headers)) else {
+        return access.is_some();
+    };
+    access.authenticate(credential).await.as_ref().map_or(true, Identity::is_limited)
+}
+
 fn credential(headers: &HeaderMap) -> Option<&str> {
     let texts = |name| headers.get_all(name).into_iter().filter_map(|value| value.to_str().ok());
     let bearer = texts(header::AUTHORIZATION).next().and_then(|value| value.split_once(' '));

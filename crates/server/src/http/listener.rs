@@ -52,10 +52,10 @@ impl Listener {
     }
 
     /// Serves requests until `stop` is ready, then lets the current ones finish. With `tls`, every
-    /// connection is encrypted, and clients may choose HTTP/2.
+    /// connection is encrypted, and clients may choose HTTP/2. `routes` is called for each connection.
     pub(crate) async fn serve(
         self,
-        routes: Router,
+        routes: impl Fn() -> Router,
         tls: Option<Arc<Acceptor>>,
         stop: impl Future<Output = ()>,
     ) {
@@ -88,7 +88,7 @@ impl Listener {
             let _ = stream.set_nodelay(true);
             let mut stream = TimeoutStream::new(stream);
             stream.set_write_timeout(Some(WRITE_TIMEOUT));
-            let (routes, limits, tls) = (routes.clone(), limits.clone(), tls.clone());
+            let (routes, limits, tls) = (routes(), limits.clone(), tls.clone());
             let mut ending = ending.subscribe();
             tokio::spawn(async move {
                 let _place = place;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Query, State};
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use everview_protocol::wire::{COMPARE, Frame, SliceSum};
 use serde::Deserialize;
@@ -49,9 +49,9 @@ pub(super) struct SliceQuery {
 pub(super) async fn follow(
     State(node): State<Arc<Node>>,
     Query(query): Query<SliceQuery>,
-    within: Within,
+    (headers, within): (HeaderMap, Within),
 ) -> Result<Response, Problem> {
-    answer(node, query, within, None).await
+    answer(node, query, (&headers, within), None).await
 }
 
 /// The same for a follower that lists how many events it has of each stream.
@@ -69,16 +69,16 @@ pub(super) async fn follow(
 pub(super) async fn compare(
     State(node): State<Arc<Node>>,
     Query(query): Query<SliceQuery>,
-    within: Within,
+    (headers, within): (HeaderMap, Within),
     Json(counts): Json<HashMap<String, u64>>,
 ) -> Result<Response, Problem> {
-    answer(node, query, within, Some(counts)).await
+    answer(node, query, (&headers, within), Some(counts)).await
 }
 
 async fn answer(
     node: Arc<Node>,
     query: SliceQuery,
-    Within(reach): Within,
+    (headers, Within(reach)): (&HeaderMap, Within),
     counts: Option<HashMap<String, u64>>,
 ) -> Result<Response, Problem> {
     let resume = events::resume(query.after.as_deref())?;
@@ -106,9 +106,13 @@ async fn answer(
     };
     let followed = slice.follow(&held).ok_or_else(|| not_ready("the log is folded again"))?;
     let pause = events::heartbeat_pause(query.heartbeat);
-    let sending = Sending::new(node, (history, shared, claim), followed, pause);
+    let mut sending = Sending::new(node, (history, shared, claim), followed, pause);
+    sending.takes_pieces = event_stream::takes_pieces(headers);
+    let is_large = sending.is_large();
     let mut response = event_stream::response(sending.body(first));
-    response.extensions_mut().insert(Dense);
+    if !is_large {
+        response.extensions_mut().insert(Dense);
+    }
     Ok(response)
 }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use everview_core::Position;
+use everview_core::{EventParser, Position};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
@@ -92,10 +92,20 @@ impl Readers {
     ) -> Result<Vec<Record>, LogError> {
         self.lend(move |reader| {
             let mut records = Vec::new();
-            for (position, stream) in wanted {
+            let (mut run, mut parser) = (Vec::new().into_iter(), EventParser::default());
+            for (at, (position, stream)) in wanted.iter().enumerate() {
+                if run.as_slice().is_empty() {
+                    // Neighbours are read together.
+                    let later = wanted[at..].iter().zip(position.get()..);
+                    let length =
+                        later.take_while(|((found, _), next)| found.get() == *next).count();
+                    run = reader.read(position.previous(), length)?.into_iter();
+                }
                 // The stream may have been erased meanwhile, or the log replaced.
-                let is_its = |record: &Record| record.event().is_ok_and(|it| it.subject == *stream);
-                let record = reader.read(position.previous(), 1)?.pop().filter(is_its);
+                let is_its = |record: &Record| {
+                    parser.parse(&record.json).is_ok_and(|it| it.subject == **stream)
+                };
+                let record = run.next().filter(is_its);
                 let other = || LogError::Other(format!("event {position} has changed").into());
                 let record = record.ok_or_else(other)?;
                 bytes = bytes.saturating_sub(record.json.len());

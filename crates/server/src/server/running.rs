@@ -2,15 +2,18 @@
 
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use axum::Router;
 use tokio::runtime::Runtime;
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 
 use super::ServeError;
 use crate::Everview;
 use crate::access::{Access, CHECK_PAUSE};
+use crate::cluster::Copied;
+use crate::command_line::eprint_line;
 use crate::http::{self, Allowed, Forwarder, Guard, Listener};
 use crate::node::{Action, Node};
 use crate::reactions::Working;
@@ -21,6 +24,9 @@ use crate::writer::ClusterJob;
 const CONNECTIONS: usize = 15_000;
 const FILES: usize = 64;
 
+/// The time until a node that starts says how far it is, and between two such lines.
+const PROGRESS_PAUSES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(5)];
+
 /// The address of a node, and the checks for all who come in there.
 pub(crate) struct Entrance {
     pub(super) address: SocketAddr,
@@ -29,18 +35,62 @@ pub(crate) struct Entrance {
     pub(super) certificate: Option<Arc<Certificate>>,
     pub(super) tls: Option<Arc<Acceptor>>,
     pub(super) forwarder: Forwarder,
+    /// None until it listens.
+    pub(super) socket: Option<Socket>,
+}
+
+/// A socket that a node listens on before it can answer.
+pub(super) struct Socket {
+    address: SocketAddr,
+    /// Takes the routes of the node.
+    ready: Box<dyn FnOnce(Router)>,
+    stop: oneshot::Sender<()>,
+    serving: tokio::task::JoinHandle<()>,
+    runtime: Runtime,
 }
 
 impl Entrance {
-    /// Listens, and answers requests from this node.
-    pub(crate) fn open(self, everview: Everview) -> Result<Running, ServeError> {
-        let Self { address, allowed, access, tls, forwarder, .. } = self;
-        let node = everview.node();
+    /// Listens before the node has its log. Returns where to tell the progress of the copy.
+    pub(super) fn listen_while_copying(&mut self) -> Result<watch::Sender<Copied>, ServeError> {
+        let (progress, copied) = watch::channel(Copied::default());
+        self.socket = Some(self.listen(Some(copied))?);
+        Ok(progress)
+    }
+
+    /// Listens. Until the node is there, requests are told the progress of its copy, or else wait.
+    fn listen(&self, copied: Option<watch::Receiver<Copied>>) -> Result<Socket, ServeError> {
+        let (address, tls) = (self.address, self.tls.clone());
         let runtime = Runtime::new().map_err(ServeError::System)?;
         let listener = runtime.block_on(Listener::bind(address, connections()));
         let listener = listener.map_err(|error| ServeError::Listen { address, error })?;
         let address = listener.address().map_err(ServeError::System)?;
-        let (stop, stopped) = oneshot::channel::<()>();
+        let ((stop, stopped), (begin, first)) = (oneshot::channel::<()>(), oneshot::channel());
+        let routes = Arc::new(OnceLock::new());
+        let ready: Box<dyn FnOnce(Router)> = if let Some(copied) = copied {
+            runtime.spawn(print_progress(copied.clone()));
+            let (progress, routes) = ((copied, self.access.clone()), Arc::clone(&routes));
+            let starting =
+                http::starting::routes(progress, self.allowed.clone(), Arc::clone(&routes));
+            drop(begin.send(starting));
+            Box::new(move |own| drop(routes.set(own)))
+        } else {
+            Box::new(move |own| drop(begin.send(own)))
+        };
+        let serving = runtime.spawn(async move {
+            let Ok(first) = first.await else { return };
+            // `Running` may be dropped without `stop`, which also ends the server.
+            let stopped = async { _ = stopped.await };
+            listener.serve(move || routes.get().unwrap_or(&first).clone(), tls, stopped).await;
+        });
+        Ok(Socket { address, ready, stop, serving, runtime })
+    }
+
+    /// Listens, and answers requests from this node.
+    pub(crate) fn open(mut self, everview: Everview) -> Result<Running, ServeError> {
+        let socket = self.socket.take().map_or_else(|| self.listen(None), Ok)?;
+        let Self { allowed, access, tls, forwarder, .. } = self;
+        let Socket { address, ready, stop, serving, runtime } = socket;
+        let node = everview.node();
         node.set_stopping(false);
         if let Some(cluster) = &node.cluster {
             let scheme = if tls.is_some() { "https" } else { "http" };
@@ -70,14 +120,22 @@ impl Entrance {
         let views = node.views.clone();
         runtime.spawn(async move { views.print_notices().await });
         let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
-        runtime.spawn(read_again(access, tls.clone(), Arc::clone(node)));
-        let routes = http::routes(Arc::clone(node), allowed, guard, forwarder);
-        let serving = runtime.spawn(listener.serve(routes, tls, async {
-            // `Running` may be dropped without `stop`, which also ends the server.
-            let _ = stopped.await;
-        }));
+        runtime.spawn(read_again(access, tls, Arc::clone(node)));
+        ready(http::routes(Arc::clone(node), allowed, guard, forwarder));
         let working = Working::start(&runtime, Arc::clone(node));
         Ok(Running { address, stop, serving, working, runtime, everview })
+    }
+}
+
+/// Says now and then how far the shared log is copied, until it is.
+async fn print_progress(copied: watch::Receiver<Copied>) {
+    tokio::time::sleep(PROGRESS_PAUSES[0]).await;
+    while copied.has_changed().is_ok() {
+        let now = *copied.borrow();
+        if now.entries < now.total {
+            eprint_line(&format!("everview: {now}"));
+        }
+        tokio::time::sleep(PROGRESS_PAUSES[1]).await;
     }
 }
 

@@ -86,6 +86,12 @@ export interface SendOptions {
 /** An API key or a signed token, or a function that returns the current one. */
 type Token = string | (() => string | null | undefined | Promise<string | null | undefined>);
 
+interface FollowOptions {
+  token?: Token | undefined;
+  signal?: Signal | undefined;
+  start?: "first" | "snapshot" | undefined;
+}
+
 /** Returns the words with which a node begins to say that the data of a command is invalid. */
 const placeOf = (type: string, field = "") => `the command \`${type}\` cannot be read: ${field && `field \`${field}\`: `}`;
 
@@ -370,19 +376,23 @@ export class Everview<Types extends AppTypes = any> {
    * Adds the events of a server as they happen, and reconnects by itself: the address of server-sent events, or of
    * an Everview server. The log of an Everview server replaces events that were added before. `token` is an API key
    * or a signed token; a function is called before each request, so it can renew one. A list names nodes of a
-   * cluster. `signal` ends the wait for the first events, and `connection` has its cause.
+   * cluster. `signal` ends the wait for the first events, and `connection` has its cause and the progress. With
+   * `start: "snapshot"`, it starts from the rows that the node has now, without the events before them.
    *
    * Throws `server-unreachable`, `server-refused`, `argument-invalid` and `aborted`.
    */
   follow(url: string | URL | readonly (string | URL)[], options?: { token?: string | undefined }): Promise<void>;
   follow(url: string | URL | readonly (string | URL)[], options: { token?: Token | undefined; signal?: Signal | undefined }): Promise<void>;
-  follow(url: string | URL | readonly (string | URL)[], { token, signal }: { token?: Token | undefined; signal?: Signal | undefined } = {}): Promise<void> {
+  follow(url: string | URL | readonly (string | URL)[], options: FollowOptions): Promise<void>;
+  follow(url: string | URL | readonly (string | URL)[], { token, signal, start }: FollowOptions = {}): Promise<void> {
     const whole = (one: string | URL) => new URL(one, globalThis.location?.href).href;
     const address = Array.isArray(url) ? url.map(whole) : whole(url as string | URL);
     for (const name of WAKING) globalThis.addEventListener?.(name, this.#wake);
-    return this.#during(signal, (wait) => {
+    return this.#during(signal, async (wait) => {
       this.#token = token;
-      return this.#queries.follow(address, this.#engine.call("follow", wait, address, typeof token === "function" || token));
+      await this.#queries.follow(address, this.#engine.call("follow", wait, address, typeof token === "function" || token, start));
+      // Storing a long log takes as long as loading it, so the rows show first.
+      if (this.#keep !== undefined) await this.#engine.call("save");
     });
   }
 
@@ -531,7 +541,7 @@ export class Everview<Types extends AppTypes = any> {
     for (const number of tokens) void this.#giveToken(number);
     const before = this.#state;
     const [one, other] = [before.connection, state.connection];
-    if (one?.status === other?.status && one?.problem === other?.problem && one?.node === other?.node) state.connection = one;
+    if (JSON.stringify(one) === JSON.stringify(other)) state.connection = one;
     this.#state = state;
     const tell = this.#queries.take(queries, state);
     if (before.head !== state.head) this.#warnings.expect();

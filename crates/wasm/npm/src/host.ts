@@ -6,7 +6,7 @@ import { type Condition, textOf } from "./condition.js";
 import type { Definitions } from "./definitions.js";
 import { followWith, forgetUser, notePosted, showPosted } from "./everview_bg.js";
 import { Engine, Reader } from "./exports.js";
-import type { Answer, AtTime, Command, ContextDecider, Intake, Live, Outcome, Query, ReadOptions } from "./exports.js";
+import type { Answer, AtTime, Command, ContextDecider, Intake, Live, LoadProgress, Outcome, Query, ReadOptions } from "./exports.js";
 import { type Inquiries, inquiries } from "./inquiries.js";
 import { complete, isPartial } from "./load.js";
 import { Keeper, type KeptConnection } from "./keep/keeper.js";
@@ -31,6 +31,8 @@ export interface Connection {
   readonly problem: string | undefined;
   /** The address of the Everview node that is followed. */
   readonly node?: string;
+  /** Present while the log of a node is loaded, and while the engine is at least 1,000 events behind. */
+  readonly progress?: LoadProgress;
 }
 
 /** The state of the engine, with the changes since it was last told. */
@@ -70,6 +72,9 @@ const [ACCEPTED, ANSWERED, OVERDUE, DONE] = [0, 1, 2, 3];
 /** The time after its answer within which the events of such a command should come from another server, in milliseconds. */
 const DUE_MS = 3_000;
 
+/** While the engine catches up, the least pause after each news in milliseconds, and as a multiple of its time. */
+const [REST_MS, REST_TIMES] = [50, 8];
+
 /** An engine with all that an `Everview` asks of it. */
 export class Host {
   /** The application that the worker's own file has imported. */
@@ -92,6 +97,9 @@ export class Host {
   #lastToken = 0;
   #isClosed = false;
   #keeper: Keeper;
+  /** The time before which progress alone is no news, and the timer that tells it then. */
+  #restsUntil = 0;
+  #rest: ReturnType<typeof setTimeout> | undefined;
 
   get #node(): Following | undefined {
     return this.#following === this.#engine ? this.#following : undefined;
@@ -105,16 +113,20 @@ export class Host {
   news(): News {
     const { position, head, confirmed } = this.#engine;
     const serverPosition = this.#node && (this.#node.serverPosition(confirmed) ?? 0);
+    const begun = performance.now();
     const queries = [...this.#queries].flatMap(([number, watched]) => {
       const change = watched.changed(this.#engine);
       return change ? [[number, change] as const] : [];
     });
+    const ended = performance.now();
+    this.#restsUntil = ended + Math.max(REST_MS, REST_TIMES * (ended - begun));
     const state = this.#following?.state;
+    const progress = state?.progress && { progress: state.progress };
     const node = this.#node && { node: this.#node.state.node };
     const keeping = this.#keeper.news();
     const tokens = this.#untoldTokens.splice(0);
     const reloads = state?.reloads ?? 0;
-    return { position, head, confirmed, serverPosition, reloads, connection: state && { status: state.status, problem: state.problem, ...node }, queries, tokens, keeping };
+    return { position, head, confirmed, serverPosition, reloads, connection: state && { status: state.status, problem: state.problem, ...node, ...progress }, queries, tokens, keeping };
   }
 
   open(definitions: Definitions, deciders: readonly ContextDecider[]): void {
@@ -208,7 +220,7 @@ export class Host {
   }
 
   /** Follows the server-sent events at an address, or the Everview server that is there. With `true` as the token, `news` asks for each. */
-  async follow(wait: number, url: string | string[], given: string | true | undefined): Promise<void> {
+  async follow(wait: number, url: string | string[], given: string | true | undefined, start?: "first" | "snapshot"): Promise<void> {
     this.#unfollow();
     forgetUser(this.#engine);
     const token = given === true ? () => this.#askForToken() : given;
@@ -229,10 +241,14 @@ export class Host {
     };
     const watch = () => {
       this.#keeper.changed();
-      this.#changed();
+      clearTimeout(this.#rest);
+      // Answering large queries after each piece would take longer than the events do.
+      const pause = engine.state.progress ? this.#restsUntil - performance.now() : 0;
+      if (pause > 0) this.#rest = setTimeout(this.#changed, pause);
+      else this.#changed();
     };
     const hasViews = this.#definitions.text !== undefined;
-    const options = { addresses: [url].flat(), hasViews, token, watch, found };
+    const options = { addresses: [url].flat(), hasViews, token, watch, found, start };
     this.#following = engine;
     const opening = this.#during(wait, async (signal) => {
       const loading = this.#keeper.load(options.addresses);
@@ -246,7 +262,11 @@ export class Host {
       this.#early?.forEach((send) => send());
       this.#early = undefined;
     });
-    await this.#keeper.save();
+  }
+
+  /** Resolves when the events that have arrived are kept. */
+  save(): Promise<void> {
+    return this.#keeper.save();
   }
 
   /** Answers a request for a token, with one or with the reason why there is none. */
@@ -349,6 +369,7 @@ export class Host {
   #unfollow(): void {
     // Late answers may have tokens for the next server.
     this.#tokens.clear();
+    clearTimeout(this.#rest);
     this.#keeper.unfollow();
     if (this.#node) this.#node.close();
     else this.#following?.free();

@@ -18,7 +18,7 @@ export interface LiveQuery<Row = Record<string, Cell>> {
   readonly isReady: boolean;
   /** True while it is not known which rows there are. Otherwise an empty `rows` means that there are none. */
   readonly isLoading: boolean;
-  /** False for rows that were kept or came with the page, and while a followed server is not `live`. */
+  /** False for rows that were kept or came with the page, and while a followed server is not `live` or far ahead. */
   readonly isCurrent: boolean;
   /** Calls a function whenever `rows`, `isLoading` or `isCurrent` has changed. Returns a function that ends this. */
   readonly subscribe: (listener: () => void) => () => void;

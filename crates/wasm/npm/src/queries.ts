@@ -133,7 +133,8 @@ export class Queries {
   /** Gives all rows the same position before anybody sees them. Returns a function that tells the listeners. */
   #show(): () => void {
     const { position, head, serverPosition, connection } = this.#state;
-    const isLive = this.#isLoaded && (connection === undefined || connection.status === "live");
+    const isLive =
+      this.#isLoaded && (connection === undefined || (connection.status === "live" && !connection.progress));
     this.#wasLive ||= isLive;
     const changed = Array.from(this.#all.values(), (query) => {
       const standing = this.#standing(query, isLive);

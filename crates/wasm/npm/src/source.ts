@@ -18,6 +18,8 @@ export interface ConnectionState {
   /** The cause of a wait, or what else is wrong. */
   readonly problem: string | undefined;
   readonly node: string | undefined;
+  /** Present while the client catches up. */
+  readonly progress?: NonNullable<Connection["progress"]>;
   /** The number of commands that wait for the server. */
   readonly pending: number;
 }
@@ -29,13 +31,14 @@ const states = new WeakMap<Source, ConnectionState>();
 
 /** Returns the same object until something has changed. */
 export function connectionOf(source: Source): ConnectionState {
-  const { status = "connecting", problem, node } = source.connection ?? {};
+  const { status = "connecting", problem, node, progress } = source.connection ?? {};
   const before = states.get(source) ?? CONNECTING;
   const isFirst = before.status === "connecting" && status === "reconnecting" && problem === undefined;
   const now: ConnectionState = {
     status: isFirst ? before.status : status,
     problem,
     node,
+    ...(progress && { progress }),
     pending: source.pending?.length ?? 0,
   };
   if (JSON.stringify(before) === JSON.stringify(now)) return before;

@@ -36,6 +36,8 @@ export class Network {
   cuts = () => false;
   /** Returns the bytes that pass instead. */
   change = (bytes) => bytes;
+  /** The headers that replace those of each request. */
+  headers = {};
   /** May answer a request itself, and returns true then. */
   answers = () => false;
   /** The methods and addresses of all requests that came through. */
@@ -57,7 +59,7 @@ export class Network {
     if (this.isAway) return answer.destroy();
     if (!asked.url.startsWith(PREFIX)) return answer.writeHead(404).end();
     // Without compression, sizes are what they seem, and bytes can be changed.
-    const [method, headers] = [asked.method, { ...asked.headers, "accept-encoding": "identity" }];
+    const [method, headers] = [asked.method, { ...asked.headers, "accept-encoding": "identity", ...this.headers }];
     const path = asked.url.slice(PREFIX.length) || "/";
     const line = `${method} ${path}`;
     this.asked.push(line);

@@ -24,7 +24,7 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
     test.args(
         ["app", "deciders", "types", "first", "rows"].map(|name| format!("test/{name}.test.mjs")),
     );
-    test.args(["rules", "build", "same"].map(|name| format!("test/{name}.test.mjs")));
+    test.args(["rules", "build", "same", "behind"].map(|name| format!("test/{name}.test.mjs")));
     test.args(["test/keep/folder.test.mjs", "test/keep/chromium.test.mjs"]);
     gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
 }
@@ -46,6 +46,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "released.test.mjs",
         "slices.test.mjs",
         "rules.test.mjs",
+        "start.test.mjs",
     ];
     let files: &[&str] = if gate.is_full { &[] } else { &quick };
     test.args(TESTS)

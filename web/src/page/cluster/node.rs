@@ -41,6 +41,9 @@ fn lines(connection: &ConnectionState, node: &NodeReport) -> AnyView {
             (Tone::Ok, format!("{} has a copy of the log", node.name))
         }
         Condition::Live => (Tone::Info, format!("{} is the {}", node.name, node.role)),
+        Condition::Reconnecting if connection.progress.is_some() && connection.silent_s == 0 => {
+            (Tone::Info, format!("{} sends its log", node.name))
+        }
         _ => (Tone::Warn, format!("{} was the {} when last heard", node.name, node.role)),
     };
     let (check, compared, why) = match &connection.check {

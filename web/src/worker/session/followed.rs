@@ -89,6 +89,7 @@ impl Session {
             heard_ms: 0,
             silent_s: 0,
             is_complete: false,
+            progress: None,
             caught_up: None,
             problem: None,
             node: None,
@@ -215,6 +216,7 @@ impl Followed {
         }
         (state.silent_s, state.problem) = (silent_s, client.problem());
         state.is_complete |= client.phase() == Phase::Following;
+        state.progress = client.progress().map(|it| (it.loaded.get(), it.total.get()));
         let pulse = client.link().and_then(Link::pulse);
         let is_slice = client.identity().has_slice;
         state.node = pulse.map(|pulse| report(pulse, is_slice)).or(state.node.take());

@@ -115,7 +115,9 @@ impl Page {
 fn events_come_as_they_happen_and_an_interruption_changes_nothing_but_the_age() {
     let mut page = Page::following();
     assert_eq!(page.requests.last().unwrap().address, format!("{URL}/events?after=0"));
-    assert!(!connection(&mut page.session).unwrap().is_complete);
+    page.step(5, ClientInput::Tick);
+    let known = connection(&mut page.session).unwrap();
+    assert_eq!((known.is_complete, known.progress), (false, Some((0, 4))));
 
     let request = page.begin(10, "/events", &answer(0, 4));
     let known = connection(&mut page.session).unwrap();

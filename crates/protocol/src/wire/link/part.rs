@@ -74,13 +74,22 @@ pub(crate) enum Spliced {
 impl Slice {
     /// Notes an event that has come. Returns it unless it has to wait.
     pub(super) fn hear(&mut self, entry: Entry, cursor: Position) -> Option<Entry> {
-        self.heard.add_json(&entry.event.data);
+        self.note_json(&entry.event.data);
         if cursor < entry.position && self.waiting.is_empty() {
             return Some(entry);
         }
         let at = self.waiting.partition_point(|one| one.position < entry.position);
         self.waiting.insert(at, entry);
         None
+    }
+
+    pub(super) fn note_json(&mut self, json: &str) {
+        self.heard.add_json(json);
+    }
+
+    /// Returns true if events wait, so that later ones have to wait too.
+    pub(super) const fn is_waiting(&self) -> bool {
+        !self.waiting.is_empty()
     }
 
     /// Begins a connection. Returns the end of its address, and its body if it has one.

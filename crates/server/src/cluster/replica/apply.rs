@@ -145,7 +145,7 @@ impl Replica {
     }
 
     /// Returns at least one entry. The store is known to have the next one.
-    fn page(&mut self, after: u64) -> Result<Vec<(u64, Bytes)>, LogError> {
+    pub(super) fn page(&mut self, after: u64) -> Result<Vec<(u64, Bytes)>, LogError> {
         let start = Instant::now();
         while start.elapsed() < LAG {
             let page = self.store.call(async |store| store.read(after).await)?;
@@ -159,6 +159,9 @@ impl Replica {
 
     /// Copies the entries up to this one at least.
     pub(super) fn read_to(&mut self, last: u64) -> Result<(), LogError> {
+        if self.starting.is_some() {
+            return self.read_in_batches(last);
+        }
         while self.mark.number < last {
             for (number, bytes) in self.page(self.mark.number)? {
                 self.apply(number, &bytes)?;
@@ -261,18 +264,23 @@ impl Replica {
         })
     }
 
-    fn insert(&mut self, rows: GroupRows, mut mark: Mark) -> Result<(), LogError> {
+    pub(super) fn insert(&mut self, rows: GroupRows, mut mark: Mark) -> Result<(), LogError> {
         mark.slots = mark.slots.max(rows.slots());
         self.prepare_secrets(&rows, mark.slots)?;
-        let (after, events) = (self.copy.head(), self.copy.drafts(&rows)?);
-        mark.head += events.len() as u64;
+        // At the start nobody needs the events. But a secret that does not fit has to be noticed.
+        let is_read = self.starting.is_none() || self.store.wrapping.0.is_some();
+        let events = if is_read { self.copy.drafts(&rows)? } else { Vec::new() };
+        let after = self.copy.head();
+        mark.head += rows.count();
         self.copy.insert(rows, (MARK, &encode(&mark)?))?;
         let is_own = self.sent.hash == mark.last;
         self.sent.is_copied |= is_own;
         let spans = if is_own { std::mem::take(&mut self.sent.spans) } else { Spans::default() };
         spans.end();
         self.mark = mark;
-        if let Some(term) = self.copy.history().last().filter(|_| !events.is_empty()) {
+        if let Some(term) = self.copy.history().last().filter(|_| !events.is_empty())
+            && self.starting.is_none()
+        {
             (self.publish)(LogChange::Appended(Arc::new(Commit::new(after, term, events, spans))));
         }
         Ok(())

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use tokio::runtime::{Builder, Runtime};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use crate::cluster::Cluster;
 use crate::cluster::entry::Wrapping;
@@ -24,6 +26,9 @@ const RECOVERED: u32 = 16;
 
 /// A longer time between two answers is a gap. Each heartbeat brings an answer, so gaps are rare.
 const GAP: Duration = Duration::from_secs(1);
+
+/// Pages of entries with their numbers, which were read ahead.
+pub(super) type Pages = mpsc::UnboundedReceiver<(Vec<(u64, Bytes)>, OwnedSemaphorePermit)>;
 
 pub(super) struct StoreConnection {
     pub(super) wrapping: Wrapping,
@@ -119,6 +124,32 @@ impl StoreConnection {
             }
         }
         result
+    }
+
+    /// Reads the pages after an entry, up to another one, while the caller works on earlier ones. A
+    /// page counts against `bytes` until its permit is dropped. It ends at the first failure.
+    pub(super) fn read_ahead(
+        &self,
+        (mut after, last): (u64, u64),
+        bytes: u32,
+    ) -> Result<Pages, LogError> {
+        let (store, (pages, received)) = (self.current()?, mpsc::unbounded_channel());
+        let room = Arc::new(Semaphore::new(bytes as usize));
+        self.runtime.spawn(async move {
+            while after < last
+                && let Ok(Ok(page)) = tokio::time::timeout(LONGEST_TIMEOUT, store.read(after)).await
+                && let Some(&(number, _)) = page.last()
+            {
+                let size: usize = page.iter().map(|(_, entry)| entry.len()).sum();
+                let size = u32::try_from(size).map_or(bytes, |size| size.min(bytes));
+                let Ok(permit) = Arc::clone(&room).acquire_many_owned(size).await else { return };
+                if pages.send((page, permit)).is_err() {
+                    return;
+                }
+                after = number;
+            }
+        });
+        Ok(received)
     }
 
     /// Returns true if the answers have had a gap since the last time, as when this node was frozen.

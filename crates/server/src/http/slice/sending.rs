@@ -8,7 +8,7 @@ use bytes::Bytes;
 use everview_cluster::{History, Lineage};
 use everview_core::Position;
 use everview_protocol::wire::{
-    COMPARE, PulseNotes, SliceSum, write_event, write_later, write_left,
+    COMPARE, PieceWriter, PulseNotes, SliceSum, write_event, write_later, write_left,
 };
 use futures_util::{StreamExt as _, stream};
 use tokio::time::{Instant, sleep_until, timeout};
@@ -29,12 +29,17 @@ const PIECE_BYTES: usize = 1 << 20;
 /// The number of streams that are looked up at a time, so that other followers get a reader too.
 const LOOKUP_STREAMS: usize = 1_000;
 
+/// The number of missing streams from which compressing densely takes longer than it saves.
+const LARGE_STREAMS: usize = 10_000;
+
 /// The state of a follower's connection.
 pub(super) struct Sending {
     node: Arc<Node>,
     /// The history that the follower was told. The connection ends with it.
     history: History,
     following: Following,
+    /// True if the follower reads pieces.
+    pub(super) takes_pieces: bool,
     /// The first change, until it is begun, with the sum that the follower claims to have.
     first: Option<(SliceChange, Option<SliceSum>)>,
     /// The position that the follower is at after the present change, and the sum that it has then.
@@ -65,6 +70,7 @@ impl Sending {
             node,
             history,
             following,
+            takes_pieces: false,
             first: Some((change, claim)),
             position,
             sum: SliceSum::default(),
@@ -74,6 +80,11 @@ impl Sending {
             heartbeat: Instant::now(),
             is_ended: false,
         }
+    }
+
+    /// Returns true if the follower lacks very many streams.
+    pub(super) fn is_large(&self) -> bool {
+        self.first.as_ref().is_some_and(|(change, _)| change.missing.len() >= LARGE_STREAMS)
     }
 
     /// Returns the body of the response, which begins with a text.
@@ -194,19 +205,25 @@ impl Sending {
 
     /// Writes the next events: from memory as long as it has them, or else from the log.
     async fn write_events(&mut self, text: &mut String) -> Result<(), LogError> {
-        let (start, node, mut last) = (text.len(), Arc::clone(&self.node), None);
-        while text.len() < start + PIECE_BYTES
+        let (node, mut bytes, mut last) = (Arc::clone(&self.node), 0, None);
+        // A few events take fewer bytes with their distances.
+        let is_behind = self.takes_pieces && self.unsent.len() > PIECE_EVENTS;
+        let mut piece = is_behind.then(|| PieceWriter::new(node.feed.head()));
+        while bytes < PIECE_BYTES
             && let Some((position, stream)) = self.unsent.last()
             && let Some(json) = node.feed.json_at(*position, stream)
         {
-            self.write(&String::from_utf8_lossy(&json), &mut last, text);
+            bytes += json.len();
+            self.write(&String::from_utf8_lossy(&json), (&mut piece, &mut last), text);
         }
-        if text.len() == start {
+        if bytes == 0 {
             let wanted = self.unsent.iter().rev().take(PIECE_EVENTS).cloned().collect();
             for record in node.readers.at(wanted, PIECE_BYTES).await? {
-                self.write(&for_followers(record.position, &record.json), &mut last, text);
+                let json = for_followers(record.position, &record.json);
+                self.write(&json, (&mut piece, &mut last), text);
             }
         }
+        text.extend(piece.map(PieceWriter::finish));
         if self.unsent.is_empty() {
             // Thousands of followers must not keep the memory of their first change.
             self.unsent = Vec::new();
@@ -214,13 +231,21 @@ impl Sending {
         Ok(())
     }
 
-    /// Writes the next unsent event. `last` is the cursor of the one before it in this piece.
-    fn write(&mut self, json: &str, last: &mut Option<(Lineage, Position)>, text: &mut String) {
+    /// Writes the next unsent event, into the piece if there is one. `last` is the cursor of the one
+    /// before it in this text.
+    fn write(
+        &mut self,
+        json: &str,
+        (piece, last): (&mut Option<PieceWriter>, &mut Option<(Lineage, Position)>),
+        text: &mut String,
+    ) {
         if let Some((position, _)) = self.unsent.pop() {
             let lineage = lineage_at(&self.history, position);
-            match last.replace((lineage, position)).filter(|(before, _)| *before == lineage) {
-                Some((_, before)) => write_later(position.get() - before.get(), json, text),
-                None => write_event(lineage, position, json, text),
+            let before = last.replace((lineage, position)).filter(|(before, _)| *before == lineage);
+            match (piece, before) {
+                (Some(piece), _) => piece.add(lineage, position, json),
+                (_, Some((_, before))) => write_later(position.get() - before.get(), json, text),
+                _ => write_event(lineage, position, json, text),
             }
             self.sent.add_json(json);
         }

@@ -3,7 +3,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use everview_core::{EventParser, NewEvent};
+use everview_core::{EventParser, NewEvent, Position};
 use rusqlite::{Connection, TransactionBehavior};
 use serde::{Deserialize, Serialize};
 
@@ -17,10 +17,13 @@ use super::{End, SqliteLog, StreamEnd, terms};
 use crate::log::{Draft, LogError, Record, Remembered};
 
 /// A group as it is stored. This is part of the format of the shared log.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct GroupRows {
     events: Vec<EventRow>,
     answers: Vec<AnswerRow>,
+    /// The answers of appended groups, each with the number of events up to the end of its group.
+    #[serde(skip)]
+    appended: Vec<(u64, AnswerRow)>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -45,6 +48,18 @@ pub(super) struct Written {
 pub(super) type Allot<'a> = &'a mut dyn FnMut(&LogKeys) -> Result<u32, LogError>;
 
 impl GroupRows {
+    /// Returns the number of events.
+    pub(crate) const fn count(&self) -> u64 {
+        self.events.len() as u64
+    }
+
+    /// Adds a group of the shared log, to write it in the same transaction.
+    pub(crate) fn append(&mut self, mut group: Self) {
+        self.events.append(&mut group.events);
+        let count = self.count();
+        self.appended.extend(group.answers.into_iter().map(|answer| (count, answer)));
+    }
+
     /// Returns the slot after the highest one that an event uses.
     pub(crate) fn slots(&self) -> u32 {
         let slots = self.events.iter().filter_map(|event| event.sealed.as_ref());
@@ -101,7 +116,8 @@ impl SqliteLog {
             events.push(EventRow { names: [stream, identity], version, json, sealed });
         }
         let row = |answer| StoredAnswer::new(answer, position, keys).map(|answer| answer.row());
-        Ok(GroupRows { events, answers: answers.iter().map(row).collect::<Result<_, _>>()? })
+        let answers = answers.iter().map(row).collect::<Result<_, _>>()?;
+        Ok(GroupRows { events, answers, appended: Vec::new() })
     }
 
     /// Inserts the rows that `make` returns, in one transaction with it.
@@ -146,6 +162,9 @@ impl SqliteLog {
         }
         for answer in rows.answers {
             answer.at(end.position).insert(&transaction)?;
+        }
+        for (count, answer) in rows.appended {
+            answer.at(Position::new(self.end.position.get() + count)).insert(&transaction)?;
         }
         let most = self.indexer.pace(events.len(), end);
         let step = self.indexer.write(&transaction, &self.shared.recent, most)?;
