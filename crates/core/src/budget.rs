@@ -42,6 +42,8 @@ pub enum OverBudget {
 pub(crate) struct ViewBudget {
     /// The bytes that a program has set.
     pub(crate) chosen: Option<u64>,
+    /// The bytes that a host has for all views together.
+    pub(crate) together: Option<u64>,
     /// The number of events in the log.
     pub(crate) events: u64,
 }
@@ -49,6 +51,7 @@ pub(crate) struct ViewBudget {
 impl ViewBudget {
     /// Returns the most bytes of one view. It is also the most pairs of one join.
     pub(crate) fn bytes(self) -> u64 {
-        self.chosen.unwrap_or_else(|| VIEW_BUDGET.max(self.events.saturating_mul(EVENT_BYTES)))
+        let usual = || VIEW_BUDGET.max(self.events.saturating_mul(EVENT_BYTES));
+        self.chosen.unwrap_or_else(usual).min(self.together.unwrap_or(u64::MAX))
     }
 }

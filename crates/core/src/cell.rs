@@ -118,6 +118,11 @@ impl Cell {
         (self.kind() == TEXT).then(|| self.code())
     }
 
+    /// Returns true if the cell means the same with any dictionary.
+    pub(crate) const fn is_plain(self) -> bool {
+        self.kind() <= MOMENT
+    }
+
     /// Returns the microseconds of a moment in the format of [`Timestamp`].
     pub(crate) fn micros(self) -> Option<i64> {
         self.is_moment().then_some(self.content())
@@ -178,6 +183,20 @@ impl Dictionary {
     /// Lets copies share the current texts.
     pub(crate) fn share(&mut self) {
         self.texts.share();
+    }
+
+    /// Returns the number of texts.
+    pub(crate) fn texts(&self) -> usize {
+        self.texts.len()
+    }
+
+    /// Makes room for so many more texts.
+    pub(crate) fn reserve(&mut self, texts: usize) {
+        self.texts.reserve(texts);
+    }
+
+    pub(crate) fn text_at(&self, code: usize) -> &str {
+        self.texts.get(code)
     }
 
     /// Returns the current size.

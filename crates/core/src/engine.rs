@@ -16,6 +16,7 @@ mod fork;
 mod forks;
 mod halves;
 mod history;
+mod image;
 mod intake;
 mod kinds;
 mod late;
@@ -27,10 +28,12 @@ mod retaining;
 mod search;
 mod snapshot;
 mod stored;
+mod successor;
 mod timeline;
 mod unmatched;
 mod warning;
 mod why;
+mod window;
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
@@ -62,6 +65,7 @@ pub use fork::{CompareError, Edit, ForkError};
 pub use forks::{Fork, ForkPlan, Forks};
 pub use halves::{LogEnd, LogHalf, ViewsHalf};
 pub use history::{RowHistory, Written};
+pub use image::{ImageReader, ImageWriter};
 pub use intake::Intake;
 use kinds::Kinds;
 pub use late::{InsertError, Inserted};
@@ -141,6 +145,7 @@ pub struct Engine {
     timeline: Timeline,
     /// The views that are being built, if there are any.
     building: Option<Box<Build>>,
+    awaited: Option<Box<successor::Awaited>>,
     /// The reason why the last build was given up, if it was.
     build_error: Option<DefineError>,
     /// The previous definition of the views, with the tables that the current views did not take
@@ -156,6 +161,8 @@ pub struct Engine {
 struct Program {
     projectors: Vec<(String, Registered)>,
     upcasters: Vec<Coded>,
+    /// The beginning of the names of streams that a window does not forget.
+    kept_streams: Option<String>,
 }
 
 /// The views of one set of definitions.
@@ -245,6 +252,7 @@ impl Engine {
             views: Views::new(limits),
             timeline: Timeline::default(),
             building: None,
+            awaited: None,
             build_error: None,
             previous: None,
             indexes: Vec::new(),

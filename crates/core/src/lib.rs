@@ -53,9 +53,10 @@ pub use definition::{
 pub use digest::Digest;
 pub use engine::{
     Basis, Capsule, CapsuleError, Cause, Checkpointed, CompareError, Concern, Contribution, Diff,
-    Divergence, Doubt, Edit, Engine, Fork, ForkError, ForkPlan, Forks, InsertError, Inserted,
-    Intake, LogEnd, LogHalf, Memory, Progress, Quarantined, Rehearsal, RestoreError, RowHistory,
-    SourceRow, Unmatched, View, ViewsHalf, Warning, Why, WhyError, Written,
+    Divergence, Doubt, Edit, Engine, Fork, ForkError, ForkPlan, Forks, ImageReader, ImageWriter,
+    InsertError, Inserted, Intake, LogEnd, LogHalf, Memory, Progress, Quarantined, Rehearsal,
+    RestoreError, RowHistory, SourceRow, Unmatched, View, ViewsHalf, Warning, Why, WhyError,
+    Written,
 };
 pub use engine::{Scan, ScanStep};
 pub use event::{Event, NewEvent, USER_ATTRIBUTE};

@@ -16,6 +16,7 @@ mod segment;
 mod shape;
 mod stored;
 mod transfer;
+mod window;
 
 use alloc::borrow::Cow;
 use alloc::rc::Rc;
@@ -48,6 +49,7 @@ pub(crate) use shape::{EnvelopePaths, Finding, HoleKind, Role, Shape, input_with
 pub use stored::StoredError;
 pub use transfer::Stretch;
 pub(crate) use transfer::{LogRemains, Transferred};
+pub(crate) use window::LogImage;
 
 /// The default number of latest events among which a log recognises repeated ones.
 /// [`crate::Limits::duplicate_window`] changes it.
@@ -82,6 +84,8 @@ pub struct Log {
     origin: Rc<LogIdentity>,
     /// The position before the first event kept. A restored log begins after its snapshot.
     base: Position,
+    /// True if it has forgotten the streams of the events before `base`.
+    is_window: bool,
     /// The events before `base`, if the snapshot had them.
     earlier: Option<Rc<Self>>,
     /// The epoch at `base`.

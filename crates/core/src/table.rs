@@ -458,6 +458,30 @@ impl Table {
         FrozenRows { cells: self.cells.clone(), slots: self.slots() }
     }
 
+    /// Returns the keys by slot. The copy shares them with the table.
+    pub(crate) fn frozen_keys(&self) -> Pages<Cell> {
+        self.keys.clone()
+    }
+
+    /// Adds a settled row to a table that nothing has read yet. Returns none if the key has one.
+    #[inline]
+    pub(crate) fn load(&mut self, key: &[Cell], row: &[Cell]) -> Option<Slot> {
+        let slot = self.slot(key);
+        let (is_there, cells) = self.cells.get_mut(slot as usize).split_first_mut()?;
+        cells.copy_from_slice(row);
+        self.len += 1;
+        (core::mem::replace(is_there, Cell::TRUE) != Cell::TRUE).then_some(slot)
+    }
+
+    /// Returns the digest of the settled rows, unless that would read them all.
+    pub(crate) fn known_digest(&self, dictionary: &Dictionary) -> Option<Digest> {
+        self.digest.borrow_mut().kept(&self.cells, dictionary)
+    }
+
+    pub(crate) fn set_digest(&mut self, digest: Digest) {
+        self.digest.get_mut().set(Some(digest));
+    }
+
     /// Returns the net changes since the rows were frozen.
     pub(crate) fn changes_since<'a>(
         &'a self,

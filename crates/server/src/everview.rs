@@ -19,6 +19,7 @@ use crate::log::{EventLog, MemoryLog};
 use crate::node::{DefinitionsText, Node, Threads};
 use crate::reactions::ReactionSettings;
 use crate::server::{NodeSetup, Running, ServeError, Server, new_engine, open_log};
+use crate::views::PointInTime;
 use crate::writer::{Append, NodeLog, as_line};
 pub use error::{Error, Result};
 pub use view::NamedView;
@@ -84,6 +85,7 @@ impl Everview {
             region: None,
             max_ahead: None,
             reactions: ReactionSettings::default(),
+            memory: None,
         };
         Ok(Self::start(folder, NodeLog::Own(log), setup)?)
     }
@@ -215,7 +217,10 @@ impl Everview {
     ///
     /// When the views cannot follow the log.
     pub fn seek_time(&mut self, time: Timestamp) -> Result<AtTime> {
-        let at = self.ask(move |engine| engine.log().at_time(time))?;
+        let point = PointInTime::Time(time);
+        let found =
+            self.node().views.run_with_archive(move |it, archive| archive.find(point, it.log()));
+        let (_, at) = self.unless_failed(wait(found)??)?;
         let at = at.ok_or_else(|| Error::Views(format!("the events up to {time} are not kept")))?;
         self.seek(at.position);
         Ok(at)
@@ -229,9 +234,12 @@ impl Everview {
     /// Runs a function on the engine's thread, for diffs, histories, the quarantine and the like.
     /// The function must not add or remove events, nor use an `Everview`.
     ///
+    /// The engine has all events. If a long log was not asked so in the last minute, it is folded
+    /// again first.
+    ///
     /// # Errors
     ///
-    /// When the views cannot follow the log.
+    /// When the views cannot follow the log, or the memory has no room for all events.
     pub fn ask<T: Send + 'static>(
         &self,
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
@@ -246,13 +254,16 @@ impl Everview {
         self.unless_failed(answer?)
     }
 
-    /// Reads rows. The latest ones do not wait until the past is folded after a start.
+    /// Reads rows, which needs only the events near the playhead.
     fn read<T: Send + 'static>(
         &self,
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T> {
         match self.playhead {
-            Some(_) => self.ask(task),
+            Some(position) => {
+                let point = PointInTime::Position(position.min(self.head()));
+                self.unless_failed(wait(self.node().views.run_at(point, |engine, _| task(engine)))?)
+            }
             None => self.unless_failed(wait(self.node().views.run_on_latest(task))?),
         }
     }

@@ -35,7 +35,7 @@ pub(crate) async fn run(node: Arc<Node>, rate: f64) {
 
 /// Returns the number of the shop's events in the log.
 async fn placed(node: &Node) -> u64 {
-    let count = node.views.run(|engine| {
+    let count = node.views.run_on_latest(|engine| {
         let types = engine.log().types();
         types.filter(|(name, _)| OrderEvent::TYPES.contains(name)).map(|(_, count)| count).sum()
     });

@@ -48,6 +48,7 @@ pub(crate) struct Commit {
 struct CommittedEvent {
     stream: String,
     event_type: String,
+    version: u64,
     /// The ranges of the server-sent event and of the JSON in it.
     frame: Range<usize>,
     json: Range<usize>,
@@ -84,14 +85,15 @@ impl Commit {
     pub(crate) fn new(after: Position, term: Term, drafts: Vec<Draft>, spans: Spans) -> Self {
         let length = drafts.iter().map(|draft| draft.json.len() + 70).sum();
         let (mut frames, mut events) = (String::with_capacity(length), Vec::new());
-        for (position, Draft { event, json, .. }) in (after.get() + 1..).zip(drafts) {
+        for (position, Draft { event, json, version }) in (after.get() + 1..).zip(drafts) {
             let (begin, position) = (frames.len(), Position::new(position));
             let json = for_followers(position, &json);
             wire::write_event(term.lineage, position, &json, &mut frames);
             // A server-sent event ends with an empty line.
             let (frame, end) = (begin..frames.len(), frames.len() - 2);
             let (stream, event_type) = (event.subject, event.event_type);
-            events.push(CommittedEvent { stream, event_type, frame, json: end - json.len()..end });
+            let json = end - json.len()..end;
+            events.push(CommittedEvent { stream, event_type, version, frame, json });
         }
         Self { after, events, term, frames: frames.into(), spans }
     }
@@ -110,6 +112,11 @@ impl Commit {
             lines.push(b'\n');
         }
         lines
+    }
+
+    /// Returns the versions that the events after a position gave their streams.
+    pub(crate) fn versions_after(&self, position: Position) -> impl Iterator<Item = u64> {
+        self.events[self.known(position)..].iter().map(|event| event.version)
     }
 
     /// Returns the epoch in which the events were accepted.

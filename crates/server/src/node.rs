@@ -25,7 +25,7 @@ use crate::log::{ERASED_STREAM, EventLog, LogError, LogKeys, Record};
 use crate::metrics::Metrics;
 use crate::reactions::Reactions;
 use crate::server::{NodeSetup, ServeError};
-use crate::views::{SnapshotFile, Views, ViewsState};
+use crate::views::{Archive, MemoryBudget, Views, ViewsState};
 use crate::writer::{LogChange, NodeLog, Writer, WriterSetup};
 pub use ahead::TimeAhead;
 pub(crate) use app::{check_keeps_rules, module_of};
@@ -33,9 +33,6 @@ pub(crate) use audit::{Action, Audit, RefusedRequest};
 pub(crate) use definitions::{CHOSEN, DefinitionsText, ReplaceError, check_for_regions};
 pub(crate) use erasure::ErasureError;
 pub(crate) use readers::Readers;
-
-/// The file in the data folder with a snapshot of the views.
-const VIEWS: &str = "views.snapshot";
 
 /// The parts of a running node, which all requests share.
 pub(crate) struct Node {
@@ -96,20 +93,13 @@ impl Node {
         let (history, head) = (log.history().clone(), log.head());
         let feed = Arc::new(Feed::new(history.clone(), head));
         let readers = Readers::new([log.reader()?, log.reader()?]);
-        let NodeSetup {
-            register_commands,
-            make_engine,
-            definitions,
-            keys,
-            is_audited,
-            region,
-            max_ahead,
-            reactions,
-        } = setup;
-        // A late event of another region may belong before the snapshot.
-        let file = folder.as_ref().filter(|_| region.is_none()).map(|folder| folder.join(VIEWS));
-        let kept = SnapshotFile::new(file, history, head).with_keys(keys.clone());
-        let (views, folding) = Views::start((log.reader()?, kept), make_engine)?;
+        let NodeSetup { register_commands, definitions, keys, is_audited, region, .. } = setup;
+        let (whole, budget) = ((log.reader()?, history, head), MemoryBudget::new(setup.memory));
+        let mut archive = Archive::new(whole, folder.as_deref(), keys.as_ref(), budget);
+        if region.is_some() {
+            archive.keep_all();
+        }
+        let (views, folding) = Views::start(archive, setup.make_engine)?;
         let metrics = Metrics::default();
         let publish = {
             let (feed, views) = (Arc::clone(&feed), views.clone());
@@ -123,18 +113,18 @@ impl Node {
                     feed.begin(history);
                 }
                 LogChange::Rewritten(history, head) => {
-                    views.fold_again(history.clone());
+                    views.fold_again(history.clone(), head);
                     feed.rewrite(history, head);
                 }
             })
         };
-        let setup = WriterSetup {
+        let writing = WriterSetup {
             metrics: metrics.clone(),
             region,
             views: views.clone(),
             definitions: definitions.text().into(),
         };
-        let (writer, writing) = Writer::start(node_log, setup, register_commands, publish)?;
+        let (writer, writing) = Writer::start(node_log, writing, register_commands, publish)?;
         let node = Self {
             cluster,
             region,
@@ -145,8 +135,8 @@ impl Node {
             views,
             readers,
             metrics,
-            reactions: Reactions::new(reactions, definitions.text(), head),
-            max_ahead,
+            reactions: Reactions::new(setup.reactions, definitions.text(), head),
+            max_ahead: setup.max_ahead,
             folder,
             keys,
             definitions: definitions.into(),

@@ -45,6 +45,7 @@ pub(crate) struct NodeSetup {
     pub(crate) region: Option<u8>,
     pub(crate) max_ahead: Option<Duration>,
     pub(crate) reactions: ReactionSettings,
+    pub(crate) memory: Option<u64>,
 }
 
 /// Why a node did not start.
@@ -154,6 +155,7 @@ pub struct Server {
     allowed: Allowed,
     example: Option<f64>,
     view_budget: Option<u64>,
+    memory: Option<u64>,
     max_ahead: Option<Duration>,
     certificate: Option<[PathBuf; 2]>,
     client_certificates: Option<PathBuf>,
@@ -190,6 +192,7 @@ impl Server {
             allowed: Allowed::default(),
             example: None,
             view_budget: None,
+            memory: None,
             max_ahead: None,
             certificate: None,
             client_certificates: None,
@@ -331,6 +334,13 @@ impl Server {
         self
     }
 
+    /// Sets the bytes of memory that the node has; by default those of its container or machine. The
+    /// views may take up to half of it. Beyond that, the largest one fails.
+    pub const fn memory(mut self, bytes: u64) -> Self {
+        self.memory = Some(bytes);
+        self
+    }
+
     /// Refuses events that are dated more than this after the clock of the node. One such event
     /// would remove all rows of views that retain them for a time.
     pub const fn max_ahead(mut self, ahead: Duration) -> Self {
@@ -403,6 +413,7 @@ impl Server {
             region: self.region.as_ref().map(|region| region.number),
             max_ahead: self.max_ahead,
             reactions,
+            memory: self.memory,
         };
         let own = self.certificate.as_ref().map(|files| &files[..]);
         let exchange = self.region.map(|region| Exchange::new(region, own)).transpose()?;

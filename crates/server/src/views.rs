@@ -3,33 +3,45 @@
 //! Other threads send it commits and closures over one queue. A commit is queued before its
 //! requests are answered, so a client that was answered finds its events in the views.
 
+mod archive;
+mod budget;
+mod cache;
+mod far_past;
 mod folding;
 mod log_engine;
 mod notices;
+mod outline;
 mod past;
 mod point;
 mod scans;
+mod second;
 mod snapshot;
+mod spill;
+mod windowed;
 
 use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
 
 use everview_cluster::History;
-use everview_core::{Answer, Engine, Position, Progress, Read, ReadError};
+use everview_core::{Answer, AtTime, Engine, Position, Progress, Read, ReadError};
 use tokio::sync::{oneshot, watch};
 
 use crate::feed::Commit;
-use crate::log::{LogError, LogReader};
+use crate::log::LogError;
 use crate::server::ServeError;
 use crate::slices::{Relations, Slices};
+pub(crate) use archive::Archive;
+pub(crate) use budget::MemoryBudget;
+pub(crate) use far_past::PastError;
+use far_past::PastQuestion;
 use folding::Folding;
 pub(crate) use log_engine::LogEngine;
 pub(crate) use notices::notices;
 pub(crate) use past::Past;
 pub(crate) use point::{NotInLog, PointInTime};
 use scans::LatestQuery;
-pub(crate) use snapshot::SnapshotFile;
+pub(crate) use spill::Spilling;
 
 /// How long the start of a node waits for its views, so that the first requests find them.
 const START_TIMEOUT: Duration = Duration::from_millis(500);
@@ -38,20 +50,25 @@ const START_TIMEOUT: Duration = Duration::from_millis(500);
 const MAX_WAITING_EVENTS: u64 = 20_000;
 
 /// A closure to run on the engine.
-type Task = Box<dyn FnOnce(&mut Engine) + Send>;
+type Task = Box<dyn FnOnce(&mut Engine, &mut Archive) + Send>;
+
+/// A closure to run on an engine with all events.
+type WholeTask = Box<dyn FnOnce(Result<&mut Engine, PastError>) + Send>;
 
 enum Message {
-    Run(Task),
+    Run(WholeTask),
+    RunAt(PastQuestion),
     /// A task that needs only the latest rows.
     RunOnLatest(Task),
-    /// A task that moves the views among the events that the engine has.
-    RunInPast(Box<dyn FnOnce(&mut Past<'_>) + Send>),
     Query(LatestQuery),
+    /// A task that moves the views among the events that the engine has, and wants those after a position.
+    RunInPast(Option<Position>, Box<dyn FnOnce(&mut Past<'_>) + Send>),
     Commit(Arc<Commit>),
-    /// Commits that were not sent, because the views are far behind. The log has their events.
-    MoreInLog,
-    /// Events of the past have changed, and the log has this history now.
-    FoldAgain(History),
+    /// Commits that were not sent, because the views are far behind. The log has their events, up to
+    /// this position.
+    MoreInLog(Position),
+    /// Events of the past have changed, and the log has this history and this head now.
+    FoldAgain(History, Position),
     /// A term has begun, and the log has this history now.
     Term(History),
     /// The views may be others now, at the same position.
@@ -86,13 +103,14 @@ pub(crate) struct Views {
     messages: mpsc::Sender<Message>,
     state: watch::Receiver<ViewsState>,
     pub(crate) slices: Arc<Slices>,
+    pub(crate) spilling: Spilling,
 }
 
 impl Views {
     /// Starts the thread, which creates the engine and folds the log into it. The thread ends when
     /// the last `Views` is dropped.
     pub(crate) fn start(
-        (log, kept): (Box<dyn LogReader>, SnapshotFile),
+        archive: Archive,
         make: impl FnOnce() -> Result<Engine, ServeError> + Send + 'static,
     ) -> Result<(Self, thread::JoinHandle<()>), ServeError> {
         let (messages, received) = mpsc::channel();
@@ -100,7 +118,7 @@ impl Views {
         let (alive, begun) = mpsc::channel::<()>();
         let (refused, refusal) = mpsc::channel();
         let slices = Arc::<Slices>::default();
-        let shared = Arc::clone(&slices);
+        let (shared, spilling) = (Arc::clone(&slices), archive.spilling.clone());
         let run = move || {
             let engine = match make() {
                 Ok(engine) => engine,
@@ -110,7 +128,7 @@ impl Views {
                 }
             };
             drop(refused);
-            let folding = Folding::start(engine, (log, kept), (sender, Relations::new(shared)));
+            let folding = Folding::start(engine, archive, (sender, Relations::new(shared)));
             drop(alive);
             folding.run(&received);
         };
@@ -121,71 +139,94 @@ impl Views {
         }
         // Nothing is sent here. The channel closes when the views are current.
         let _ = begun.recv_timeout(START_TIMEOUT);
-        Ok((Self { messages, state, slices }, thread))
+        Ok((Self { messages, state, slices, spilling }, thread))
     }
 
-    /// Runs a closure on the engine, which must end with its playhead at the head. After a restart,
-    /// this waits until the engine has all events of the log.
+    /// Runs a closure on an engine with all events, which must end with its playhead at the head.
+    /// In a long log, this waits until all of it is folded again.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
-    ) -> Result<T, Stopped> {
-        self.send(Message::Run, task).await
+    ) -> Result<T, PastError> {
+        self.ask(|answer| Message::Run(Box::new(|engine| drop(answer.send(engine.map(task))))))
+            .await?
+    }
+
+    /// Runs a closure that reads the rows at a position or a time. Its engine has the playhead there,
+    /// and may lack other events. For a time, the closure also gets what was found there.
+    pub(crate) async fn run_at<T: Send + 'static>(
+        &self,
+        point: PointInTime,
+        task: impl FnOnce(&mut Engine, Option<AtTime>) -> T + Send + 'static,
+    ) -> Result<T, PastError> {
+        let waiting = Arc::new(());
+        let asker = Arc::downgrade(&waiting);
+        let found = self.ask(|answer| {
+            let task: far_past::PastTask =
+                Box::new(|found| drop(answer.send(found.map(|(engine, at)| task(engine, at)))));
+            Message::RunAt(PastQuestion { point, task, asker })
+        });
+        found.await?
     }
 
     /// Runs a closure that reads only the latest rows. This never waits for the log, so the engine
-    /// may lack earlier events. To read the past, explain a row, define views or subscribe, use
+    /// may lack earlier events. To read the past, use [`Views::run_at`], and to explain a row
     /// [`Views::run`].
     pub(crate) async fn run_on_latest<T: Send + 'static>(
         &self,
         task: impl FnOnce(&mut Engine) -> T + Send + 'static,
     ) -> Result<T, Stopped> {
-        self.send(Message::RunOnLatest, task).await
+        self.run_with_archive(|engine, _| task(engine)).await
     }
 
     /// Runs a closure that moves the views. Like [`Views::run_on_latest`], this never waits for the log.
     /// It fails if the views cannot go on.
+    ///
+    /// The engine keeps the events after `cursor` for a while. If it has forgotten some, it gets them
+    /// back, and the state changes then.
     pub(crate) async fn run_in_past<T: Send + 'static>(
         &self,
+        cursor: Option<Position>,
         task: impl FnOnce(&mut Past<'_>) -> T + Send + 'static,
     ) -> Result<T, Stopped> {
         let (answer, answered) = oneshot::channel();
         let task = Box::new(move |past: &mut Past<'_>| drop(answer.send(task(past))));
-        self.messages.send(Message::RunInPast(task)).map_err(|_| Stopped)?;
+        self.messages.send(Message::RunInPast(cursor, task)).map_err(|_| Stopped)?;
         answered.await.map_err(|_| Stopped)
     }
 
     /// Answers a query of the latest rows. A long one lets other work go on meanwhile.
     pub(crate) async fn query(&self, read: Read) -> Result<Result<Answer, ReadError>, Stopped> {
-        let (answer, answered) = oneshot::channel();
-        self.messages.send(Message::Query(LatestQuery { read, answer })).map_err(|_| Stopped)?;
-        answered.await.map_err(|_| Stopped)
+        self.ask(|answer| Message::Query(LatestQuery { read, answer })).await
     }
 
-    async fn send<T: Send + 'static>(
+    /// Runs a closure like [`Views::run_on_latest`] that also asks about the forgotten events.
+    pub(crate) async fn run_with_archive<T: Send + 'static>(
         &self,
-        message: fn(Task) -> Message,
-        task: impl FnOnce(&mut Engine) -> T + Send + 'static,
+        task: impl FnOnce(&mut Engine, &mut Archive) -> T + Send + 'static,
+    ) -> Result<T, Stopped> {
+        let message = |answer: oneshot::Sender<T>| {
+            Message::RunOnLatest(Box::new(|engine, archive| {
+                drop(answer.send(task(engine, archive)));
+            }))
+        };
+        self.ask(message).await
+    }
+
+    /// Sends a message and waits for its answer. Sending that fails if the client has hung up.
+    async fn ask<T>(
+        &self,
+        message: impl FnOnce(oneshot::Sender<T>) -> Message,
     ) -> Result<T, Stopped> {
         let (answer, answered) = oneshot::channel();
-        let task = Box::new(move |engine: &mut Engine| {
-            // The client may have hung up.
-            let _ = answer.send(task(engine));
-        });
-        self.messages.send(message(task)).map_err(|_| Stopped)?;
+        self.messages.send(message(answer)).map_err(|_| Stopped)?;
         answered.await.map_err(|_| Stopped)
-    }
-
-    /// Runs a closure on the engine without waiting for it.
-    pub(crate) fn run_detached(&self, task: impl FnOnce(&mut Engine) + Send + 'static) {
-        // If the thread has ended, the node is stopping.
-        let _ = self.messages.send(Message::Run(Box::new(task)));
     }
 
     /// Runs a closure like [`Views::run_on_latest`], without waiting for it.
     pub(crate) fn run_detached_on_latest(&self, task: impl FnOnce(&mut Engine) + Send + 'static) {
         // If the thread has ended, the node is stopping.
-        let _ = self.messages.send(Message::RunOnLatest(Box::new(task)));
+        let _ = self.messages.send(Message::RunOnLatest(Box::new(|engine, _| task(engine))));
     }
 
     /// Waits until the views have folded the commits so far, and any build has taken a step. Returns
@@ -204,16 +245,16 @@ impl Views {
         let message = if waiting <= MAX_WAITING_EVENTS {
             Message::Commit(Arc::clone(commit))
         } else {
-            Message::MoreInLog
+            Message::MoreInLog(commit.last())
         };
         // If the thread has ended, the node is stopping.
         let _ = self.messages.send(message);
     }
 
     /// Drops all rows and folds the log again. Later tasks wait for that.
-    pub(crate) fn fold_again(&self, history: History) {
+    pub(crate) fn fold_again(&self, history: History, head: Position) {
         // If the thread has ended, the node is stopping.
-        let _ = self.messages.send(Message::FoldAgain(history));
+        let _ = self.messages.send(Message::FoldAgain(history, head));
     }
 
     /// Labels later snapshots with this history.

@@ -35,7 +35,7 @@ fn commands_keys_and_the_past_outlive_a_start_from_a_snapshot() -> Result<()> {
     )?;
     assert!(Everview::open(&folder).unwrap_err().to_string().contains("used by another"));
     drop(library);
-    assert!(folder.path().join("views.snapshot").exists());
+    assert!(folder.path().join("views.snapshots").read_dir()?.next().is_some());
 
     let mut library = furnished(Everview::open(&folder)?)?;
 

@@ -153,6 +153,10 @@ impl<'a> Basis<'a> {
     }
 
     fn named_streams(&self, key: &[Value]) -> Vec<String> {
+        // Some of the values may name streams that it has forgotten.
+        if self.engine.log.is_window() {
+            return Vec::new();
+        }
         let stream = |value: &Value| match value {
             Value::Text(name) if self.engine.log.version(name) > 0 => Some(name.to_string()),
             _ => None,

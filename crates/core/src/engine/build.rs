@@ -46,7 +46,7 @@ pub struct Rehearsal {
 /// A set of views that is not in use, with its progress.
 #[derive(Debug, Clone)]
 pub(super) struct Build {
-    definitions: Definitions,
+    pub(super) definitions: Definitions,
     pub(super) views: Views,
     pub(super) timeline: Timeline,
     /// True if these views were in use before.
@@ -196,12 +196,12 @@ impl Engine {
         }
         let may_fail = self.views.all.is_empty() || build.definitions == self.definitions;
         let mut is_done = false;
-        if is_last && (may_fail || build.error().is_none()) {
+        if is_last && (may_fail || build.views.error().is_none()) {
             swap(&mut self.views.dictionary, &mut build.views.dictionary);
             is_done = build.deriving.advance(&mut build.views, &self.views.all, work);
             swap(&mut self.views.dictionary, &mut build.views.dictionary);
         }
-        if !may_fail && let Some(error) = build.error() {
+        if !may_fail && let Some(error) = build.views.error() {
             (self.building, self.build_error) = (None, Some(error));
         } else if !is_done {
             return Progress { done: done.min(total.saturating_sub(1)), total };
@@ -261,12 +261,15 @@ impl Engine {
 
     /// Returns the progress of the views that are being built, if there are any.
     pub fn building(&self) -> Option<Progress> {
-        let done = self.building.as_ref()?.timeline.folded.get();
-        Some(Progress { done, total: self.timeline.folded.get() })
+        let total = self.timeline.folded.get();
+        let own =
+            self.building.as_ref().map(|it| Progress { done: it.timeline.folded.get(), total });
+        own.or_else(|| Some(self.awaited.as_ref()?.progress(total)))
     }
 
     /// Drops the views that are being built.
     pub fn cancel_define(&mut self) {
+        self.awaited = None;
         // Views that were in use before are kept for another undo.
         let given_up = self.building.take().filter(|build| build.is_previous);
         self.previous = given_up.or_else(|| self.previous.take());
@@ -317,9 +320,17 @@ impl Engine {
 }
 
 impl Build {
+    /// Starts at the position of other views that have the same tables.
+    fn go_on(&mut self, timeline: &Timeline, views: &Views) {
+        self.timeline = timeline.clone();
+        self.views.retaining.go_on(&views.retaining);
+    }
+}
+
+impl Views {
     /// Returns the error for a view that has failed, if there is one.
-    fn error(&self) -> Option<DefineError> {
-        let failed = self.views.all.iter().filter_map(|view| Some((view, view.failure?)));
+    pub(super) fn error(&self) -> Option<DefineError> {
+        let failed = self.all.iter().filter_map(|view| Some((view, view.failure?)));
         let (view, reason) = failed.min_by_key(|(_, reason)| *reason == OverBudget::Source)?;
         let place = if view.is_derived() { "sql" } else { "on" };
         Some(DefineError {
@@ -329,14 +340,6 @@ impl Build {
         })
     }
 
-    /// Starts at the position of other views that have the same tables.
-    fn go_on(&mut self, timeline: &Timeline, views: &Views) {
-        self.timeline = timeline.clone();
-        self.views.retaining.go_on(&views.retaining);
-    }
-}
-
-impl Views {
     /// Runs `work` while other views have the dictionary, which all tables share.
     pub(super) fn lend_to<T>(&mut self, others: &mut Self, work: impl FnOnce(&mut Self) -> T) -> T {
         swap(&mut self.dictionary, &mut others.dictionary);

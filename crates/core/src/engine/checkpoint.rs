@@ -99,6 +99,10 @@ impl Checkpoints {
         self.all.split_off(&event.saturating_add(1));
     }
 
+    pub(super) fn forget_before(&mut self, event: u32) {
+        self.all = self.all.split_off(&event);
+    }
+
     /// Drops every other checkpoint, and doubles the distance between new ones. Returns true if any
     /// was dropped.
     pub(super) fn thin(&mut self) -> bool {

@@ -118,12 +118,18 @@ impl Doubt {
 }
 
 /// Returns the replaced rows of each view, for both variants.
-fn replacements(views: &Views, keys: &BTreeSet<(String, Key)>) -> [Vec<Replaced>; 2] {
+fn replacements(views: &mut Views, keys: &BTreeSet<(String, Key)>) -> [Vec<Replaced>; 2] {
     let [mut without, mut with] = [(); 2].map(|()| alloc::vec![Replaced::new(); views.all.len()]);
     for (name, key) in keys {
         let Some(index) = views.index(name) else { continue };
-        let ViewState { table, fold, .. } = &views.all[index];
-        let Some(slot) = table.find_values(key, &views.dictionary) else { continue };
+        let ViewState { table, fold, .. } = &mut views.all[index];
+        if key.len() != table.key_width() {
+            continue;
+        }
+        // A restored table has no slot for a key without a row, and the row may come back.
+        let cells: Vec<Cell> =
+            key.iter().map(|it| views.dictionary.cell(&it.canonical())).collect();
+        let slot = table.slot(&cells);
         without[index].insert(slot, None);
         if let (Fold::Declared(declared), None, Some(_)) =
             (fold, table.row(slot), table.aside.behind(slot))

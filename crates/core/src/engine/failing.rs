@@ -51,7 +51,8 @@ impl Views {
 
     #[cold]
     fn check_together(&mut self) {
-        let bytes = self.budget.bytes().saturating_mul(2);
+        let bytes =
+            self.budget.bytes().saturating_mul(2).min(self.budget.together.unwrap_or(u64::MAX));
         if self.all.iter().map(|view| view.bytes).sum::<u64>() > bytes
             && let Some(largest) = (0..self.all.len()).max_by_key(|view| self.all[*view].bytes)
         {
@@ -60,7 +61,7 @@ impl Views {
     }
 
     #[cold]
-    fn fail(&mut self, view: usize, reason: OverBudget) {
+    pub(super) fn fail(&mut self, view: usize, reason: OverBudget) {
         self.fail_definition(view, reason);
         for number in 0..self.derived.len() {
             let view = &self.all[self.derived[number]];

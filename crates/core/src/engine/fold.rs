@@ -38,6 +38,7 @@ impl Views {
         for index in 0..self.all.len() {
             match self.all[index].fold {
                 Fold::Query { .. } => {}
+                Fold::Batched(_) if self.all[index].failure.is_some() => {}
                 Fold::Batched(_) => self.fold_together(index, log, timeline, &mut refused),
                 Fold::Declared(_) | Fold::Projector(_) => {
                     self.fold_view(index, log, timeline, &mut refused);

@@ -189,6 +189,7 @@ impl Engine {
             views: self.views.clone(),
             timeline: self.timeline.clone(),
             building: None,
+            awaited: None,
             build_error: None,
             previous: None,
             indexes: self.indexes.clone(),

@@ -1,9 +1,10 @@
 //! Events that views refused, and those that wait behind them.
 
-use alloc::string::String;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::{Engine, Views};
+use super::snapshot::blob::{Blob, Writer};
+use super::{Engine, RestoreError, Views};
 use crate::order;
 use crate::{Position, ProjectError};
 
@@ -71,12 +72,36 @@ impl Quarantine {
         &self.kept
     }
 
-    /// Takes over the events of a snapshot.
-    pub(super) fn restore(&mut self, all: Vec<Position>, kept: Vec<Quarantined>) {
-        for refused in &kept {
-            self.counts[usize::from(refused.behind().is_some())] += 1;
-        }
-        (self.all, self.kept) = (all, kept);
+    /// Writes the events for a snapshot or an image.
+    pub(super) fn write(&self, out: &mut Writer) {
+        out.list(self.all.iter(), |out, position| out.number(position.get()));
+        out.list(self.kept.iter(), |out, refused| {
+            out.number(refused.position.get());
+            out.option(refused.behind().map(Position::get));
+            out.text(&refused.error.to_string());
+        });
+    }
+
+    /// Reads the events of a view, in a log that ends at `head`.
+    pub(super) fn read(
+        blob: &mut Blob<'_, RestoreError>,
+        view: &str,
+        head: Position,
+    ) -> Result<Self, RestoreError> {
+        let position = |blob: &mut Blob<'_, RestoreError>| match Position::new(blob.number()?) {
+            position if position <= head => Ok(position),
+            _ => Err(blob.damaged("a position beyond the head")),
+        };
+        let (all, mut counts) = (blob.list(position)?, [0; 2]);
+        let kept = blob.list(|blob| {
+            let (position, first) = (position(blob)?, blob.option()?.map(Position::new));
+            let text = blob.text()?.to_string();
+            let error =
+                first.map_or(ProjectError::Refused(text), |first| ProjectError::Waiting { first });
+            counts[usize::from(first.is_some())] += 1;
+            Ok(Quarantined { position, view: view.into(), error })
+        })?;
+        Ok(Self { kept, counts, all })
     }
 
     pub(super) fn truncate(&mut self, last: Position) {

@@ -2,7 +2,8 @@
 
 use alloc::vec::Vec;
 
-use super::{ViewState, Views};
+use super::snapshot::blob::{Blob, Writer};
+use super::{RestoreError, ViewState, Views};
 use crate::log::Log;
 use crate::projection::BatchEvent;
 use crate::table::{CellChange, Clock, Moment, Recorder, Retention, Table};
@@ -52,6 +53,36 @@ impl Retaining {
         self.base = Moment { position, clock };
     }
 
+    /// Drops the leaps that are no longer looked at.
+    pub(super) fn forget_leaps(&mut self) {
+        self.leaps.drain(..self.leaps.len().saturating_sub(LEAPS));
+    }
+
+    /// Writes the clock and its latest leaps for an image.
+    pub(super) fn write(&self, out: &mut Writer) {
+        out.signed(self.clock.micros());
+        let latest = self.leaps.iter().skip(self.leaps.len().saturating_sub(LEAPS));
+        out.list(latest, |out, (leap, before)| {
+            out.number(leap.position.get());
+            out.signed(leap.clock.micros());
+            out.signed(before.micros());
+        });
+    }
+
+    pub(super) fn read(
+        &mut self,
+        blob: &mut Blob<'_, RestoreError>,
+        head: Position,
+    ) -> Result<(), RestoreError> {
+        let clock = |blob: &mut Blob<'_, RestoreError>| blob.signed().map(Clock::from_micros);
+        self.restore(head, clock(blob)?);
+        self.leaps = blob.list(|blob| {
+            let position = Position::new(blob.number()?);
+            Ok((Moment { position, clock: clock(blob)? }, clock(blob)?))
+        })?;
+        Ok(())
+    }
+
     /// Returns true if any view removes old rows. Every event then moves the clock, whether a view
     /// reads it or not.
     pub(super) const fn is_active(&self) -> bool {
@@ -79,9 +110,14 @@ impl Retaining {
         let is_far = |(Moment { position, clock }, before): &&(Moment, Clock)| {
             let (time, leap) = (clock.micros(), clock.micros() - before.micros());
             let is_contradicted = || {
-                let at = log.at_time(Timestamp::from_micros(time - micros));
-                let after = log.head().get() - position.get();
-                at.is_some_and(|at| at.left_out > 0 && 2 * at.left_out >= after)
+                let (time, from) =
+                    (Timestamp::from_micros(time - micros), log.base().max(*position));
+                let earlier = if from == log.base() {
+                    log.count_up_to(time, from)
+                } else {
+                    log.at_time(time).map_or_else(|| log.count_up_to(time, from), |at| at.left_out)
+                };
+                earlier > 0 && 2 * earlier >= log.head().get() - from.get()
             };
             let is_latest = *before != Clock::default() && self.clock.micros() - time <= micros;
             leap > micros && (leap > YEAR && is_latest || is_contradicted())

@@ -17,13 +17,14 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::mem::swap;
 
-use super::{Engine, Fold, Quarantined, Timeline, ViewState, Views};
+use super::{Engine, Fold, Quarantine, Timeline, ViewState, Views};
+use crate::budget::ViewBudget;
 use crate::cell::Cell;
-use crate::log::{EventKey, Log, Seen};
+use crate::log::{EventKey, Log, NameTable, Seen};
 use crate::order;
 use crate::table::{Clock, Moment, Retention, Slot};
 use crate::version::unread;
-use crate::{DefineError, Definitions, Digest, Epoch, Limits, Position, ProjectError};
+use crate::{DefineError, Definitions, Digest, Epoch, Limits, Position};
 use blob::{Blob, Writer};
 use outdated::RULES;
 use packed::Flaw;
@@ -140,21 +141,40 @@ impl Engine {
     /// ([`Engine::failure`]), or if a table view has failed ([`View::failure`](super::View::failure)).
     pub fn snapshot(&mut self) -> Vec<u8> {
         let events = self.log.store_kept();
-        self.snapshot_with(&events)
+        self.snapshot_with(&events, None)
     }
 
     /// Returns a snapshot like [`Engine::snapshot`], but without the events, which makes it much
     /// smaller. After it is restored, commands for existing streams fail with
     /// [`crate::DispatchError::IncompleteStream`].
     pub fn snapshot_of_views(&mut self) -> Vec<u8> {
-        self.snapshot_with(&[])
+        self.snapshot_with(&[], None)
     }
 
-    fn snapshot_with(&mut self, events: &[u8]) -> Vec<u8> {
+    /// Returns a snapshot like [`Engine::snapshot_of_views`] of a [window](Log::is_window), which
+    /// has to be told the streams of all events, each with a number of its events. A stream may come
+    /// several times. The result is empty if the numbers do not add up to the head.
+    pub fn snapshot_of_window(&mut self, counts: impl Iterator<Item = (String, u64)>) -> Vec<u8> {
+        // Keys that are set aside refer to the codes that the window has for its streams.
+        let (mut streams, mut events) = (NameTable::default(), 0_u64);
+        for (name, _) in self.log.streams() {
+            streams.add(name, 0);
+        }
+        for (name, count) in counts {
+            streams.add(&name, count);
+            events += count;
+        }
+        self.snapshot_with(&[], (events == self.head().get()).then_some(&streams))
+    }
+
+    fn snapshot_with(&mut self, events: &[u8], streams: Option<&NameTable>) -> Vec<u8> {
+        if self.log.is_window() && streams.is_none() {
+            return Vec::new();
+        }
         self.log.recognise();
         let playhead = self.position();
         self.seek(self.head());
-        let blob = self.write_snapshot(events);
+        let blob = self.write_snapshot(events, streams);
         self.seek(playhead);
         let lacks_rows = |view: &ViewState| view.failure.is_some() && !view.is_derived();
         if self.failure().is_some() || self.views.all.iter().any(lacks_rows) {
@@ -163,15 +183,18 @@ impl Engine {
         blob
     }
 
-    fn write_snapshot(&self, events: &[u8]) -> Vec<u8> {
+    fn write_snapshot(&self, events: &[u8], streams: Option<&NameTable>) -> Vec<u8> {
         let mut out = Writer::default();
         out.number(self.head().get());
         out.number(self.log.epoch().get());
         out.bytes(&self.digest().to_u128().to_le_bytes());
-        out.list(self.log.streams(), |out, (stream, version)| {
-            out.text(stream);
-            out.number(version);
-        });
+        out.list(
+            streams.unwrap_or_else(|| self.log.subjects()).iter(),
+            |out, (stream, version)| {
+                out.text(stream);
+                out.number(version);
+            },
+        );
         let rules = (!self.views.all.iter().any(|view| view.is_outdated)).then_some(RULES);
         out.list(rules.into_iter().chain(self.log.sequences()), |out, (source, sequence)| {
             out.text(source);
@@ -210,13 +233,7 @@ impl Engine {
                 out.number(key.into());
             }
         });
-        let quarantine = &view.quarantine;
-        out.list(quarantine.positions().iter(), |out, position| out.number(position.get()));
-        out.list(quarantine.kept().iter(), |out, refused| {
-            out.number(refused.position.get());
-            out.option(refused.behind().map(Position::get));
-            out.text(&refused.error.to_string());
-        });
+        view.quarantine.write(out);
     }
 
     /// Creates an engine from a snapshot whose views are all declared. Use [`Engine::resume`] if
@@ -328,7 +345,12 @@ impl Engine {
     /// assert!(engine.poll(number, None)?.deltas.is_empty());
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
-    pub fn go_on_as(&mut self, mut engine: Self) {
+    pub fn go_on_as(&mut self, engine: Self) {
+        self.replace(engine);
+    }
+
+    /// Does the same, and returns the engine that it was.
+    pub(super) fn replace(&mut self, mut engine: Self) -> Self {
         self.subscriptions.detach(&mut self.views, |_| false);
         swap(&mut engine.subscriptions, &mut self.subscriptions);
         swap(&mut engine.indexes, &mut self.indexes);
@@ -338,17 +360,19 @@ impl Engine {
         if let Some(storage) = self.log.storage().filter(|storage| storage.failure().is_none()) {
             engine.log.set_storage(storage);
         }
-        *self = engine;
+        core::mem::replace(self, engine)
     }
 
     /// Returns an engine with the same views and no events.
     pub(super) fn emptied(&self) -> Result<Self, DefineError> {
-        let mut engine = Self {
-            definitions: self.definitions.clone(),
-            program: self.program.clone(),
-            ..Self::new(self.limits)
-        };
-        engine.views.budget.chosen = self.views.budget.chosen;
+        self.emptied_for(self.definitions.clone())
+    }
+
+    /// Does the same with other definitions.
+    pub(super) fn emptied_for(&self, definitions: Definitions) -> Result<Self, DefineError> {
+        let mut engine =
+            Self { definitions, program: self.program.clone(), ..Self::new(self.limits) };
+        engine.views.budget = ViewBudget { events: 0, ..self.views.budget };
         engine.views.compile(&engine.definitions, &engine.program)?;
         Ok(engine)
     }
@@ -417,7 +441,7 @@ impl Engine {
     }
 
     /// Returns an error if a view is missing in the snapshot.
-    fn check_restored(&self, restored: &[usize]) -> Result<(), RestoreError> {
+    pub(super) fn check_restored(&self, restored: &[usize]) -> Result<(), RestoreError> {
         for (index, view) in self.views.all.iter().enumerate() {
             if !matches!(view.fold, Fold::Query { .. }) && !restored.contains(&index) {
                 let (view, expected) = (view.name.clone(), view.table.columns.join(", "));
@@ -488,15 +512,7 @@ impl Engine {
             table.aside.add(key, first);
             Ok(())
         })?;
-        let all = blob.list(position)?;
-        let kept = blob.list(|blob| {
-            let (position, first) = (position(blob)?, blob.option()?.map(Position::new));
-            let text = blob.text()?.to_string();
-            let error =
-                first.map_or(ProjectError::Refused(text), |first| ProjectError::Waiting { first });
-            Ok(Quarantined { position, view: name.clone(), error })
-        })?;
-        quarantine.restore(all, kept);
+        *quarantine = Quarantine::read(blob, &name, head)?;
         Ok(index)
     }
 }
@@ -504,7 +520,7 @@ impl Engine {
 impl ViewState {
     /// Returns true if the keys of its rows are set aside. A view written in Rust does not declare
     /// which rows an event changes, so whole streams are set aside.
-    const fn has_declared_keys(&self) -> bool {
+    pub(super) const fn has_declared_keys(&self) -> bool {
         matches!(self.fold, Fold::Declared(_))
     }
 }

@@ -4,6 +4,7 @@ mod kept;
 mod quarantine;
 mod retention;
 mod values;
+mod window;
 
 use alloc::format;
 use alloc::string::{String, ToString};

@@ -10,7 +10,7 @@ use crate::{Position, Timestamp, order};
 /// The state of the check while events are appended.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Chronology {
-    last: Option<Timestamp>,
+    pub(super) last: Option<Timestamp>,
     /// True if an event may be earlier than the one before it in the log.
     pub(super) is_broken: bool,
 }

@@ -27,6 +27,10 @@ impl Log {
         if shapes.any(|shape| !matches!(shape.find(path), Finding::Nothing)) {
             return true;
         }
+        // Forgotten events without a shape may have had it.
+        if self.is_window && types.iter().any(|name| self.shapes_of(&[name]).next().is_none()) {
+            return true;
+        }
         let mut read = 0;
         for index in 0..self.len {
             // Spilled segments are not read back for this.
@@ -79,7 +83,8 @@ impl Log {
 
     /// Returns true if an event belongs to a stream that is not named after its source.
     pub(crate) fn has_subjects(&self) -> bool {
-        self.streams().any(|(name, count)| count > 0 && self.sources.code(name).is_none())
+        self.is_window
+            || self.streams().any(|(name, count)| count > 0 && self.sources.code(name).is_none())
     }
 
     /// Returns the names of the top-level fields of the records, including their data.

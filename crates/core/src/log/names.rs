@@ -74,6 +74,10 @@ impl NameTable {
         self.counts[code as usize] += count;
     }
 
+    pub(crate) fn set_count(&mut self, code: u32, count: u64) {
+        self.counts[code as usize] = count;
+    }
+
     pub(crate) fn remove_one(&mut self, code: u32) {
         self.counts[code as usize] -= 1;
     }

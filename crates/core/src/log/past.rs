@@ -23,6 +23,13 @@ pub struct AtTime {
     pub left_out: u64,
 }
 
+impl AtTime {
+    /// Creates the answer of a host that has searched a log of its own.
+    pub const fn new(position: Position, left_out: u64) -> Self {
+        Self { position, left_out }
+    }
+}
+
 impl fmt::Display for AtTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let later = self.position.next();
@@ -151,7 +158,7 @@ impl Log {
     }
 
     /// Returns the number of events after a position that are dated up to a time.
-    fn count_up_to(&self, time: Timestamp, after: Position) -> u64 {
+    pub(crate) fn count_up_to(&self, time: Timestamp, after: Position) -> u64 {
         let blocks = self.time_blocks();
         let (mut index, mut count) = (after.get() - self.base.get(), 0);
         while index < self.len as u64 {

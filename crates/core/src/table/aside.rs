@@ -40,6 +40,15 @@ impl Aside {
         }
     }
 
+    /// Gives the keys other numbers.
+    pub(crate) fn renumber(&mut self, new: impl Fn(u32) -> Option<u32>) {
+        for (position, key) in core::mem::take(self).order {
+            if let Some(key) = new(key) {
+                self.add(key, position);
+            }
+        }
+    }
+
     /// Returns each key after its first refused event, in the order of the events.
     pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = (Position, u32)> {
         self.order.iter().copied()

@@ -56,6 +56,8 @@ pub(crate) struct History {
     latest: List<u32>,
     /// The block that was unpacked last. Moving step by step, a view stays in a block for a while.
     unpacked: Unpacked,
+    /// The last event that is forgotten. The first block may still have some changes up to it.
+    forgotten: u32,
     /// True if nothing is added, since nobody will go back.
     pub(crate) is_off: bool,
 }
@@ -273,7 +275,8 @@ impl History {
             }
             Some(change)
         };
-        core::iter::from_fn(next).filter(|change| change.before != change.after)
+        let known = core::iter::from_fn(next).take_while(|change| self.forgotten < change.event);
+        known.filter(|change| change.before != change.after)
     }
 
     /// Returns the changes of a row in a block that the table includes, in order, and the block
@@ -288,7 +291,7 @@ impl History {
             let start = differences.len();
             let (event, of) = reading.change(&mut |index, by| differences.push((index, by)));
             if of == slot {
-                before.get_or_insert(block - reading.link);
+                before.get_or_insert(block.saturating_sub(reading.link));
             }
             if of == slot && first.change + at < self.applied {
                 starts.push((event, start));
@@ -360,10 +363,30 @@ impl History {
                 }
             }
             for (slot, link) in links.into_iter().rev() {
-                self.latest[slot as usize] = block_name(block) - link;
+                self.latest[slot as usize] = block_name(block).saturating_sub(link);
             }
         }
         true
+    }
+
+    /// Drops the blocks that only lead to before an event. No block may be spilled.
+    pub(crate) fn forget_up_to(&mut self, event: u32) {
+        // Going back ends at a change that stays applied, so the block with the last of them is kept.
+        let count = self.starts.partition_point(|start| start.event <= event).saturating_sub(1);
+        self.forgotten = event;
+        if count > 0 {
+            self.starts.drain(..count);
+            self.blocks.drain(..count);
+            self.unpacked.block = None;
+            for slot in 0..self.latest.len() {
+                self.latest[slot] = self.latest[slot].saturating_sub(block_name(count - 1));
+            }
+        }
+    }
+
+    /// Returns the memory of the full blocks.
+    pub(crate) fn blocks_memory(&self) -> usize {
+        self.blocks.iter().map(|block| block.len()).sum()
     }
 
     /// Spills the older half of the full blocks that are in memory. Returns true if any was
@@ -383,7 +406,7 @@ impl History {
 
     pub(crate) fn memory(&self) -> usize {
         self.latest.memory()
-            + self.blocks.iter().map(|block| block.len()).sum::<usize>()
+            + self.blocks_memory()
             + self.blocks.capacity() * size_of::<Rc<[u8]>>()
             + self.starts.capacity() * size_of::<Start>()
             + self.away.memory()

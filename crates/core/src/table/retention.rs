@@ -143,6 +143,10 @@ impl Retention {
         self.line.last().map(|entry| entry.moment)
     }
 
+    pub(crate) fn memory(&self) -> usize {
+        self.line.capacity() * size_of::<RetentionEntry>() + self.last.capacity() * size_of::<u32>()
+    }
+
     pub(crate) const fn present(&self) -> u64 {
         self.present
     }

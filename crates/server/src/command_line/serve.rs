@@ -41,6 +41,11 @@ pub(crate) struct ServeOptions {
     #[command(flatten)]
     budget: BudgetOption,
 
+    /// The memory of the node, in MiB, of which the views may take up to half; by default that of the
+    /// container or machine
+    #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(64..))]
+    memory: Option<u32>,
+
     /// Refuse events that are dated more than this after the node's clock, such as "1 hour"
     #[arg(long, value_name = "SPAN", value_parser = span::parse)]
     max_ahead: Option<Duration>,
@@ -115,6 +120,7 @@ pub(crate) fn run(options: ServeOptions) -> Result<(), ServeError> {
     }
     server = options.app.into_iter().fold(server, Server::app);
     server = options.budget.bytes().into_iter().fold(server, Server::view_budget);
+    server = options.memory.map(|it| u64::from(it) << 20).into_iter().fold(server, Server::memory);
     server = options.max_ahead.into_iter().fold(server, Server::max_ahead);
     server = options.origins.into_iter().fold(server, Server::allow_origin);
     server = options.hosts.into_iter().fold(server, Server::allow_host);

@@ -11,7 +11,7 @@ use everview_protocol::definitions::DefinitionsError;
 
 use crate::node::{ReplaceError, TimeAhead};
 use crate::server::ServeError;
-use crate::views::Stopped;
+use crate::views::{PastError, Stopped};
 use crate::writer::WriteError;
 
 /// A result whose error is [`Error`], unless another one is named.
@@ -97,6 +97,15 @@ impl From<WriteError> for Error {
             WriteError::Command(error) => error.into(),
             WriteError::Event(reason) => reason.into(),
             other => Self::Write(other),
+        }
+    }
+}
+
+impl From<PastError> for Error {
+    fn from(error: PastError) -> Self {
+        match error {
+            PastError::Stopped(stopped) => stopped.into(),
+            other => Self::Views(other.to_string()),
         }
     }
 }

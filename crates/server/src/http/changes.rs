@@ -204,7 +204,7 @@ impl Subscription {
     /// Subscribes, and also returns the event with all rows.
     async fn open(views: &Views, asked: Arc<AskedRows>) -> Result<(Self, String), Problem> {
         let own = views.clone();
-        let opened = views.run(move |engine| {
+        let opened = views.run_on_latest(move |engine| {
             let shape = Arc::new(asked.shape(engine)?);
             let number = engine.subscribe(&shape.0)?;
             // Created here, so that it also ends if the client has hung up meanwhile.
@@ -224,7 +224,7 @@ impl Subscription {
     /// or groups, it has all rows.
     async fn poll(&mut self) -> Result<Option<String>, Problem> {
         let (number, asked, told) = (self.number, Arc::clone(&self.asked), Arc::clone(&self.shape));
-        let polled = self.views.run(move |engine| {
+        let polled = self.views.run_on_latest(move |engine| {
             let has_news = asked.has_news(engine, number)?;
             let news = has_news.then(|| asked.poll(engine, number, &told.0)).transpose()?;
             Ok::<_, Problem>((news, asked.shape(engine)? == *told))
@@ -245,7 +245,7 @@ impl Subscription {
 impl Drop for Subscription {
     fn drop(&mut self) {
         let number = self.number;
-        self.views.run_detached(move |engine| {
+        self.views.run_detached_on_latest(move |engine| {
             engine.unsubscribe(number);
         });
     }

@@ -120,8 +120,9 @@ pub(super) async fn snapshot(State(node): State<Arc<Node>>) -> Result<Response, 
     // Read first: after an erasure in between, the cursor is outdated instead of the rows.
     let history = node.feed.history();
     let taken =
-        node.views.run(|engine| (engine.head(), engine.digest(), engine.snapshot_of_views()));
+        node.views.run_with_archive(|it, archive| (it.head(), it.digest(), archive.snapshot(it)));
     let (position, digest, bytes) = taken.await?;
+    let bytes = bytes?;
     if bytes.is_empty() {
         let detail = "there is no snapshot while a table view has failed: see /views";
         return Err(Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "view-failed", detail));

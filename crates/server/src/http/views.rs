@@ -18,7 +18,7 @@ use super::{Problem, group_rows};
 use crate::command_line::output::{self, Listing, json as rows};
 use crate::node::Node;
 use crate::slices::matches;
-use crate::views::{NotInLog, PointInTime, notices};
+use crate::views::{NotInLog, PastError, PointInTime, notices};
 
 /// The number of rows that are returned without `limit`.
 const DEFAULT_ROWS: usize = 1_000;
@@ -164,22 +164,37 @@ pub(super) async fn read(
     if at.is_none() && slice.is_none() {
         return write(&view, node.views.query(read).await??, None, form);
     }
-    let is_past = at.is_some();
-    let ask = move |engine: &mut Engine| {
+    if at.is_some() && slice.is_some() {
+        // Nobody learns the head, or makes the node fold its past, for rows that are closed.
+        let (read, slice) = (read.clone(), slice.clone());
+        node.views.run_on_latest(move |it| group_rows::narrow(it, &read, slice.as_ref())).await??;
+    }
+    let ask = move |engine: &mut Engine, at_time: Option<AtTime>| {
         // The rights are those of the head, also for the past.
         let read = group_rows::narrow(engine, &read, slice.as_ref())?;
-        let (mut answer, at_time) = match at.map(|at| at.find(engine.log())).transpose()? {
-            Some((position, at_time)) => (engine.query_at(position, &read, None)?, at_time),
-            None => (engine.query(&read, None)?, None),
-        };
+        let mut answer = engine.query(&read, None)?;
         if let Some(slice) = &slice {
             group_rows::conceal(engine, &read.view, slice, &mut answer);
         }
         Ok::<_, Problem>((answer, at_time))
     };
-    let (answer, at_time) =
-        if is_past { node.views.run(ask).await?? } else { node.views.run_on_latest(ask).await?? };
+    let (answer, at_time) = match at {
+        Some(at) => node.views.run_at(at, ask).await??,
+        None => node.views.run_on_latest(move |engine| ask(engine, None)).await??,
+    };
     write(&view, answer, at_time.filter(|at| at.left_out > 0), form)
+}
+
+impl From<PastError> for Problem {
+    fn from(error: PastError) -> Self {
+        match error {
+            PastError::Stopped(stopped) => stopped.into(),
+            PastError::NotInLog(error) => error.into(),
+            PastError::Unreachable(_) => {
+                Self::new(StatusCode::INTERNAL_SERVER_ERROR, "past-unreachable", error.to_string())
+            }
+        }
+    }
 }
 
 impl From<NotInLog> for Problem {

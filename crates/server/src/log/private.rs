@@ -34,7 +34,7 @@ pub(crate) fn close_to_others(folder: &Path) {
         // Some have a number or a time in their names.
         let name = name.replace(|sign: char| sign.is_ascii_digit(), "");
         let logs = ["lock", "log", "log.", "copy", "unreadable-", "lost-.sqlite"];
-        let views = ["views.snapshot", "views.toml", "views.proposed.toml"];
+        let views = ["views.toml", "views.proposed.toml"];
         logs.contains(&&*name) || views.contains(&&*name)
     };
     let own = entries(folder).filter(|entry| entry.file_name().to_str().is_some_and(is_own));

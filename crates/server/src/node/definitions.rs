@@ -184,7 +184,7 @@ impl Node {
         let mut states = self.views.states();
         let mut current = loop {
             let (current, parsed) = (self.definitions.lock().await, Arc::clone(&parsed));
-            let outcome = self.views.run(move |engine| match engine.build_error() {
+            let outcome = self.views.run_on_latest(move |engine| match engine.build_error() {
                 _ if *engine.definitions() == *parsed && engine.building().is_none() => {
                     Some(Ok(true))
                 }
@@ -222,8 +222,9 @@ impl Node {
             check_for_regions(&parsed)?;
         }
         self.let_reactions_catch_up().await;
-        let building =
-            self.views.run(move |engine| engine.begin_define(&parsed).map(|()| engine.building()));
+        let building = self.views.run_on_latest(move |engine| {
+            engine.begin_define_or_await(&parsed).map(|()| engine.building())
+        });
         let building = building.await?;
         self.views.note_definitions();
         building.map_err(|error| ReplaceError::Define(Box::new(error)))
@@ -300,10 +301,11 @@ impl Node {
             if !current.are_proposed {
                 return;
             }
-            let proposed = self.views.run(|engine| {
-                let text = propose(engine.log(), 1);
+            let proposed = self.views.run_with_archive(|engine, archive| {
+                let sample = archive.sample(engine.log());
+                let text = propose(sample.as_ref().unwrap_or(engine).log(), 1);
                 let is_defined = definitions::parse(&text)
-                    .is_ok_and(|definitions| engine.begin_define(&definitions).is_ok());
+                    .is_ok_and(|definitions| engine.begin_define_or_await(&definitions).is_ok());
                 (is_defined.then_some(text), engine.head())
             });
             let Ok((text, head)) = proposed.await else { return };

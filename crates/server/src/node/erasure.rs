@@ -90,7 +90,8 @@ impl Node {
         let check = || {
             let (stream, mut log) =
                 (stream.to_owned(), BlockingReader(self.readers.clone(), Handle::current()));
-            move |blank: &Engine| gained_right(blank, &mut log, &stream, head)
+            let spilling = self.views.spilling.clone();
+            move |blank: &Engine| gained_right(blank, (&mut log, &spilling), &stream, head)
         };
         let parts = self.views.run_on_latest(|engine| {
             (!engine.has_code())

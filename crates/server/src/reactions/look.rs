@@ -175,7 +175,7 @@ impl Subscriptions {
             }
             look.check_budget(past.engine());
         }
-        // After a start from a snapshot, the engine gets the earlier events later.
+        // An engine that has forgotten the events after a cursor gets them back later.
         let known = past.engine().log().base().get()..=past.head.get();
         let place = |look: &Look| look.problem.is_none().then_some(look.cursor);
         looks.sort_by_key(place);
@@ -290,6 +290,12 @@ fn cause_at(past: &mut Past<'_>, position: u64) -> Result<(String, Cause), Strin
 }
 
 impl Look {
+    /// Returns the position after which it needs the events.
+    pub(super) fn first(&self) -> Position {
+        let revisited = self.revisited.first().map(|position| position.saturating_sub(1));
+        Position::new(revisited.map_or(self.cursor, |position| position.min(self.cursor)))
+    }
+
     /// A view that has failed has no rows, and yet they have not left.
     fn check_budget(&mut self, engine: &Engine) {
         if let Some(view) = engine.basis(&[&self.reaction.view]).failed() {

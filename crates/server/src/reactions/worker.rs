@@ -334,7 +334,8 @@ impl Worker {
         }
         let (declared, salt) = (Arc::clone(&self.declared), turn.salt);
         let mut subscriptions = std::mem::take(&mut self.subscriptions);
-        let answered = self.node.views.run_in_past(move |past| {
+        let cursor = looks.iter().map(Look::first).min();
+        let answered = self.node.views.run_in_past(cursor, move |past| {
             let start = Instant::now();
             if *past.engine().definitions() == declared.definitions {
                 subscriptions.answer(&mut looks, past, &salt);

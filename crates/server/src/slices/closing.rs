@@ -46,7 +46,7 @@ pub(crate) struct Closing {
 
 struct Findings {
     /// The engine's first position, its head and the id and source of the event there, at the last
-    /// update. They show if the engine was replaced or its events were put in another order.
+    /// update. They show if the engine has more of the past now, or its events were put in another order.
     seen: (Position, Position, Option<(String, String)>),
     /// The streams with quarantined events, each with the first of them and its view.
     quarantined: BTreeMap<String, (Position, String)>,
@@ -64,6 +64,8 @@ struct Touched {
     /// The position and version of the last event that was read.
     last: Position,
     version: u64,
+    /// The position up to which all its events were read.
+    until: Position,
     keys: BTreeSet<(String, Key)>,
 }
 
@@ -79,6 +81,12 @@ pub(crate) fn name_of(value: &Value) -> Option<String> {
 /// Returns the two names in a row of a relation.
 pub(crate) fn pair_of(row: &[Value]) -> Option<(String, String)> {
     Some((name_of(row.first()?)?, name_of(row.get(1)?)?))
+}
+
+/// Returns true if a derived view under the relations has an error. Only the whole history of its
+/// rows tells which streams it comes from.
+pub(crate) fn needs_past(engine: &Engine) -> bool {
+    engine.view(STREAMS).is_some() && engine.basis(&RELATIONS).errors().next().is_some()
 }
 
 impl Closing {
@@ -117,7 +125,7 @@ impl Closing {
         // An update that fails halfway leaves this unset, so the next one looks at everything.
         let (base, head, event) = std::mem::take(&mut findings.seen);
         let goes_on =
-            base == engine.log().base() && event.is_some() && event == identity(engine, head);
+            base <= engine.log().base() && event.is_some() && event == identity(engine, head);
         if !goes_on {
             findings.quarantined.clear();
             findings.errors.clear();
@@ -252,10 +260,17 @@ impl Findings {
     fn find_keys(&mut self, engine: &Engine, log: &mut dyn LogReader) -> Result<(), String> {
         for (stream, touched) in &mut self.touched {
             let version = engine.log().version(stream);
-            while touched.version < version {
-                let most = usize::try_from(version - touched.version).unwrap_or(PAGE_EVENTS);
-                let records =
+            // Only the log knows the events of a stream that the engine has forgotten.
+            let is_forgotten = version == 0 && touched.until < engine.log().base();
+            while is_forgotten || touched.version < version {
+                let left = if is_forgotten { u64::MAX } else { version - touched.version };
+                let most = usize::try_from(left).unwrap_or(PAGE_EVENTS);
+                let mut records =
                     log.stream(stream, touched.last, most.min(PAGE_EVENTS)).map_err(unreadable)?;
+                records.retain(|record| !is_forgotten || record.position <= engine.head());
+                if is_forgotten && records.is_empty() {
+                    break;
+                }
                 let last = records
                     .last()
                     .ok_or_else(|| unreadable(format!("it lacks events of `{stream}`")))?;
@@ -265,6 +280,7 @@ impl Findings {
                 }
                 (touched.last, touched.version) = (last.position, last.version);
             }
+            touched.until = engine.head();
         }
         Ok(())
     }
@@ -308,7 +324,7 @@ fn has_places_in_keys(engine: &Engine) -> bool {
 }
 
 /// Folds records as the next events of an engine.
-pub(super) fn fold(engine: &mut Engine, merger: &mut Merger, records: &[Record]) {
+pub(crate) fn fold(engine: &mut Engine, merger: &mut Merger, records: &[Record]) {
     for stretch in records.chunk_by(|a, b| a.epoch == b.epoch) {
         let lines = stretch.iter().flat_map(|record| [uniform(&record.json), "\n".into()]);
         merger.receive(engine, stretch[0].epoch, &lines.collect::<String>());

@@ -21,6 +21,9 @@ use crate::writer::check_unreserved;
 /// The most positions that a follower notes for a stream. With more, it asks the log.
 const MAX_NOTED: usize = 256;
 
+/// The bytes of a stream or a user with one group, roughly.
+const ENTRY_BYTES: u64 = 250;
+
 /// The events that a follower says it has.
 #[derive(Debug)]
 pub(crate) enum Held {
@@ -139,6 +142,11 @@ fn start_of(pattern: &str) -> &str {
 
 /// Changes by the thread of the views.
 impl Index {
+    /// Returns its memory in bytes, roughly.
+    pub(super) fn bytes(&self) -> u64 {
+        (self.streams.len() + self.members.len()) as u64 * ENTRY_BYTES
+    }
+
     /// Returns the number of a stream. The node's own streams are in no slice, and have none.
     fn number(&mut self, name: &str) -> Option<usize> {
         if let Some(number) = self.numbers.get(name) {

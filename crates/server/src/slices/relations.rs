@@ -9,7 +9,7 @@ use everview_protocol::definitions::slices::{MEMBERS, STREAMS, wrong_columns};
 use super::closing::{Closing, pair_of};
 use super::index::Index;
 use super::{Slices, State, TypeEffect};
-use crate::log::LogReader;
+use crate::views::Archive;
 
 /// The part of the slices that lives on the thread of the views.
 #[derive(Default)]
@@ -20,11 +20,28 @@ pub(crate) struct Relations {
     /// The subscriptions to the relations of streams and of members.
     subscriptions: [Option<u64>; 2],
     closing: Closing,
+    /// True if the engine may know more now, at the same position.
+    is_stale: bool,
+    bytes: u64,
 }
 
 impl Relations {
     pub(crate) fn new(slices: Arc<Slices>) -> Self {
         Self { slices, ..Self::default() }
+    }
+
+    pub(crate) const fn has_index(&self) -> bool {
+        self.seen.is_some()
+    }
+
+    /// Makes the next update look at the engine, also without new events.
+    pub(crate) const fn look_again(&mut self) {
+        self.is_stale = true;
+    }
+
+    /// Returns the memory of the index in bytes, roughly.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes
     }
 
     /// Drops the index, which ends its followers. The next update builds another one.
@@ -33,21 +50,32 @@ impl Relations {
         for number in self.subscriptions.iter_mut().filter_map(Option::take) {
             engine.unsubscribe(number);
         }
-        self.seen = None;
+        (self.seen, self.bytes) = (None, 0);
     }
 
     /// Brings the index up to the engine, if the node has slices.
-    pub(crate) fn update(&mut self, engine: &mut Engine, log: &mut dyn LogReader) {
+    ///
+    /// # Errors
+    ///
+    /// When the streams of forgotten events cannot be read. The index is incomplete then.
+    pub(crate) fn update(
+        &mut self,
+        engine: &mut Engine,
+        archive: &mut Archive,
+    ) -> Result<(), String> {
+        if self.seen.as_ref().is_some_and(|(position, _)| *position < engine.log().base()) {
+            self.forget(engine);
+        }
         let (head, has_groups) = (engine.head(), engine.view(STREAMS).is_some());
         let is_wanted = self.seen.is_some() || self.slices.is_wanted.load(Ordering::Acquire);
         if !has_groups && !is_wanted || engine.position() != head {
-            return;
+            return Ok(());
         }
         let after = self.seen.as_ref().map(|(position, _)| *position);
         match &mut self.seen {
             Some((position, definitions)) if definitions == engine.definitions() => {
-                if std::mem::replace(position, head) == head {
-                    return;
+                if std::mem::replace(position, head) == head && !self.is_stale {
+                    return Ok(());
                 }
             }
             seen => {
@@ -56,9 +84,10 @@ impl Relations {
                     (Some((head, engine.definitions().clone())), Closing::default());
             }
         }
+        self.is_stale = false;
         let [streams, members] = &mut self.subscriptions;
         let (streams, members) = (poll(engine, STREAMS, streams), poll(engine, MEMBERS, members));
-        let mut closed = self.closing.update(engine, log);
+        let mut closed = self.closing.update(engine, &mut *archive.log);
         if let Some((name, problem)) = wrong_columns(engine) {
             closed.is_all = true;
             closed.notices.push(format!("no user has a group, since {name} is wrong: {problem}"));
@@ -87,11 +116,14 @@ impl Relations {
                 }
             }
         } else {
-            // After a start from a snapshot, the engine knows no more than this of earlier events.
-            engine.log().streams().for_each(|(name, events)| index.add_events(name, events, head));
+            // The archive tells no more than this of earlier events.
+            archive
+                .count_streams(engine.log(), |name, events| index.add_events(name, events, head))?;
         }
         (index.position, index.has_groups) = (head, has_groups);
+        self.bytes = index.bytes();
         self.slices.moved.notify_all();
+        Ok(())
     }
 }
 

@@ -7,6 +7,7 @@ use everview_protocol::wire::Merger;
 
 use super::closing::{Closing, RELATIONS, fold, pair_of};
 use crate::log::{ERASED_STREAM, LogReader, erased_json};
+use crate::views::Spilling;
 
 /// The most events that are read at a time.
 const PAGE_EVENTS: usize = 4_096;
@@ -18,12 +19,12 @@ type Rights = [BTreeSet<(String, String)>; 2];
 /// `blank` has the views and no events.
 pub(crate) fn gained_right(
     blank: &Engine,
-    log: &mut dyn LogReader,
+    (log, spilling): (&mut dyn LogReader, &Spilling),
     stream: &str,
     head: Position,
 ) -> Result<Option<String>, String> {
-    let before = rights(blank.clone(), log, head, None)?;
-    let after = rights(blank.clone(), log, head, Some(stream))?;
+    let before = rights(blank.clone(), (log, spilling), head, None)?;
+    let after = rights(blank.clone(), (log, spilling), head, Some(stream))?;
     Ok(before.iter().zip(&after).find_map(|(before, after)| gain(before, after, stream)))
 }
 
@@ -49,7 +50,7 @@ fn gain(
 /// latter would show when the data is mended.
 fn rights(
     mut engine: Engine,
-    log: &mut dyn LogReader,
+    (log, spilling): (&mut dyn LogReader, &Spilling),
     head: Position,
     erased: Option<&str>,
 ) -> Result<[Rights; 2], String> {
@@ -67,6 +68,7 @@ fn rights(
             }
         }
         fold(&mut engine, &mut merger, &records);
+        spilling.bound(&mut engine);
         if records.last().map(|record| record.position) != Some(engine.head()) {
             return Err(format!("the events after {after} cannot be folded"));
         }
@@ -75,6 +77,9 @@ fn rights(
         return Err(format!("the view `{view}` has outgrown its budget"));
     }
     let closed = Closing::default().update(&mut engine, log);
+    if let Some(failure) = engine.failure() {
+        return Err(failure.to_string());
+    }
     let [streams, members] = RELATIONS.map(|name| {
         engine
             .view(name)

@@ -1,33 +1,37 @@
 //! The thread of the views: folds commits, and runs tasks in between.
 //!
-//! A node that starts reads its views from a file ([`SnapshotFile`]) and folds only the events
-//! after it, so it can answer at once. To show the past, the engine needs all events. A second
-//! engine therefore folds the whole log in small steps, and replaces the first one when it has
-//! caught up.
+//! The engine that answers has a window of the latest events. It starts from a snapshot, and folds
+//! only the events after it. Whatever needs earlier events gets a second engine, which is folded in
+//! short steps between the tasks.
+
+mod beside;
+mod start;
 
 use std::cell::OnceCell;
-use std::sync::mpsc::{Receiver, RecvError, TryRecvError};
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-use everview_cluster::History;
-use everview_core::Engine;
+use everview_core::{Engine, Position};
 use tokio::sync::watch;
 
-use super::log_engine::LogEngine;
+use super::far_past::FarPast;
 use super::scans::Scans;
-use super::{Message, Past, SnapshotFile, Task, ViewsState};
-use crate::command_line::eprint_line;
-use crate::log::LogReader;
+use super::second::{CATCHING_UP, SecondEngine};
+use super::snapshot;
+use super::windowed::Windowed;
+use super::{Archive, Message, Past, ViewsState, WholeTask};
+use crate::log::ERASED_STREAM;
 use crate::slices::Relations;
+use start::restore;
 
 /// The most events that are read from the log at a time.
-const PAGE_EVENTS: usize = 16_384;
-
-/// The most events that are folded in a step between tasks.
-const STEP_EVENTS: usize = 4_096;
+const PAGE_EVENTS: usize = 4_096;
 
 /// After running tasks for this long, the next step is folded even if more tasks are waiting.
 const MAX_TASK_TIME: Duration = Duration::from_millis(20);
+
+/// The time without events that counts as a pause, and between two looks at what is kept of the past.
+const IDLE_TIME: Duration = Duration::from_secs(1);
 
 /// How long views that were current go on after a stop, so that the snapshot has the last events.
 const STOP_TIME: Duration = Duration::from_secs(5);
@@ -35,13 +39,27 @@ const STOP_TIME: Duration = Duration::from_secs(5);
 /// The state of the thread.
 pub(super) struct Folding {
     /// The engine that answers.
-    current: LogEngine,
-    /// An engine with all events, while it catches up.
-    whole: Option<LogEngine>,
-    /// Tasks that need all events, until `whole` has them.
-    waiting: Vec<Task>,
-    log: Box<dyn LogReader>,
-    kept: SnapshotFile,
+    current: Windowed,
+    /// The engine of new definitions that need forgotten events.
+    build: Option<SecondEngine>,
+    /// An engine with more of the past while it catches up, and the tasks that wait for all events.
+    whole: Option<SecondEngine>,
+    waiting: Vec<WholeTask>,
+    /// The last time that all events were needed, and that they could not be had.
+    whole_needed: Option<Instant>,
+    whole_failed: Option<Instant>,
+    /// The position after which a task has last wanted the events, and when.
+    cursor: Option<(Position, Instant)>,
+    past: FarPast,
+    archive: Archive,
+    /// The label of the snapshots of `current`.
+    label: String,
+    /// The seconds that the chore of `current` has to work to keep up with the commits.
+    owed: f64,
+    /// The time of the last events, until the pause after them was used.
+    last_events: Option<Instant>,
+    /// True while new definitions wait until the log is folded again.
+    is_defining: bool,
     state: watch::Sender<ViewsState>,
     relations: Relations,
     scans: Scans,
@@ -58,28 +76,46 @@ fn must_stop(state: &watch::Sender<ViewsState>, stopped: &OnceCell<Instant>) -> 
 impl Folding {
     /// Folds the log to its end, then returns the state for [`Folding::run`].
     pub(super) fn start(
-        engine: Engine,
-        (log, kept): (Box<dyn LogReader>, SnapshotFile),
+        mut engine: Engine,
+        mut archive: Archive,
         (state, relations): (watch::Sender<ViewsState>, Relations),
     ) -> Self {
-        let (mut current, mut kept) = (LogEngine::new(engine), kept);
-        let empty = current.engine.clone();
-        let whole = kept.restore(&mut current.engine).then(|| LogEngine::new(empty));
-        if whole.is_none() {
-            kept.remove();
-        }
+        let (label, head) = (snapshot::label(engine.definitions()), archive.head);
+        archive.snapshots.retain(&[&label], head);
+        engine.set_memory_budget(archive.budget.views());
+        // Reactions tell the rows of erased streams by them.
+        engine.keep_streams(ERASED_STREAM);
+        let tail = restore(&mut engine, &mut archive);
+        archive.begin_at(engine.head());
         let mut folding = Self {
-            current,
-            whole,
+            current: Windowed::new(engine, None),
+            build: None,
+            whole: None,
             waiting: Vec::new(),
-            log,
-            kept,
+            whole_needed: None,
+            whole_failed: None,
+            cursor: None,
+            past: FarPast::default(),
+            archive,
+            label,
+            owed: 0.0,
+            last_events: None,
+            is_defining: false,
             state,
             relations,
             scans: Scans::default(),
             stopped: OnceCell::new(),
         };
-        folding.read_log();
+        for page in tail {
+            let (start, next) = (Instant::now(), folding.current.engine().head().next());
+            if folding.goes_on() && page.first().is_some_and(|record| record.position == next) {
+                match folding.current.folded.take_records(&page) {
+                    Ok(_) => folding.after_folding(start),
+                    Err(problem) => folding.fail(problem),
+                }
+            }
+        }
+        folding.catch_up(head);
         folding.state.send_modify(|state| state.is_current = state.failure.is_none());
         folding
     }
@@ -89,16 +125,49 @@ impl Folding {
         self.state.borrow().failure.is_none() && !must_stop(&self.state, &self.stopped)
     }
 
-    /// Folds the log to its end, as long as the views go on.
-    fn read_log(&mut self) {
-        while self.goes_on() {
+    /// Folds what may be the whole log.
+    fn catch_up(&mut self, head: Position) {
+        self.current.spacing = Some(CATCHING_UP);
+        self.read_log(head);
+        (self.current.spacing, self.current.folded.unchecked) = (Some(1), u64::MAX);
+        self.publish_state();
+    }
+
+    /// Folds the log up to a position, as long as the views go on. Later events may belong to a
+    /// history that the thread has not been told yet.
+    fn read_log(&mut self, last: Position) {
+        while self.goes_on() && self.current.engine().head() < last {
             self.publish_state();
-            match self.current.read(&mut *self.log, PAGE_EVENTS) {
-                Ok(true) => {}
+            let (start, left) = (Instant::now(), last.get() - self.current.engine().head().get());
+            let most = usize::try_from(left).map_or(PAGE_EVENTS, |left| left.min(PAGE_EVENTS));
+            match self.current.folded.read(&mut *self.archive.log, most) {
+                Ok(true) => self.after_folding(start),
                 Ok(false) => break,
                 Err(problem) => self.fail(problem),
             }
         }
+    }
+
+    /// Passes the new events on before they can be forgotten, and bounds the memory.
+    fn after_folding(&mut self, start: Instant) {
+        if self.current.folded.is_merged() && !self.archive.keeps_all {
+            self.archive.keep_all();
+            if self.current.engine().log().is_window() {
+                return self.fold_again(self.current.engine().head());
+            }
+        }
+        if self.relations.has_index() {
+            self.update_slices();
+        }
+        self.archive.follow(self.current.engine().log()).unwrap_or_else(|it| self.fail(it));
+        self.current.tend(&self.archive);
+        self.owed += 2.0 * start.elapsed().as_secs_f64();
+        while 0.0 < self.owed && self.current.has_chore() && self.goes_on() {
+            let start = Instant::now();
+            self.work_on_chore();
+            self.owed -= start.elapsed().as_secs_f64();
+        }
+        (self.owed, self.last_events) = (self.owed.min(0.0), Some(Instant::now()));
     }
 
     /// Handles messages until the last `Views` is dropped, then stores the views for the next
@@ -107,129 +176,122 @@ impl Folding {
         let mut turn = Instant::now();
         loop {
             self.update_slices();
+            self.plan();
             self.publish_state();
-            let has_work = self.whole.is_some() || self.current.engine.building().is_some();
-            let message = if !has_work && self.scans.is_empty() {
-                messages.recv().map_err(|RecvError| TryRecvError::Disconnected)
-            } else if turn.elapsed() < MAX_TASK_TIME {
-                messages.try_recv()
+            let message = if self.has_work() || !self.scans.is_empty() {
+                let is_turn = turn.elapsed() < MAX_TASK_TIME;
+                if is_turn {
+                    messages.recv_timeout(Duration::ZERO)
+                } else {
+                    Err(RecvTimeoutError::Timeout)
+                }
+            } else if self.past.has_engine()
+                || self.current.kept_after.is_some()
+                || self.last_events.is_some()
+            {
+                messages.recv_timeout(IDLE_TIME)
             } else {
-                Err(TryRecvError::Empty)
+                messages.recv().map_err(RecvTimeoutError::from)
             };
             match message {
-                Ok(Message::Run(task)) if self.whole.is_some() => self.waiting.push(task),
-                Ok(Message::Run(task) | Message::RunOnLatest(task)) => {
-                    self.run_task(task);
-                }
-                Ok(Message::RunInPast(task)) => self.run_in_past(task),
-                Ok(Message::Query(query)) => self.scans.begin(&mut self.current.engine, query),
-                Ok(Message::Commit(commit)) => {
-                    if self.goes_on() {
-                        let spans = commit.spans.begin_below("fold");
-                        let taken =
-                            self.current.take(&commit, &|| !must_stop(&self.state, &self.stopped));
-                        spans.end();
-                        taken.unwrap_or_else(|problem| self.fail(problem));
-                        self.kept.write_if_due(&mut self.current.engine);
-                    }
-                }
-                Ok(Message::MoreInLog) => self.read_log(),
-                Ok(Message::Term(history)) => self.kept.history = history,
-                Ok(Message::Defined) => self.state.send_modify(|_| {}),
-                Ok(Message::FoldAgain(history)) => self.fold_again(history),
-                Err(TryRecvError::Empty) => {
-                    self.scans.take_turn(&mut self.current.engine);
-                    if has_work {
-                        self.work();
-                    }
+                Ok(message) => self.handle(message),
+                Err(RecvTimeoutError::Timeout) => {
+                    self.scans.take_turn(&mut self.current.folded.engine);
+                    self.work();
                     turn = Instant::now();
                 }
-                Err(TryRecvError::Disconnected) => break,
+                Err(RecvTimeoutError::Disconnected) => break,
             }
         }
-        self.kept.write_for_next_start(&mut self.current.engine);
+        self.current.write_for_next_start(&self.archive);
     }
 
-    fn fold_again(&mut self, history: History) {
-        self.kept.begin(history);
-        self.relations.forget(&mut self.current.engine);
-        self.whole = None;
-        let mut engine = std::mem::take(&mut self.current.engine);
-        // Clearing would drop definitions that are still being built.
-        while engine.building().is_some() {
-            engine.build(PAGE_EVENTS);
-        }
-        let failure = engine.clear().err().map(|error| error.to_string());
-        self.state.send_modify(|state| state.failure = failure);
-        self.current = LogEngine::new(engine);
-        self.read_log();
-        self.run_waiting();
-    }
-
-    /// Folds the next step of the log, or of new definitions.
-    fn work(&mut self) {
-        let Some(whole) = &mut self.whole else {
-            self.current.engine.build_step(STEP_EVENTS);
-            return;
-        };
-        // The log may have events whose commits are still queued. The second engine must not get
-        // ahead of the first one.
-        let left = self.current.engine.head().get().saturating_sub(whole.engine.head().get());
-        let most = usize::try_from(left).map_or(STEP_EVENTS, |left| left.min(STEP_EVENTS));
-        match whole.read(&mut *self.log, most) {
-            Ok(true) => return,
-            Ok(false) => {
-                if let Some(whole) = self.whole.take() {
-                    self.take_over(whole);
+    fn handle(&mut self, message: Message) {
+        match message {
+            Message::Run(task) => {
+                self.waiting.push(task);
+                self.run_waiting();
+            }
+            Message::RunOnLatest(task) => {
+                self.update_slices();
+                task(&mut self.current.folded.engine, &mut self.archive);
+            }
+            Message::RunAt(question) => {
+                self.update_slices();
+                self.past.ask(question, &mut self.current.folded.engine, &mut self.archive);
+            }
+            Message::RunInPast(cursor, task) => {
+                self.cursor = cursor.map(|position| (position, Instant::now()));
+                self.run_in_past(task);
+            }
+            Message::Query(query) => self.scans.begin(&mut self.current.folded.engine, query),
+            Message::Commit(commit) if self.goes_on() => {
+                let (start, spans) = (Instant::now(), commit.spans.begin_below("fold"));
+                let goes_on = || !must_stop(&self.state, &self.stopped);
+                let taken = self.current.folded.take(&commit, &goes_on);
+                spans.end();
+                match taken {
+                    Ok(()) => self.after_folding(start),
+                    Err(problem) => self.fail(problem),
                 }
             }
-            Err(problem) => {
-                self.whole = None;
-                self.fail(problem);
+            Message::Commit(_) => {}
+            Message::MoreInLog(last) => self.read_log(last),
+            Message::Term(history) => self.archive.set_history(history),
+            Message::Defined => self.state.send_modify(|_| {}),
+            Message::FoldAgain(history, head) => {
+                self.archive.set_history(history);
+                self.fold_again(head);
             }
         }
-        self.run_waiting();
-    }
-
-    fn run_waiting(&mut self) {
-        for task in std::mem::take(&mut self.waiting) {
-            self.run_task(task);
-        }
-    }
-
-    fn run_task(&mut self, task: Task) {
-        self.update_slices();
-        task(&mut self.current.engine);
     }
 
     fn run_in_past(&mut self, task: impl FnOnce(&mut Past<'_>)) {
         if self.goes_on() {
-            let (head, is_merged) = (self.current.engine.head(), self.current.is_merged());
-            let mut past = Past { views: &mut self.current, log: &mut *self.log, head, is_merged };
+            let views = &mut self.current.folded;
+            let (head, is_merged) = (views.engine.head(), views.is_merged());
+            let mut past = Past { views, log: &mut *self.archive.log, head, is_merged };
             task(&mut past);
             past.go_to(head).unwrap_or_else(|problem| self.fail(problem));
         }
     }
 
-    /// Views that cannot go on do not know the latest rights, so they open nothing.
-    fn update_slices(&mut self) {
-        if self.state.borrow().failure.is_some() {
-            self.relations.forget(&mut self.current.engine);
-        } else {
-            self.relations.update(&mut self.current.engine, &mut *self.log);
+    fn fold_again(&mut self, head: Position) {
+        self.relations.forget(&mut self.current.folded.engine);
+        (self.build, self.whole) = (None, None);
+        let questions = self.past.clear();
+        // Definitions that are being built begin again afterwards.
+        let coming = self.current.engine().coming().cloned();
+        self.current.folded.engine.cancel_define();
+        let blank = self.current.engine().blank();
+        let blank = blank.map(|blank| drop(self.current.hand_over(Windowed::new(blank, None))));
+        self.current.folded.restart();
+        self.archive.clear();
+        self.state.send_modify(|state| state.failure = blank.err().map(|error| error.to_string()));
+        self.is_defining = coming.is_some();
+        self.catch_up(head);
+        self.is_defining = false;
+        if let Some(coming) = coming {
+            let engine = &mut self.current.folded.engine;
+            let begun = engine.begin_define_or_await(&coming);
+            engine.note_awaited(begun.map(|()| 0));
         }
+        for question in questions {
+            self.handle(Message::RunAt(question));
+        }
+        give_back_memory();
     }
 
-    /// Replaces the engine that answers by the one that has all events.
-    fn take_over(&mut self, whole: LogEngine) {
-        let (kept, folded) = (self.current.engine.digest(), whole.engine.digest());
-        if kept != folded {
-            eprint_line("everview: the stored views did not match the log and were rebuilt");
-            self.relations.forget(&mut self.current.engine);
+    /// Views that cannot go on do not know the latest rights, so they open nothing.
+    fn update_slices(&mut self) {
+        let engine = &mut self.current.folded.engine;
+        if self.state.borrow().failure.is_some() {
+            self.relations.forget(engine);
+        } else if let Err(problem) = self.relations.update(engine, &mut self.archive) {
+            self.relations.forget(engine);
+            self.fail(problem);
         }
-        self.current.engine.go_on_as(whole.engine);
-        // There may be new notices now.
-        self.state.send_modify(|_| {});
+        self.current.beside = self.relations.bytes();
     }
 
     fn fail(&mut self, problem: String) {
@@ -237,14 +299,20 @@ impl Folding {
     }
 
     fn publish_state(&self) {
-        let engine = &self.current.engine;
+        let engine = self.current.engine();
         let quarantined = engine.views().map(|view| engine.quarantined(view.name()) as u64).sum();
         let failed = engine.views().filter(|view| view.failure().is_some()).count() as u64;
-        let now = (engine.position(), engine.building(), quarantined, failed);
         self.state.send_if_modified(|state| {
+            let building = if self.is_defining { state.building } else { engine.building() };
+            let now = (engine.position(), building, quarantined, failed);
             let before = (state.position, state.building, state.quarantined, state.failed);
             (state.position, state.building, state.quarantined, state.failed) = now;
             before != now
         });
     }
+}
+
+/// Returns freed memory to the system. The allocator would wait until it is used again.
+fn give_back_memory() {
+    mimalloc::collect(true);
 }

@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use everview_core::{Engine, Position};
+use everview_core::{Engine, Epoch, Position};
 use everview_protocol::wire::Merger;
 
 use crate::feed::{Commit, uniform};
-use crate::log::LogReader;
+use crate::log::{LogReader, Record};
 
 /// How long one step should take, so that requests and a stop need not wait for slow views.
 const STEP_TIME: Duration = Duration::from_millis(100);
@@ -23,12 +23,44 @@ pub(crate) struct LogEngine {
     merger: Merger,
     /// The most events of the next step.
     pace: usize,
+    /// The bytes of the events since its memory was last looked at.
+    pub(super) unchecked: u64,
 }
 
 impl LogEngine {
     /// Creates a wrapper around an engine.
     pub(crate) fn new(engine: Engine) -> Self {
-        Self { merger: Merger::new(engine.limits()), engine, pace: FIRST_STEP }
+        let merger = Merger::new(engine.limits());
+        Self { merger, engine, pace: FIRST_STEP, unchecked: 0 }
+    }
+
+    /// Begins again, after the engine has lost all events.
+    pub(super) fn restart(&mut self) {
+        *self = Self::new(std::mem::take(&mut self.engine));
+    }
+
+    /// Folds some of the next events like [`LogEngine::read`], but none after `last`.
+    ///
+    /// # Errors
+    ///
+    /// Also when the log ends before.
+    pub(super) fn read_up_to(
+        &mut self,
+        log: &mut dyn LogReader,
+        last: Position,
+        most: usize,
+    ) -> Result<(), String> {
+        let head = self.engine.head();
+        let left = usize::try_from(last.get().saturating_sub(head.get())).unwrap_or(usize::MAX);
+        let has_read = self.read(log, most.min(left))?;
+        if has_read { Ok(()) } else { Err(format!("the log lacks the event at {}", head.next())) }
+    }
+
+    fn receive(&mut self, epoch: Epoch, lines: &str, versions: impl Iterator<Item = u64>) {
+        let head = self.engine.head();
+        self.unchecked = self.unchecked.saturating_add(lines.len() as u64);
+        self.merger.receive(&mut self.engine, epoch, lines);
+        self.engine.set_versions(head, versions);
     }
 
     /// Folds up to `most` of the next events in the log, and fewer if the views are slow. Returns
@@ -41,10 +73,20 @@ impl LogEngine {
         let records = log
             .read(self.engine.head(), most.min(self.pace))
             .map_err(|error| format!("the views cannot read the log: {error}"))?;
+        self.take_records(&records)
+    }
+
+    /// Folds records that are the next in the log. Returns false if there are none.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`LogEngine::read`].
+    pub(super) fn take_records(&mut self, records: &[Record]) -> Result<bool, String> {
         let Some(last) = records.last().map(|record| record.position) else { return Ok(false) };
         for stretch in records.chunk_by(|a, b| a.epoch == b.epoch) {
             let lines = stretch.iter().flat_map(|record| [uniform(&record.json), "\n".into()]);
-            self.merger.receive(&mut self.engine, stretch[0].epoch, &lines.collect::<String>());
+            let versions = stretch.iter().map(|record| record.version);
+            self.receive(stretch[0].epoch, &lines.collect::<String>(), versions);
         }
         self.arrive(last, &|| true).map(|()| true)
     }
@@ -83,7 +125,8 @@ impl LogEngine {
         goes_on: &dyn Fn() -> bool,
     ) -> Result<(), String> {
         let lines = commit.lines_after(self.engine.head());
-        self.merger.receive(&mut self.engine, commit.epoch(), &String::from_utf8_lossy(&lines));
+        let versions = commit.versions_after(self.engine.head());
+        self.receive(commit.epoch(), &String::from_utf8_lossy(&lines), versions);
         self.arrive(commit.last().max(self.engine.head()), goes_on)
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_core::{Engine, Position, View};
+use everview_core::{Engine, View};
 use everview_protocol::definitions::slices;
 use everview_protocol::wire::AUDIT_STREAM;
 
@@ -40,10 +40,8 @@ fn found(engine: &Engine, slices: &Slices) -> Vec<(String, String)> {
             warning.to_string(),
         )
     });
-    // After a start from a snapshot, the engine has not seen the earlier events yet. And a log with
-    // only the node's own events says nothing about names.
-    let log = engine.log();
-    let has_events = log.base() == Position::START && log.version(AUDIT_STREAM) < log.head().get();
+    // A log with only the node's own events says nothing about names.
+    let has_events = engine.log().version(AUDIT_STREAM) < engine.head().get();
     let unmatched = if has_events { engine.unmatched() } else { Vec::new() };
     let unmatched = unmatched
         .iter()

@@ -1,147 +1,120 @@
-//! A file with the views, so that a node has them soon after it starts.
+//! Snapshots on disk: the table views at some positions, for a start and for the far past.
 //!
-//! The file has a line of JSON, the label, and a snapshot of the engine. If the label does not
-//! match the log, the definitions or the program, or if the file is damaged, the log is folded
-//! instead.
+//! Each is an image of the engine, written and read in steps. One that is damaged is removed, and
+//! an earlier one is used, or else the log from its first event.
 
-use std::path::PathBuf;
-use std::sync::Arc;
-use std::{env, fs, io, time};
+use std::io;
 
-use everview_cluster::History;
-use everview_core::{Engine, Position};
-use everview_protocol::definitions;
-use everview_protocol::wire::Resume;
-use serde::{Deserialize, Serialize};
+use everview_core::{Definitions, Engine, ImageReader, ImageWriter, Position};
+use everview_protocol::definitions::to_toml;
 
-use crate::feed::cursor_at;
-use crate::log::LogKeys;
+use super::cache::{CacheFolder, FrameReader, FrameWriter};
 
-/// A log with fewer events is folded in a moment, without a snapshot.
-const MIN_EVENTS: u64 = 20_000;
+/// The most bytes of a snapshot for each event since the one before. Only the latest may have more.
+const EVENT_BYTES: u64 = 128;
 
-/// The fewest events between two snapshots: this many, or the length of the log divided by the
-/// second number if that is more. Writing a snapshot takes longer the longer the log is.
-const MIN_NEW_EVENTS: u64 = 100_000;
-const NEW_EVENTS_DIVISOR: u64 = 8;
+/// Returns the label of the snapshots of some definitions. Other derived views keep it.
+pub(super) fn label(definitions: &Definitions) -> String {
+    to_toml(&definitions.tables())
+}
 
-/// The file, and the log that it belongs to.
+/// Returns the position of the last snapshot up to a position, or else the start of the log.
+pub(super) fn nearest(folder: &CacheFolder, label: &str, position: Position) -> Position {
+    let positions = folder.list(label).into_iter().map(|(at, _)| at);
+    positions.filter(|at| *at <= position).max().unwrap_or_default()
+}
+
+/// A snapshot that is being written.
 #[derive(Debug)]
-pub(crate) struct SnapshotFile {
-    /// None for a node without a folder.
-    file: Option<PathBuf>,
-    pub(super) history: History,
-    head: Position,
-    /// The position of the last snapshot.
-    last: Position,
-    /// The keys of an encrypted log, which encrypt this file too.
-    keys: Option<Arc<LogKeys>>,
+pub(super) struct SnapshotWriter {
+    image: ImageWriter,
+    file: Option<FrameWriter>,
+    label: String,
 }
 
-/// The log, definitions and program that a snapshot was made from.
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct SnapshotLabel {
-    /// The cursor of its last event.
-    after: String,
-    /// The hash of the definitions.
-    definitions: String,
-    /// The size and time of the program file. Another build may have other views written in Rust.
-    program: String,
-}
-
-impl SnapshotFile {
-    /// Creates the description of the file. The log has this history and ends at `head`.
-    pub(crate) const fn new(file: Option<PathBuf>, history: History, head: Position) -> Self {
-        Self { file, history, head, last: Position::START, keys: None }
-    }
-
-    /// Encrypts the file, if there are keys.
-    pub(crate) fn with_keys(self, keys: Option<Arc<LogKeys>>) -> Self {
-        Self { keys, ..self }
-    }
-
-    /// Restores an engine from the file. Returns false if the file does not match.
-    pub(super) fn restore(&mut self, engine: &mut Engine) -> bool {
-        let Some(Ok(mut bytes)) = self.file.as_ref().map(fs::read) else { return false };
-        if let Some(keys) = &self.keys {
-            let Some(opened) = keys.open_whole(0, &bytes) else { return false };
-            bytes = opened;
+impl SnapshotWriter {
+    /// Begins a snapshot at the engine's head. Returns none if the views are behind after a stop, if
+    /// a table view lacks its rows, or if there can be no file.
+    pub(super) fn begin(engine: &Engine, folder: &CacheFolder) -> Option<Self> {
+        if engine.views().any(|view| view.failure().is_some() && !view.is_derived()) {
+            return None;
         }
-        let Some(end) = bytes.iter().position(|byte| *byte == b'\n') else { return false };
-        let Ok(found) = serde_json::from_slice::<SnapshotLabel>(&bytes[..end]) else {
-            return false;
+        let label = label(engine.definitions());
+        let file = folder.create(&label, engine.head()).ok()?;
+        Some(Self { image: engine.image()?, file: Some(file), label })
+    }
+
+    /// Writes the next piece. Returns false if there is no more to do. After an error, as on a full
+    /// disk, the next start only takes longer.
+    pub(super) fn step(&mut self, engine: &Engine, folder: &CacheFolder) -> bool {
+        if let (Some(piece), Some(file)) = (self.image.next_piece(engine), &mut self.file) {
+            return file.write(piece).is_ok();
+        }
+        if self.file.take().is_some_and(|file| file.finish().is_ok()) {
+            self.thin(folder);
+        }
+        false
+    }
+
+    fn thin(&self, folder: &CacheFolder) {
+        let (mut files, mut before) = (folder.list(&self.label), 0);
+        files.pop();
+        for (position, bytes) in files {
+            if (position.get() - before).saturating_mul(EVENT_BYTES) < bytes {
+                folder.remove(&self.label, position);
+            } else {
+                before = position.get();
+            }
+        }
+    }
+}
+
+/// Reads the last snapshot up to a position that can be used.
+#[derive(Debug)]
+pub(super) struct SnapshotReader {
+    /// An engine with the table views and no events.
+    blank: Engine,
+    label: String,
+    /// The position of the snapshot that is tried.
+    pub(super) position: Position,
+    open: Option<(FrameReader, ImageReader)>,
+}
+
+impl SnapshotReader {
+    pub(super) fn new(blank: Engine, folder: &CacheFolder, position: Position) -> Self {
+        let label = label(blank.definitions());
+        Self { position: nearest(folder, &label, position), blank, label, open: None }
+    }
+
+    /// Reads the next piece. Returns the engine after the last, without events if no snapshot can be used.
+    pub(super) fn step(&mut self, folder: &CacheFolder) -> Option<Engine> {
+        if self.position == Position::START {
+            return Some(self.blank.clone());
+        }
+        match self.read(folder) {
+            Ok(engine) => return engine,
+            Err(error) if error.kind() == io::ErrorKind::OutOfMemory => {}
+            Err(_) => folder.remove(&self.label, self.position),
+        }
+        self.position = nearest(folder, &self.label, self.position.previous());
+        None
+    }
+
+    fn read(&mut self, folder: &CacheFolder) -> io::Result<Option<Engine>> {
+        let (mut file, mut image) = match self.open.take() {
+            Some(open) => open,
+            None => {
+                (folder.open(&self.label, self.position)?, ImageReader::new(self.blank.clone()))
+            }
         };
-        let Ok(after) = found.after.parse::<Resume>() else { return false };
-        let position = after.position();
-        let is_restored = after.shared(&self.history, self.head) == position
-            && self.label(engine, position).is_ok_and(|expected| found == expected)
-            && engine.resume(&bytes[end + 1..]).is_ok();
-        self.last = engine.head();
-        is_restored
-    }
-
-    /// Removes the file, and labels later ones with another history.
-    pub(super) fn begin(&mut self, history: History) {
-        self.remove();
-        (self.history, self.last) = (history, Position::START);
-    }
-
-    /// Removes the file. One that does not match the log may have rows of an erased subject.
-    pub(super) fn remove(&self) {
-        let Some(file) = &self.file else { return };
-        for file in [file, &file.with_extension("new")] {
-            // Usually there is none.
-            let _ = fs::remove_file(file);
+        let Some(piece) = file.read()? else {
+            return image.finish().map(Some).ok_or_else(|| io::ErrorKind::UnexpectedEof.into());
+        };
+        image.take(&piece).map_err(io::Error::other)?;
+        if image.is_over_budget() {
+            return Err(io::ErrorKind::OutOfMemory.into());
         }
-    }
-
-    /// Writes the file if there are many events since the last snapshot.
-    pub(super) fn write_if_due(&mut self, engine: &mut Engine) {
-        self.write_after(engine, MIN_NEW_EVENTS.max(engine.head().get() / NEW_EVENTS_DIVISOR));
-    }
-
-    /// Writes the file for the next start, unless folding the new events takes only a moment.
-    pub(super) fn write_for_next_start(&mut self, engine: &mut Engine) {
-        self.write_after(engine, MIN_EVENTS);
-    }
-
-    fn write_after(&mut self, engine: &mut Engine, fewest: u64) {
-        let head = engine.head();
-        // Slow views are behind after a stop, and one that has failed would outgrow its budget twice
-        // at the next start.
-        if head.get() - self.last.get().min(head.get()) < fewest
-            || engine.position() < head
-            || engine.views().any(|view| view.failure().is_some())
-        {
-            return;
-        }
-        self.last = head;
-        // After a failure the next start only takes longer.
-        let _ = self.write(engine, head);
-    }
-
-    fn write(&self, engine: &mut Engine, head: Position) -> io::Result<()> {
-        let Some(file) = &self.file else { return Ok(()) };
-        let mut bytes = serde_json::to_vec(&self.label(engine, head)?)?;
-        bytes.push(b'\n');
-        bytes.append(&mut engine.snapshot_of_views());
-        if let Some(keys) = &self.keys {
-            bytes = keys.seal_whole(0, &bytes).map_err(io::Error::other)?;
-        }
-        // No sync is needed: a damaged file is noticed when it is read.
-        let new = file.with_extension("new");
-        crate::log::write_for_owner(&new, &bytes)?;
-        fs::rename(new, file)
-    }
-
-    fn label(&self, engine: &Engine, position: Position) -> io::Result<SnapshotLabel> {
-        let program = env::current_exe()?.metadata()?;
-        let written = program.modified()?.duration_since(time::UNIX_EPOCH).unwrap_or_default();
-        let definitions = definitions::to_toml(engine.definitions());
-        Ok(SnapshotLabel {
-            after: cursor_at(&self.history, position),
-            definitions: blake3::hash(definitions.as_bytes()).to_string(),
-            program: format!("{} bytes of {}", program.len(), written.as_nanos()),
-        })
+        self.open = Some((file, image));
+        Ok(None)
     }
 }

@@ -1,156 +1,265 @@
-//! Tests of the views and of their snapshot file.
+//! Tests of views that forget their past, against an engine that has all of it.
+
+mod rig;
 
 use std::fs;
-use std::path::Path;
 
-use everview_core::{Limits, NewEvent, Read};
-use everview_protocol::definitions::{self, ANY_STREAM};
+use everview_core::{OverBudget, Read, Rng, Timestamp};
+use everview_protocol::definitions;
+use everview_protocol::proposal::propose;
 
 use super::*;
-use crate::log::{Draft, EventLog as _, LogKeys, RestoreOptions, SqliteLog};
-use crate::traces::Spans;
+use rig::{Rig, VIEWS, rows};
 
-/// Enough events for a snapshot to be written.
-const EVENTS: u64 = 25_000;
+/// Definitions with a table view that needs the past, and with only another derived view.
+const OTHER_TABLE: &str = "[views.firsts]\nkey = 'data.k'\non.Set.min.version = 'stream_version'\n";
+const OTHER_QUERY: &str = "[views.large]\nsql = 'SELECT k FROM latest WHERE n > 50'\n";
 
-/// Appends events, and returns the last ones as a commit.
-fn append(log: &mut SqliteLog, events: u64) -> Arc<Commit> {
-    let head = log.head().get();
-    let draft = |number: u64| {
-        let event = NewEvent {
-            id: number.to_string(),
-            source: "/shop".into(),
-            event_type: "Noted".into(),
-            subject: format!("note-{}", number % 100),
-            time: None,
-            data: "{}".into(),
-        };
-        Draft { json: event.to_json(), event, version: (number - 1) / 100 + 1 }
-    };
-    let drafts: Vec<_> = (head + 1..=head + events).map(draft).collect();
-    log.append(&drafts, &[]).unwrap();
-    let term = log.history().last().unwrap();
-    Arc::new(Commit::new(Position::new(head), term, drafts, Spans::default()))
+/// A view of 100 rows that keeps the last id, and a queue whose rows come and go.
+const SMALL: &str = "[views.latest]\nkey = 'data.k'\non.Set.set.id = 'id'\n\
+    [views.queue]\nkey = 'subject'\non.'*'.set.k = 'data.k'\nretain.rows = 50\n";
+
+async fn compare_head(rig: &Rig) {
+    let found = rig.views.run_on_latest(|engine| (engine.position(), rows(engine))).await.unwrap();
+    assert_eq!(found, (rig.whole.engine.head(), rows(&rig.whole.engine)));
+    assert_eq!(rig.views.state().failure, None);
 }
 
-fn engine(definitions: &str) -> Engine {
-    let mut engine = Engine::new(Limits::default());
-    engine.define(&definitions::parse(definitions).unwrap()).unwrap();
-    engine
+async fn compare_past(rig: &mut Rig, point: PointInTime) {
+    let found = rig.views.run_at(point, |engine, at| (engine.position(), at, rows(engine))).await;
+    let whole = &mut rig.whole.engine;
+    let (position, at) = point.find(whole.log()).unwrap();
+    whole.seek(position);
+    assert_eq!(found.unwrap(), (position, at, rows(whole)), "{point:?}");
+    whole.seek(whole.head());
 }
 
-fn open(folder: &Path) -> SqliteLog {
-    let mut log = SqliteLog::open(folder).unwrap();
-    log.lead().unwrap();
-    log
+async fn compare_why(rig: &mut Rig) {
+    let why = |engine: &mut Engine| engine.why("latest", &[7.into()], "sum", 10).unwrap();
+    assert_eq!(rig.views.run(why).await.unwrap(), why(&mut rig.whole.engine));
 }
 
-fn kept(folder: &Path, log: &SqliteLog) -> SnapshotFile {
-    SnapshotFile::new(Some(folder.join("views.snapshot")), log.history().clone(), log.head())
+async fn compare_snapshot(rig: &Rig) {
+    let bytes = rig.views.run_with_archive(|engine, archive| archive.snapshot(engine)).await;
+    let mut restored = rig.whole.engine.blank().unwrap();
+    restored.resume(&bytes.unwrap().unwrap()).unwrap();
+    assert_eq!(rows(&restored), rows(&rig.whole.engine));
+    let whole = rig.whole.engine.log();
+    assert!(whole.streams().all(|(name, version)| restored.log().version(name) == version));
 }
 
-fn start(folder: &Path, log: &SqliteLog) -> (Views, thread::JoinHandle<()>) {
-    Views::start((log.reader().unwrap(), kept(folder, log)), || Ok(engine(ANY_STREAM))).unwrap()
+/// Damages or removes some files, while the node runs or before it starts.
+fn damage(rig: &Rig, rng: &mut Rng) {
+    for file in rig.files() {
+        let Ok(mut bytes) = fs::read(&file) else { continue };
+        let place = usize::try_from(rng.below(bytes.len() as u64 + 1)).unwrap();
+        match rng.below(6) {
+            0 => drop(fs::remove_file(&file)),
+            1 => fs::write(&file, &bytes[..place]).unwrap(),
+            2 if place < bytes.len() => {
+                bytes[place] ^= 1;
+                fs::write(&file, bytes).unwrap();
+            }
+            _ => {}
+        }
+    }
+}
+
+async fn run_seed(seed: u64) {
+    let mut rng = Rng::new(seed);
+    let mut rig = Rig::new(VIEWS, [96 << 10, 640 << 10][usize::from(seed % 2 == 1)], seed % 4 < 2);
+    let mut steps: Vec<u64> = (0..8).collect();
+    steps.sort_by_cached_key(|_| rng.below(100));
+    rig.append(&mut rng, 9_000).await;
+    for step in steps {
+        let events = 200 + rng.below(2_000);
+        rig.append(&mut rng, events).await;
+        match step {
+            0 | 1 => rig.restart(),
+            2 => {
+                damage(&rig, &mut rng);
+                rig.restart();
+            }
+            3 => damage(&rig, &mut rng),
+            4 => rig.erase("s-3"),
+            5 => rig.define(&[VIEWS, OTHER_TABLE].concat(), &mut rng).await,
+            6 => rig.define(&[VIEWS, OTHER_QUERY].concat(), &mut rng).await,
+            _ => {
+                compare_why(&mut rig).await;
+                rig.append(&mut rng, 500).await;
+                compare_head(&rig).await;
+                rig.restart();
+            }
+        }
+        compare_head(&rig).await;
+        let head = rig.whole.engine.head().get();
+        for position in [rng.below(head), head - rng.below(300)] {
+            compare_past(&mut rig, PointInTime::Position(Position::new(position))).await;
+        }
+        let time = Timestamp::from_millis(1_000 * rng.below(head + 50).cast_signed());
+        compare_past(&mut rig, PointInTime::Time(time)).await;
+    }
+    compare_snapshot(&rig).await;
+    let erased = |engine: &mut Engine| engine.log().version("$erased-0");
+    assert_eq!(rig.views.run_on_latest(erased).await.unwrap(), erased(&mut rig.whole.engine));
+    assert!(rig.views.run_on_latest(|engine| engine.log().is_window()).await.unwrap());
+    let refused = |view| rig.whole.engine.quarantined(view);
+    assert!(["latest", "lengths"].map(refused).iter().all(|count| 1 < *count), "{seed}");
 }
 
 #[tokio::test]
-async fn views_are_restored_from_a_file_and_get_their_past_from_the_log() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut log = open(folder.path());
-    append(&mut log, EVENTS);
-    let (views, thread) = start(folder.path(), &log);
-    views.run(|_| ()).await.unwrap();
-    drop(views);
-    thread.join().unwrap();
-    append(&mut log, 10);
-    let mut restored = engine(ANY_STREAM);
-    assert!(kept(folder.path(), &log).restore(&mut restored));
-    assert_eq!(restored.head(), Position::new(EVENTS));
+async fn views_that_forget_answer_as_an_engine_with_all_events() {
+    for seed in 0..if std::env::var_os("EVERVIEW_FULL").is_some() { 12 } else { 1 } {
+        run_seed(2 * seed).await;
+    }
+}
 
-    let (views, _) = start(folder.path(), &log);
+#[tokio::test]
+async fn so_do_views_with_a_window_of_several_segments() {
+    for seed in 0..if std::env::var_os("EVERVIEW_FULL").is_some() { 12 } else { 1 } {
+        run_seed(2 * seed + 3).await;
+    }
+}
 
-    let latest = views.run_on_latest(|engine| (engine.position(), engine.digest())).await.unwrap();
-    let whole = views.run(|engine| {
-        let read = Read { view: "streams".into(), limit: Some(1), ..Read::default() };
-        let first = engine.query_at(Position::new(1), &read, None).unwrap();
-        (first.rows.len(), (engine.position(), engine.digest()))
+#[tokio::test]
+async fn memory_and_a_start_do_not_grow_with_the_log() {
+    let (mut rig, mut rng) = (Rig::new(SMALL, 128 << 10, false).without_code(), Rng::new(1));
+    let read = Read::new("latest");
+    let number = rig.views.run_on_latest(move |engine| engine.subscribe(&read)).await.unwrap();
+    let (number, mut known, mut most) = (number.unwrap(), std::collections::BTreeMap::new(), 0);
+    for _ in 0..30 {
+        rig.append(&mut rng, 1_000).await;
+        let looked = rig.views.run_on_latest(move |engine| {
+            (engine.views_bytes() + engine.window_bytes(), engine.poll(number, None).unwrap())
+        });
+        let (bytes, batch) = looked.await.unwrap();
+        most = most.max(bytes);
+        for delta in batch.deltas {
+            assert_eq!(known.insert(delta.key, delta.after.unwrap()), delta.before);
+        }
+    }
+    let whole = &rig.whole.engine;
+    assert!(known.into_values().eq(whole.view("latest").unwrap().rows()));
+    assert!(most < (whole.views_bytes() + whole.window_bytes()) / 3, "{most}");
+    assert!(rig.disk_bytes() < 128 * 30_000);
+
+    rig.restart();
+    compare_head(&rig).await;
+    assert!(rig.events_read() < 4_000, "{}", rig.events_read());
+    compare_past(&mut rig, PointInTime::Time(Timestamp::from_millis(9_000_000))).await;
+    assert!(rig.events_read() < 10_000, "{}", rig.events_read());
+    let unmatched = rig.views.run_on_latest(|engine| engine.unmatched()).await.unwrap();
+    assert_eq!(unmatched, rig.whole.engine.unmatched());
+
+    let (before, text) =
+        (rig.events_read(), [SMALL, "[views.n]\nsql = 'SELECT COUNT(*) FROM queue'"]);
+    rig.define(&text.concat(), &mut rng).await;
+    rig.restart();
+    compare_head(&rig).await;
+    assert!(rig.events_read() < 4_000 && before < 10_000, "derived views need no past");
+}
+
+#[tokio::test]
+async fn rows_beyond_the_memory_make_their_view_fail_or_refuse_their_definitions() {
+    let large =
+        [SMALL, "[views.all]\nkey = 'id'\non.'*'.set.text = 'id || id || id || id'\n"].concat();
+    let (mut rig, mut rng) = (Rig::new(SMALL, 64 << 10, false).without_code(), Rng::new(2));
+    rig.budget.bytes = 3 << 20;
+    rig.restart();
+    rig.append(&mut rng, 12_000).await;
+
+    let error = rig.begin_define(&large, &mut rng).await.unwrap();
+    assert_eq!(error.view, "all", "{error}");
+    compare_head(&rig).await;
+
+    rig.definitions = definitions::parse(&large).unwrap();
+    rig.restart();
+    rig.append(&mut rng, 6_000).await;
+    let found = rig.views.run_on_latest(|engine| {
+        let failures: Vec<_> = engine.views().map(everview_core::View::failure).collect();
+        (failures, engine.view("latest").unwrap().digest())
     });
-    assert_eq!(whole.await.unwrap(), (1, latest));
-    assert_eq!(latest.0, Position::new(EVENTS + 10));
-    assert!(views.state().is_current);
-    assert_eq!(views.state().failure, None);
+    let (failures, digest) = found.await.unwrap();
+    assert_eq!(failures, [None, None, Some(OverBudget::Together { bytes: rig.budget.views() })]);
+    assert_eq!(digest, rig.whole.engine.view("latest").unwrap().digest());
+}
+
+#[tokio::test]
+async fn files_are_encrypted_and_do_not_outlive_an_erasure_or_another_history() {
+    let has_name = |rig: &Rig| {
+        let has_it = |bytes: Vec<u8>| bytes.windows(4).any(|part| part == b"s-13");
+        rig.files().into_iter().filter_map(|file| fs::read(file).ok()).any(has_it)
+    };
+    let mut rng = Rng::new(3);
+    let [mut plain, mut sealed] =
+        [false, true].map(|is_sealed| Rig::new(VIEWS, 96 << 10, is_sealed));
+    for rig in [&mut plain, &mut sealed] {
+        rig.append(&mut rng, 3_000).await;
+        rig.restart();
+        compare_head(rig).await;
+        assert!(rig.events_read() < 3_000);
+    }
+    assert!(has_name(&plain) && !has_name(&sealed));
+
+    let before = plain.files();
+    plain.erase("s-3");
+    compare_head(&plain).await;
+    assert!(before.iter().all(|file| !file.exists()));
+
+    // The node is killed before its views learn of the erasure.
+    let before = sealed.files();
+    sealed.erase_in_log("s-3");
+    sealed.restart();
+    compare_head(&sealed).await;
+    assert!(before.iter().all(|file| !file.exists()));
+}
+
+#[tokio::test]
+async fn the_events_after_a_cursor_come_back_from_a_snapshot_and_stay() {
+    let (mut rig, mut rng) = (Rig::new(SMALL, 64 << 10, false).without_code(), Rng::new(5));
+    rig.append(&mut rng, 12_000).await;
+    rig.restart();
+    let cursor = Position::new(9_000);
+    let base = |past: &mut Past<'_>| past.engine().log().base();
+    let mut states = rig.views.states();
+    assert!(cursor < rig.views.run_in_past(Some(cursor), base).await.unwrap());
+    while cursor < rig.views.run_in_past(Some(cursor), base).await.unwrap() {
+        states.changed().await.unwrap();
+    }
+    assert!(rig.events_read() < 9_000, "{}", rig.events_read());
+
+    rig.append(&mut rng, 6_000).await;
+    let then = |past: &mut Past<'_>| past.go_to(Position::new(9_000)).map(|()| rows(past.engine()));
+    let then = rig.views.run_in_past(None, then).await.unwrap().unwrap();
+    compare_head(&rig).await;
+    rig.whole.engine.seek(cursor);
+    assert_eq!(then, rows(&rig.whole.engine));
+}
+
+#[tokio::test]
+async fn a_window_without_events_finds_the_same_mistakes_and_proposes_the_same_tables() {
+    let views = [SMALL, "[views.wrong]\nkey = 'data.k'\non.Set.set.n = 'data.bog'\n"].concat();
+    let (mut rig, mut rng) = (Rig::new(&views, 64 << 10, false).without_code(), Rng::new(6));
+    rig.append(&mut rng, 3_000).await;
+    rig.restart();
+
+    let found = rig.views.run_with_archive(|engine, archive| {
+        (engine.unmatched(), propose(archive.sample(engine.log()).unwrap().log(), 1))
+    });
+    let (unmatched, proposed) = found.await.unwrap();
+    assert_eq!((unmatched.len(), &unmatched), (1, &rig.whole.engine.unmatched()));
+    let names = |text: &str| {
+        definitions::parse(text).unwrap().views.into_iter().map(|it| it.0).collect::<Vec<_>>()
+    };
+    assert_eq!(names(&proposed), names(&propose(rig.whole.engine.log(), 1)));
 }
 
 #[tokio::test]
 async fn views_that_are_far_behind_read_the_log() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut log = open(folder.path());
-    let (views, _) = start(folder.path(), &log);
-    append(&mut log, EVENTS);
-    views.fold(&append(&mut log, 1));
-    views.fold(&append(&mut log, 1));
+    let (mut rig, mut rng) = (Rig::new(SMALL, 1 << 20, false).without_code(), Rng::new(4));
+    rig.commit(&mut rng, MAX_WAITING_EVENTS + 1);
+    rig.commit(&mut rng, 1);
 
-    let position = views.run(|engine| engine.position()).await.unwrap();
-    assert_eq!(position, Position::new(EVENTS + 2));
-    assert_eq!(views.state().failure, None);
-}
-
-#[test]
-fn stored_views_that_do_not_match_are_not_used() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut log = open(folder.path());
-    append(&mut log, EVENTS);
-    let mut made = log_engine::LogEngine::new(engine(ANY_STREAM));
-    while made.read(&mut *log.reader().unwrap(), 10_000).unwrap() {}
-    kept(folder.path(), &log).write_for_next_start(&mut made.engine);
-    let restores = |log: &SqliteLog, definitions: &str| {
-        kept(folder.path(), log).restore(&mut engine(definitions))
-    };
-    assert!(restores(&log, ANY_STREAM));
-
-    let others = ANY_STREAM.replace("events", "number");
-    assert!(!restores(&log, &others), "other definitions");
-
-    let backup = folder.path().join("backup");
-    log.reader().unwrap().back_up(&backup).unwrap();
-    drop(log);
-    let until = Some(Position::new(EVENTS - 1));
-    let options = RestoreOptions { replace: true, until };
-    SqliteLog::restore(&backup, folder.path(), &options).unwrap();
-    let mut log = open(folder.path());
-    append(&mut log, 10);
-    assert!(!restores(&log, ANY_STREAM), "another history");
-
-    drop(log);
-    let options = RestoreOptions { replace: true, until: None };
-    SqliteLog::restore(&backup, folder.path(), &options).unwrap();
-    let log = open(folder.path());
-    assert!(restores(&log, ANY_STREAM), "the same history up to there");
-
-    let file = folder.path().join("views.snapshot");
-    let mut bytes = fs::read(&file).unwrap();
-    let middle = bytes.len() / 2;
-    bytes[middle] ^= 1;
-    fs::write(&file, bytes).unwrap();
-    assert!(!restores(&log, ANY_STREAM), "damaged");
-}
-
-#[test]
-fn stored_views_are_encrypted_with_the_keys_of_the_log() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut log = open(folder.path());
-    append(&mut log, EVENTS);
-    let mut made = log_engine::LogEngine::new(engine(ANY_STREAM));
-    while made.read(&mut *log.reader().unwrap(), 10_000).unwrap() {}
-    let keys = folder.path().join("keys");
-    LogKeys::add(&keys).unwrap();
-    let keys = Arc::new(LogKeys::read(&keys).unwrap());
-    let encrypted = || kept(folder.path(), &log).with_keys(Some(Arc::clone(&keys)));
-
-    encrypted().write_for_next_start(&mut made.engine);
-
-    let bytes = fs::read(folder.path().join("views.snapshot")).unwrap();
-    assert!(!bytes.windows(4).any(|part| part == b"note"));
-    assert!(encrypted().restore(&mut engine(ANY_STREAM)));
-    assert!(!kept(folder.path(), &log).restore(&mut engine(ANY_STREAM)));
+    compare_head(&rig).await;
+    assert!(MAX_WAITING_EVENTS < rig.events_read());
 }

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::log::{Draft, Remembered, SqliteLog};
-use crate::views::SnapshotFile;
+use crate::views::{Archive, MemoryBudget};
 
 /// The state of a simulated disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -96,8 +96,9 @@ fn start(folder: &Path) -> TestWriter {
     let mut log = SqliteLog::open(folder).unwrap();
     log.lead().unwrap();
     let disk = Arc::new(Mutex::new(Disk::Sound));
-    let kept = SnapshotFile::new(None, log.history().clone(), log.head());
-    let (views, _) = Views::start((log.reader().unwrap(), kept), || Ok(Engine::default())).unwrap();
+    let whole = (log.reader().unwrap(), log.history().clone(), log.head());
+    let archive = Archive::new(whole, None, None, MemoryBudget::new(None));
+    let (views, _) = Views::start(archive, || Ok(Engine::default())).unwrap();
     let setup = WriterSetup {
         metrics: Metrics::default(),
         region: None,

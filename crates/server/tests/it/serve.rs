@@ -14,6 +14,7 @@ mod http2;
 mod interface;
 mod limited;
 mod logins;
+mod memory;
 mod odd_events;
 mod origins;
 mod reactions;

@@ -35,6 +35,25 @@ impl Writer {
         self.bytes(text.as_bytes());
     }
 
+    /// Writes a number in as many bytes as it needs, with seven bits in each.
+    #[inline]
+    pub(in crate::engine) fn short(&mut self, mut number: u64) {
+        while number >= 0x80 {
+            self.out.push(number.to_le_bytes()[0] | 0x80);
+            number >>= 7;
+        }
+        self.out.push(number.to_le_bytes()[0]);
+    }
+
+    pub(in crate::engine) fn short_text(&mut self, text: &str) {
+        self.short(text.len() as u64);
+        self.bytes(text.as_bytes());
+    }
+
+    pub(in crate::engine) const fn len(&self) -> usize {
+        self.out.len()
+    }
+
     /// Writes a list: its length, and then each item with `write`.
     pub(in crate::engine) fn list<T>(
         &mut self,
@@ -129,6 +148,26 @@ impl<'a, E: From<Flaw>> Blob<'a, E> {
 
     pub(in crate::engine) fn text(&mut self) -> Result<&'a str, E> {
         let bytes = self.sized()?;
+        core::str::from_utf8(bytes).map_err(|_| self.damaged("a text that is not UTF-8"))
+    }
+
+    #[inline]
+    pub(in crate::engine) fn short(&mut self) -> Result<u64, E> {
+        let mut number = 0;
+        for shift in (0..u64::BITS).step_by(7) {
+            let Some(byte) = self.bytes.get(self.at) else { break };
+            self.at += 1;
+            number |= u64::from(byte & 0x7f) << shift;
+            if *byte < 0x80 {
+                return Ok(number);
+            }
+        }
+        Err(self.damaged("a number without an end"))
+    }
+
+    pub(in crate::engine) fn short_text(&mut self) -> Result<&'a str, E> {
+        let length = usize::try_from(self.short()?).unwrap_or(usize::MAX);
+        let bytes = self.take(length)?;
         core::str::from_utf8(bytes).map_err(|_| self.damaged("a text that is not UTF-8"))
     }
 

@@ -1,4 +1,4 @@
-use everview_core::{NewEvent, Rng};
+use everview_core::{ImageReader, NewEvent, Rng};
 use everview_protocol::definitions;
 
 use super::*;
@@ -131,6 +131,39 @@ fn an_engine_from_a_snapshot_closes_the_same_and_all_without_its_log() {
     assert!(closing.update(&mut resumed, &mut MemoryLog::default()).is_all);
     assert_eq!(closing.update(&mut resumed, &mut node.log), closed);
     assert_eq!(closing.update(whole, &mut node.log), closed);
+}
+
+/// Returns a window with the same rows and no events.
+fn window_of(engine: &Engine) -> Engine {
+    let (mut writer, definitions) = (engine.image().unwrap(), engine.definitions());
+    let mut reader = ImageReader::new(engine.blank_tables(definitions).unwrap());
+    while let Some(piece) = writer.next_piece(engine) {
+        reader.take(&piece).unwrap();
+    }
+    let mut window = reader.finish().unwrap();
+    window.begin_derive(definitions).unwrap();
+    window.build(usize::MAX);
+    window
+}
+
+#[test]
+fn a_window_closes_the_same_also_when_a_removed_row_comes_back() {
+    let mut node = Node::new();
+    node.add("x", "Joined", r#""user":"cy","team":"a""#);
+    node.add("x", "Left", r#""user":"cy","team":"a""#);
+    let closed = node.add("x", "Left", "");
+    let (mut window, mut closing) =
+        (LogEngine::new(window_of(&node.views.engine)), Closing::default());
+    assert_eq!(closing.update(&mut window.engine, &mut node.log), closed);
+
+    let closed = node.add("y", "Joined", r#""user":"cy","team":"a""#);
+    window.read(&mut node.log, 1).unwrap();
+    assert_eq!(shown(&closed), "x||cy:p");
+    assert_eq!(closing.update(&mut window.engine, &mut node.log), closed);
+
+    node.add("a", "Given", r#""team":"a","project":"p","share":0"#);
+    window.read(&mut node.log, 1).unwrap();
+    assert!(closing.update(&mut window.engine, &mut node.log).is_all && needs_past(&window.engine));
 }
 
 #[test]

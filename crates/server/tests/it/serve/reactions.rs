@@ -375,3 +375,22 @@ fn one_of_two_regions_works_and_late_events_repeat_nothing() {
     assert_eq!(two.get("/reactions").1["worker"], Value::Null);
     assert_eq!(one.get("/views/tasks").1["rows"].as_array().unwrap().len(), 3);
 }
+
+#[test]
+fn a_node_that_forgets_its_events_misses_no_row() {
+    let (receiver, mut node) = (Receiver::accepting(), Node::without_definitions());
+    node.restart_with(|server| server.allow_webhook(&receiver.host).memory(4 << 20));
+    node.define(&[TASKS, &receiver.reaction("view = 'tasks'\nat = 'due'")]);
+    let others: Vec<_> = (0..5_000).map(|number| format!("other-{number}")).collect();
+    for subject in ["a", "b"] {
+        let mut events = vec![("Opened", subject, PAST), ("Opened", "later", FUTURE)];
+        events.extend(others.iter().map(|other| ("Noted", &**other, "")));
+        node.record(&events);
+        until("the row is posted", || receiver.subjects().iter().any(|it| it == subject));
+        node.restart_with(|server| server.allow_webhook(&receiver.host).memory(4 << 20));
+    }
+
+    node.record(&[("Opened", "later", PAST)]);
+    until("the timer is due", || receiver.subjects().len() == 3);
+    assert_eq!(receiver.subjects(), ["a", "b", "later"]);
+}

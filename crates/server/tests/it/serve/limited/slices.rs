@@ -217,13 +217,29 @@ fn a_slice_is_whole_after_an_erasure_and_after_a_start_from_a_snapshot() {
     let others: Vec<_> = (0..20_000).map(|id| format!("{id} Noted other-{} x", id / 100)).collect();
     shop.add(&others.iter().map(String::as_str).collect::<Vec<_>>());
     let folder = shop.stop();
-    assert!(folder.path().join("data/views.snapshot").exists());
+    assert!(folder.path().join("data/views.snapshots").read_dir().unwrap().next().is_some());
     let shop = Shop::open(folder, VIEWS);
     let mut ann = shop.follow("", user("ann"));
     ann.reach(&["n", "n3"]);
     shop.add(&["i3 ItemAdded o-3 1"]);
     ann.reach(&["n", "n3", "i3"]);
     assert_eq!(ann.client.reloads(), 0);
+}
+
+#[test]
+fn an_error_in_a_row_from_before_the_snapshot_closes_only_its_stream() {
+    let views = VIEWS
+        .replace("FROM orders UNION", "FROM orders WHERE 1 / (COALESCE(items, 0) - 5) < 9 UNION");
+    let shop = Shop::start("", &views);
+    shop.add(&["n Joined north ann", "n1 OrderPlaced o-1 north", "n2 OrderPlaced o-2 north"]);
+    let others: Vec<_> = (0..20_000).map(|id| format!("{id} Noted other-{} x", id / 100)).collect();
+    shop.add(&others.iter().map(String::as_str).collect::<Vec<_>>());
+    let shop = Shop::open(shop.stop(), &views);
+    let mut ann = shop.follow("", user("ann"));
+    ann.reach(&["n", "n1", "n2"]);
+
+    shop.add(&["i1 ItemAdded o-1 5"]);
+    ann.reach(&["n", "n2"]);
 }
 
 #[test]

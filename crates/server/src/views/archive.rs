@@ -1,0 +1,148 @@
+//! All that the views have on disk: the log, its outline, and snapshots.
+
+use std::fs;
+use std::path::Path;
+use std::sync::Arc;
+
+use everview_cluster::History;
+use everview_core::{AtTime, Engine, Log, Position, Rng};
+use everview_protocol::wire::Merger;
+
+use super::cache::CacheFolder;
+use super::outline::{self, Outline};
+use super::{MemoryBudget, PastError, PointInTime, Spilling};
+use crate::log::{LogKeys, LogReader};
+
+/// The folders in the data folder, and the one snapshot of earlier releases.
+const SNAPSHOTS: &str = "views.snapshots";
+const OUTLINE: &str = "views.outline";
+const EARLIER: [&str; 2] = ["views.snapshot", "views.new"];
+
+/// A sample of the log has this many runs of so many events.
+const SAMPLE: (u64, usize) = (1_000, 16);
+
+/// The past of the views, as far as their engine has forgotten it.
+#[derive(Debug)]
+pub(crate) struct Archive {
+    pub(crate) log: Box<dyn LogReader>,
+    /// The end of the log when the node started.
+    pub(super) head: Position,
+    pub(super) snapshots: CacheFolder,
+    outline: Outline,
+    pub(super) budget: MemoryBudget,
+    pub(super) spilling: Spilling,
+    /// True if the engine never forgets, and there are no snapshots.
+    pub(super) keeps_all: bool,
+}
+
+impl Archive {
+    /// Creates the archive of a log that has this history and ends at `head`. Without a data
+    /// folder, the views keep all events in memory.
+    pub(crate) fn new(
+        (log, history, head): (Box<dyn LogReader>, History, Position),
+        folder: Option<&Path>,
+        keys: Option<&Arc<LogKeys>>,
+        budget: MemoryBudget,
+    ) -> Self {
+        let cache = |name| CacheFolder {
+            path: folder.map(|folder| folder.join(name)),
+            keys: keys.cloned(),
+            history: history.clone(),
+        };
+        for file in folder.iter().flat_map(|folder| EARLIER.map(|name| folder.join(name))) {
+            // Usually there is none.
+            let _ = fs::remove_file(file);
+        }
+        let (snapshots, outline) = (cache(SNAPSHOTS), Outline::new(cache(OUTLINE)));
+        outline.folder.retain(&[outline::LABEL], head);
+        let spilling = Spilling { folder: snapshots.path.clone(), bytes: budget.whole() };
+        Self { log, head, snapshots, outline, budget, spilling, keeps_all: folder.is_none() }
+    }
+
+    /// Makes the engine keep all events: a late one of another region may belong anywhere.
+    pub(crate) fn keep_all(&mut self) {
+        self.keeps_all = true;
+        self.clear();
+    }
+
+    /// Removes all files.
+    pub(super) fn clear(&mut self) {
+        self.snapshots.retain(&[], Position::START);
+        self.outline.folder.retain(&[], Position::START);
+        self.begin_at(Position::START);
+    }
+
+    /// Notes that the engine begins after a position.
+    pub(super) fn begin_at(&mut self, position: Position) {
+        self.outline.begin_at(position);
+    }
+
+    /// Labels later files with this history.
+    pub(super) fn set_history(&mut self, history: History) {
+        (self.snapshots.history, self.outline.folder.history) = (history.clone(), history);
+    }
+
+    /// Takes the latest events into the outline.
+    pub(super) fn follow(&mut self, window: &Log) -> Result<(), String> {
+        if self.keeps_all { Ok(()) } else { self.outline.follow(window, &mut *self.log) }
+    }
+
+    /// Returns the position of a point, and for a time what was found there.
+    pub(crate) fn find(
+        &mut self,
+        point: PointInTime,
+        window: &Log,
+    ) -> Result<(Position, Option<AtTime>), PastError> {
+        let (PointInTime::Time(time), true) = (point, window.is_window()) else {
+            return Ok(point.find(window)?);
+        };
+        let at = self.follow(window).and_then(|()| self.outline.at_time(time, &mut *self.log));
+        at.map(|at| (at.position, Some(at))).map_err(PastError::Unreachable)
+    }
+
+    /// Calls `each` with all streams and numbers of their events. A stream may come several times.
+    pub(crate) fn count_streams(
+        &mut self,
+        window: &Log,
+        mut each: impl FnMut(&str, u64),
+    ) -> Result<(), String> {
+        if !window.is_window() {
+            window.streams().for_each(|(name, events)| each(name, events));
+            return Ok(());
+        }
+        self.follow(window)?;
+        for block in self.outline.streams(&mut *self.log) {
+            block?.iter().for_each(|(name, events)| each(name, *events));
+        }
+        Ok(())
+    }
+
+    /// Returns a snapshot for clients, or no bytes if a table view has failed.
+    pub(crate) fn snapshot(&mut self, engine: &mut Engine) -> Result<Vec<u8>, PastError> {
+        if !engine.log().is_window() {
+            return Ok(engine.snapshot_of_views());
+        }
+        let mut problem = self.follow(engine.log()).err();
+        let blocks = self.outline.streams(&mut *self.log);
+        let blocks = blocks.map_while(|block| block.map_err(|error| problem = Some(error)).ok());
+        let bytes = engine.snapshot_of_window(blocks.flatten());
+        problem.map_or(Ok(bytes), |problem| Err(PastError::Unreachable(problem)))
+    }
+
+    /// Returns an engine with events from all parts of the log, if a window has only the latest.
+    pub(crate) fn sample(&mut self, window: &Log) -> Option<Engine> {
+        let mut engine = window.is_window().then(Engine::default)?;
+        let mut merger = Merger::new(engine.limits());
+        // Equal distances could find the same type each time, in a log with a rhythm.
+        let (distance, mut rng) = ((window.head().get() / SAMPLE.0).max(1), Rng::new(0));
+        for run in 0..SAMPLE.0 {
+            let after = Position::new(distance * run + rng.below(distance));
+            let records = self.log.read(after, SAMPLE.1).ok()?;
+            crate::slices::closing::fold(&mut engine, &mut merger, &records);
+            if self.budget.window < engine.window_bytes() / 4 {
+                break;
+            }
+        }
+        Some(engine)
+    }
+}

@@ -1,0 +1,99 @@
+//! How a node divides its memory.
+
+use std::fs;
+use std::path::Path;
+
+/// The most bytes of the latest events, with their streams and their undo history.
+const WINDOW_BYTES: u64 = 16 << 20;
+
+/// The bytes that are left for the log, the feed and requests, within an eighth and a half of all.
+const OWN_BYTES: u64 = 128 << 20;
+
+/// The memory of a node.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct MemoryBudget {
+    pub(super) bytes: u64,
+    /// The bytes of an engine's window.
+    pub(super) window: u64,
+}
+
+impl MemoryBudget {
+    /// Divides so many bytes, or else those of the container or the machine.
+    pub(crate) fn new(bytes: Option<u64>) -> Self {
+        let bytes = bytes.or_else(|| of_system(Path::new("/"))).unwrap_or(u64::MAX);
+        Self { bytes, window: WINDOW_BYTES.min(bytes / 32) }
+    }
+
+    /// Returns the bytes of all engines together.
+    fn engines(self) -> u64 {
+        self.bytes - OWN_BYTES.clamp(self.bytes / 8, self.bytes / 2)
+    }
+
+    /// Returns the bytes of the views that answer. They leave room for a renewal.
+    pub(super) fn views(self) -> u64 {
+        (self.bytes / 2).min(self.engines() - self.bytes / 8)
+    }
+
+    /// Returns the bytes of a further engine, if the others take so many.
+    pub(super) fn beside(self, taken: u64) -> u64 {
+        self.views().min(self.engines().saturating_sub(taken))
+    }
+
+    /// Returns the bytes of the past that an engine with all events keeps in memory.
+    pub(super) const fn whole(self) -> u64 {
+        self.bytes / 8
+    }
+
+    /// Returns the bytes of unused texts and keys that are not worth removing.
+    pub(super) const fn garbage(self) -> u64 {
+        self.window / 4 + 1
+    }
+
+    /// Returns the events between two snapshots of views with so many bytes: at least 100,000 with
+    /// the usual window. Writing a snapshot then takes about as long as folding those events.
+    pub(super) fn interval(self, views: u64) -> u64 {
+        (self.window / 160).max(views / 1024).max(1)
+    }
+}
+
+/// Returns the least of the machine's memory and of the limits of the process's control groups, on Linux.
+fn of_system(root: &Path) -> Option<u64> {
+    let read = |path: &Path| fs::read_to_string(root.join(path)).unwrap_or_default();
+    let total = |line: &str| {
+        let kibibytes = line.strip_prefix("MemTotal:")?.trim().strip_suffix(" kB")?;
+        kibibytes.parse::<u64>().ok()?.checked_mul(1024)
+    };
+    let mut limits = Vec::from_iter(read(Path::new("proc/meminfo")).lines().find_map(total));
+    for line in read(Path::new("proc/self/cgroup")).lines() {
+        let (folder, file, group) = match line.splitn(3, ':').collect::<Vec<_>>()[..] {
+            [_, "", group] => ("sys/fs/cgroup", "memory.max", group),
+            [_, "memory", group] => ("sys/fs/cgroup/memory", "memory.limit_in_bytes", group),
+            _ => continue,
+        };
+        for group in Path::new(group.trim_start_matches('/')).ancestors() {
+            limits.extend(read(&Path::new(folder).join(group).join(file)).trim().parse::<u64>());
+        }
+    }
+    limits.into_iter().min()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_memory_is_the_least_of_the_machine_and_its_control_groups() {
+        let root = tempfile::tempdir().unwrap();
+        let with = |file: &str, text: &str| {
+            let file = root.path().join(file);
+            fs::create_dir_all(file.parent().unwrap()).unwrap();
+            fs::write(file, text).unwrap();
+            of_system(root.path())
+        };
+        assert_eq!(with("proc/self/cgroup", "4:memory:/docker/a\n0::/pods/a\n"), None);
+        assert_eq!(with("proc/meminfo", "MemTotal:   1000 kB\nMemFree: 1 kB\n"), Some(1_024_000));
+        assert_eq!(with("sys/fs/cgroup/pods/a/memory.max", "max\n"), Some(1_024_000));
+        assert_eq!(with("sys/fs/cgroup/pods/memory.max", "9000\n"), Some(9_000));
+        assert_eq!(with("sys/fs/cgroup/memory/memory.limit_in_bytes", "700\n"), Some(700));
+    }
+}

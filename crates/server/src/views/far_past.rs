@@ -1,0 +1,160 @@
+//! Questions about a position, which a second engine answers if it lies before the window.
+
+use std::collections::VecDeque;
+use std::sync::Weak;
+use std::time::{Duration, Instant};
+
+use everview_core::{AtTime, Engine, Position};
+
+use super::second::{Purpose, SecondEngine, has_more_failures};
+use super::{Archive, NotInLog, PointInTime, Stopped, snapshot};
+
+/// How long an engine with more of the past stays after it was last needed.
+pub(super) const KEEP_TIME: Duration = Duration::from_mins(1);
+
+/// Why the views cannot show the past.
+#[derive(Debug, Clone, thiserror::Error)]
+pub(crate) enum PastError {
+    #[error(transparent)]
+    Stopped(#[from] Stopped),
+    #[error(transparent)]
+    NotInLog(#[from] NotInLog),
+    #[error("the past cannot be shown: {0}")]
+    Unreachable(String),
+}
+
+/// A closure that gets an engine at the wanted position, and for a time what was found there.
+pub(super) type PastTask = Box<dyn FnOnce(Result<(&mut Engine, Option<AtTime>), PastError>) + Send>;
+
+/// A task, and its position or time.
+pub(super) struct PastQuestion {
+    pub(super) point: PointInTime,
+    pub(super) task: PastTask,
+    /// Gone if nobody waits for the answer any more.
+    pub(super) asker: Weak<()>,
+}
+
+impl PastQuestion {
+    fn answer(self, engine: &mut Engine, (position, at): (Position, Option<AtTime>)) {
+        let playhead = engine.position();
+        engine.seek(position);
+        (self.task)(match engine.failure() {
+            Some(failure) => Err(PastError::Unreachable(failure.to_string())),
+            None => Ok((&mut *engine, at)),
+        });
+        engine.seek(playhead);
+    }
+}
+
+/// The questions that wait, and the engine that is brought to the first one's position.
+#[derive(Default)]
+pub(super) struct FarPast {
+    waiting: VecDeque<(PastQuestion, (Position, Option<AtTime>))>,
+    second: Option<(SecondEngine, Instant)>,
+    /// The position for which that engine was chosen.
+    chosen: Option<Position>,
+}
+
+impl FarPast {
+    /// Answers a question at once if an engine has its position, and queues it otherwise.
+    pub(super) fn ask(
+        &mut self,
+        question: PastQuestion,
+        latest: &mut Engine,
+        archive: &mut Archive,
+    ) {
+        match archive.find(question.point, latest.log()) {
+            Err(error) => (question.task)(Err(error)),
+            Ok(found) if latest.log().base() <= found.0 => question.answer(latest, found),
+            Ok(found) => self.waiting.push_back((question, found)),
+        }
+    }
+
+    /// Drops the engine, and returns the questions that wait.
+    pub(super) fn clear(&mut self) -> impl Iterator<Item = PastQuestion> + use<> {
+        std::mem::take(self).waiting.into_iter().map(|(question, _)| question)
+    }
+
+    pub(super) fn has_work(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
+    pub(super) const fn has_engine(&self) -> bool {
+        self.second.is_some()
+    }
+
+    pub(super) fn bytes(&self) -> u64 {
+        self.second.as_ref().map_or(0, |(second, _)| second.bytes())
+    }
+
+    /// Takes an engine that has the events before the window, unless another one is at work.
+    pub(super) fn keep(&mut self, engine: Engine) {
+        if !self.has_work() {
+            (self.second, self.chosen) =
+                (Some((SecondEngine::retired(engine), Instant::now())), None);
+        }
+    }
+
+    /// Drops an engine that was not needed for a while. Returns true if there was one.
+    pub(super) fn release_if_old(&mut self) -> bool {
+        !self.has_work() && self.second.take_if(|(_, used)| KEEP_TIME < used.elapsed()).is_some()
+    }
+
+    /// Takes a step towards the first answer, with an engine of at most so many bytes.
+    pub(super) fn work(&mut self, latest: &mut Engine, bytes: u64, archive: &mut Archive) {
+        let Some((question, found)) = self.waiting.pop_front() else { return };
+        if question.asker.strong_count() == 0 {
+            return;
+        }
+        if latest.log().base() <= found.0 {
+            return question.answer(latest, found);
+        }
+        let stepped = self.choose(latest, (found.0, bytes), archive).and_then(|mut second| {
+            second.limit(bytes);
+            Ok((second.step(latest, found.0, archive)?, second))
+        });
+        let (has_arrived, mut second) = match stepped {
+            Ok(stepped) => stepped,
+            Err(problem) => return (question.task)(Err(PastError::Unreachable(problem))),
+        };
+        match second.engine().filter(|it| has_arrived && it.log().base() <= found.0) {
+            Some(engine) => {
+                question.answer(engine, found);
+                // The view may fit at another position, or when there is more room.
+                if has_more_failures(engine, latest) {
+                    return;
+                }
+            }
+            None => self.waiting.push_front((question, found)),
+        }
+        self.second = Some((second, Instant::now()));
+    }
+
+    /// Returns the engine that is kept, unless a snapshot leads to the position much sooner.
+    fn choose(
+        &mut self,
+        latest: &Engine,
+        (position, bytes): (Position, u64),
+        archive: &Archive,
+    ) -> Result<SecondEngine, String> {
+        let (definitions, is_chosen) =
+            (latest.definitions(), self.chosen.replace(position) == Some(position));
+        let serves = |second: &SecondEngine| {
+            let (base, head) = second.range();
+            let is_near = || {
+                let nearest =
+                    snapshot::nearest(&archive.snapshots, &snapshot::label(definitions), position);
+                nearest.get() <= head.get() + archive.budget.interval(second.bytes())
+            };
+            second.definitions == *definitions
+                && base <= position
+                && (is_chosen || position <= head || is_near())
+        };
+        match self.second.take().map(|(second, _)| second).filter(serves) {
+            Some(second) => Ok(second),
+            None => {
+                SecondEngine::new((latest, definitions), Purpose::Past, (position, bytes), archive)
+            }
+        }
+    }
+}

@@ -1,0 +1,221 @@
+//! The times and the streams of all events, on disk in blocks.
+//!
+//! An engine that has forgotten events cannot tell which position a time has, or which streams there
+//! are. The outline can, from a few bytes for each event. A block that is missing is made from the log.
+
+use std::collections::HashMap;
+
+use everview_core::{AtTime, Engine, Log, Position, Timestamp};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::LogEngine;
+use super::cache::CacheFolder;
+use crate::log::LogReader;
+
+/// The number of events in a block.
+const BLOCK: u64 = if cfg!(test) { 1 << 10 } else { 1 << 14 };
+
+/// The label of its files.
+pub(super) const LABEL: &str = "outline";
+
+/// The blocks on disk, and the one that is being filled.
+#[derive(Debug)]
+pub(super) struct Outline {
+    pub(super) folder: CacheFolder,
+    /// The span of each full block, once it is known.
+    spans: Vec<Option<TimeSpan>>,
+    open: OutlineBlock,
+}
+
+/// The earliest and the latest time in a block in microseconds, and the number of events with a time.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+struct TimeSpan {
+    low: i64,
+    high: i64,
+    dated: u64,
+}
+
+#[derive(Debug, Default)]
+struct OutlineBlock {
+    times: Vec<Option<i64>>,
+    /// The streams with their numbers of events, in the order of their first appearance.
+    streams: Vec<(String, u64)>,
+    places: HashMap<String, usize>,
+}
+
+/// The frames of a block's file, in order.
+#[derive(Debug, Clone, Copy)]
+enum BlockPart {
+    Span,
+    /// Each time as the difference to the one before.
+    Times,
+    Streams,
+}
+
+impl OutlineBlock {
+    /// Adds the events of a range that a log has.
+    fn add(&mut self, log: &Log, after: u64, last: u64) {
+        for position in (after + 1..=last).map(Position::new) {
+            self.times.push(log.time(position).map(Timestamp::micros));
+            let stream = log.stream_at(position).unwrap_or_default();
+            if let Some(place) = self.places.get(stream) {
+                self.streams[*place].1 += 1;
+            } else {
+                self.places.insert(stream.into(), self.streams.len());
+                self.streams.push((stream.into(), 1));
+            }
+        }
+    }
+
+    /// Adds the events of a range from the disk. An engine reads them, so that they are understood alike.
+    fn read(&mut self, log: &mut dyn LogReader, after: u64, last: u64) -> Result<(), String> {
+        let mut after = after;
+        while after < last {
+            let engine = Engine::default().skipped_to(Position::new(after), ("", 0));
+            let mut folded = LogEngine::new(engine.unwrap_or_default());
+            folded.read_up_to(log, Position::new(last), usize::MAX)?;
+            self.add(folded.engine.log(), after, folded.engine.head().get());
+            after = folded.engine.head().get();
+        }
+        Ok(())
+    }
+
+    fn span(&self) -> TimeSpan {
+        let times = || self.times.iter().flatten().copied();
+        let (low, high) = (times().min().unwrap_or(i64::MAX), times().max().unwrap_or(i64::MIN));
+        TimeSpan { low, high, dated: times().count() as u64 }
+    }
+
+    fn frames(&self) -> [Vec<u8>; 3] {
+        let mut before = 0;
+        let step = |time: i64| time.wrapping_sub(std::mem::replace(&mut before, time));
+        let (times, mut step) = (self.times.iter(), step);
+        let steps: Vec<_> = times.map(|time| time.map(&mut step)).collect();
+        let span = postcard::to_allocvec(&self.span());
+        [span, postcard::to_allocvec(&steps), postcard::to_allocvec(&self.streams)]
+            .map(Result::unwrap_or_default)
+    }
+}
+
+impl Outline {
+    pub(super) fn new(folder: CacheFolder) -> Self {
+        Self { folder, spans: Vec::new(), open: OutlineBlock::default() }
+    }
+
+    /// Goes on with the block that has the event after a position.
+    pub(super) fn begin_at(&mut self, position: Position) {
+        self.spans = vec![None; usize::try_from(position.get() / BLOCK).unwrap_or_default()];
+        self.open = OutlineBlock::default();
+    }
+
+    /// Takes in the events up to the head of an engine's log.
+    pub(super) fn follow(&mut self, window: &Log, log: &mut dyn LogReader) -> Result<(), String> {
+        loop {
+            let start = self.spans.len() as u64 * BLOCK;
+            let after = start + self.open.times.len() as u64;
+            let last = window.head().get().min(start + BLOCK);
+            if after == start + BLOCK {
+                let full = std::mem::take(&mut self.open);
+                self.write(self.spans.len(), full.frames());
+                self.spans.push(Some(full.span()));
+            } else if last <= after {
+                return Ok(());
+            } else if after < window.base().get() {
+                self.open.read(log, after, last.min(window.base().get()))?;
+            } else {
+                self.open.add(window, after, last);
+            }
+        }
+    }
+
+    fn write(&self, block: usize, frames: [Vec<u8>; 3]) {
+        let write = || {
+            let mut file = self.folder.create(LABEL, end_of(block))?;
+            frames.into_iter().try_for_each(|frame| file.write(frame))?;
+            file.finish()
+        };
+        // Without the file, the block is made again when it is needed.
+        let _: std::io::Result<()> = write();
+    }
+
+    fn part<T: DeserializeOwned>(
+        &self,
+        block: usize,
+        part: BlockPart,
+        log: &mut dyn LogReader,
+    ) -> Result<T, String> {
+        let stored = || {
+            let mut file = self.folder.open(LABEL, end_of(block)).ok()?;
+            (0..=part as usize).try_fold(Vec::new(), |_, _| file.read().ok()?)
+        };
+        let frame = if let Some(frame) = stored() {
+            frame
+        } else {
+            let (mut made, end) = (OutlineBlock::default(), end_of(block).get());
+            made.read(log, end - BLOCK, end)?;
+            let mut frames = made.frames();
+            self.write(block, frames.clone());
+            std::mem::take(&mut frames[part as usize])
+        };
+        postcard::from_bytes(&frame).map_err(|error| format!("the outline of the log: {error}"))
+    }
+
+    /// Returns what [`Log::at_time`] would with all events.
+    pub(super) fn at_time(
+        &mut self,
+        time: Timestamp,
+        log: &mut dyn LogReader,
+    ) -> Result<AtTime, String> {
+        let (time, mut position, mut left_out) = (time.micros(), None, 0);
+        for block in 0..=self.spans.len() {
+            let span = match self.spans.get(block) {
+                Some(Some(span)) => *span,
+                Some(None) => {
+                    let span = self.part(block, BlockPart::Span, log)?;
+                    *self.spans[block].insert(span)
+                }
+                None => self.open.span(),
+            };
+            if span.high <= time {
+                left_out += position.map_or(0, |_| span.dated);
+            } else if position.is_none() || span.low <= time {
+                for (before, own) in (block as u64 * BLOCK..).zip(self.times(block, log)?) {
+                    match own {
+                        Some(own) if time < own => position = position.or(Some(before)),
+                        Some(_) => left_out += u64::from(position.is_some()),
+                        None => {}
+                    }
+                }
+            }
+        }
+        let head = self.spans.len() as u64 * BLOCK + self.open.times.len() as u64;
+        Ok(AtTime::new(Position::new(position.unwrap_or(head)), left_out))
+    }
+
+    fn times(&self, block: usize, log: &mut dyn LogReader) -> Result<Vec<Option<i64>>, String> {
+        if block == self.spans.len() {
+            return Ok(self.open.times.clone());
+        }
+        let (mut times, mut before): (Vec<Option<i64>>, i64) =
+            (self.part(block, BlockPart::Times, log)?, 0);
+        for time in times.iter_mut().flatten() {
+            before = before.wrapping_add(*time);
+            *time = before;
+        }
+        Ok(times)
+    }
+
+    /// Returns the streams of each block, with their numbers of events there.
+    pub(super) fn streams(
+        &self,
+        log: &mut dyn LogReader,
+    ) -> impl Iterator<Item = Result<Vec<(String, u64)>, String>> {
+        let full = (0..self.spans.len()).map(|block| self.part(block, BlockPart::Streams, log));
+        full.chain([Ok(self.open.streams.clone())])
+    }
+}
+
+fn end_of(block: usize) -> Position {
+    Position::new((block as u64 + 1) * BLOCK)
+}

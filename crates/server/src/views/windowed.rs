@@ -1,0 +1,292 @@
+//! An engine whose memory follows its rows.
+//!
+//! It forgets its oldest events, and writes snapshots. Texts and keys that no row has any more stay
+//! in an engine, so it is *renewed* when they outweigh the rows: a copy with only the rows catches up
+//! with it, and takes its place.
+
+use std::time::{Duration, Instant};
+
+use everview_core::{Engine, Position};
+
+use super::second::SecondEngine;
+use super::snapshot::SnapshotWriter;
+use super::{Archive, LogEngine};
+
+/// The most events since the last snapshot for which a node that stops or pauses writes none.
+const FEW_EVENTS: u64 = 20_000;
+
+/// The most events that an engine numbers before it is renewed. It has 32 bits for that.
+const MOST_EVENTS: u64 = 1 << 31;
+
+/// How long a renewal waits until the events before it are no longer needed.
+const PARKING_TIME: Duration = Duration::from_secs(10);
+
+/// An engine, and the work that bounds its memory.
+pub(super) struct Windowed {
+    pub(super) folded: LogEngine,
+    /// The position after which it forgets no events, but spills them.
+    pub(super) kept_after: Option<Position>,
+    /// The intervals between its snapshots, if it writes any.
+    pub(super) spacing: Option<u64>,
+    /// The bytes outside the engine that count towards its budget.
+    pub(super) beside: u64,
+    /// The engine before the last renewal. It has the latest events up to there.
+    pub(super) retired: Option<Engine>,
+    chore: Option<Chore>,
+    /// Since when a complete renewal has waited, because events before it are still needed.
+    parked: Option<Instant>,
+    /// True if the views took too much memory at the last look.
+    is_over: bool,
+    /// True if it has spilled, and there was no room to renew it.
+    is_stuck: bool,
+    /// The positions at which the engine began, and of its last snapshot.
+    first: Position,
+    snapshot: Position,
+    /// The bytes of the views and of their rows when the views had no garbage.
+    fresh: (u64, u64),
+    /// The bytes of the views when their rows were last measured.
+    measured: u64,
+}
+
+/// Work that is done in steps.
+enum Chore {
+    Snapshot(Box<SnapshotWriter>),
+    Renewal(Box<SecondEngine>),
+}
+
+impl Windowed {
+    pub(super) fn new(engine: Engine, spacing: Option<u64>) -> Self {
+        Self {
+            first: engine.head(),
+            snapshot: engine.head(),
+            folded: LogEngine::new(engine),
+            kept_after: None,
+            parked: None,
+            spacing,
+            beside: 0,
+            retired: None,
+            chore: None,
+            is_over: false,
+            is_stuck: false,
+            fresh: (0, 0),
+            measured: 0,
+        }
+    }
+
+    pub(super) const fn engine(&self) -> &Engine {
+        &self.folded.engine
+    }
+
+    /// Returns the bytes of its engines.
+    pub(super) fn bytes(&self) -> u64 {
+        let renewed = match &self.chore {
+            Some(Chore::Renewal(second)) => second.bytes(),
+            _ => 0,
+        };
+        self.engine().views_bytes() + self.engine().window_bytes() + self.beside + renewed
+    }
+
+    /// Goes on as another one, and returns the present engine.
+    pub(super) fn hand_over(&mut self, next: Self) -> Engine {
+        (self.chore, self.first, self.fresh, self.measured) = (None, next.first, next.fresh, 0);
+        (self.snapshot, self.is_stuck) = (next.snapshot, false);
+        self.folded.unchecked = u64::MAX;
+        self.folded.engine.hand_over(next.folded.engine)
+    }
+
+    /// Gives up a renewal, because the engine may have other views written in Rust now.
+    pub(super) fn cancel_renewal(&mut self) {
+        self.chore.take_if(|chore| matches!(chore, Chore::Renewal(_)));
+    }
+
+    /// Bounds the memory if enough events came since the last time, and begins the chore that is due.
+    pub(super) fn tend(&mut self, archive: &Archive) {
+        if self.folded.unchecked <= archive.budget.window / 32 {
+            return;
+        }
+        self.folded.unchecked = 0;
+        if self.parked.take_if(|since| PARKING_TIME < since.elapsed()).is_some() {
+            self.cancel_renewal();
+        }
+        self.forget(archive);
+        self.check_views(archive);
+        if let Some(spacing) = self.spacing {
+            self.save_after(
+                spacing * archive.budget.interval(self.engine().views_bytes()),
+                archive,
+            );
+        }
+    }
+
+    /// Uses a pause of the events for a snapshot, unless folding the new ones takes only a moment.
+    pub(super) fn save_in_pause(&mut self, archive: &Archive) {
+        let interval = archive.budget.interval(self.engine().views_bytes());
+        self.save_after(FEW_EVENTS.max(interval / 8), archive);
+    }
+
+    /// Begins a snapshot if there are so many new events.
+    fn save_after(&mut self, events: u64, archive: &Archive) {
+        if self.chore.is_none() && !archive.keeps_all && events <= self.unsaved() {
+            let begun = SnapshotWriter::begin(self.engine(), &archive.snapshots);
+            self.chore = begun.map(|writer| Chore::Snapshot(writer.into()));
+            self.snapshot = self.engine().head();
+        }
+    }
+
+    /// Returns the number of events since the last snapshot.
+    fn unsaved(&self) -> u64 {
+        self.engine().head().get().saturating_sub(self.snapshot.get())
+    }
+
+    /// Notes that the earlier measures say nothing about the present views.
+    pub(super) const fn note_other_views(&mut self) {
+        (self.fresh, self.measured, self.folded.unchecked) = ((0, 0), 0, u64::MAX);
+    }
+
+    /// Notes that the snapshots so far are those of other table views.
+    pub(super) fn lose_snapshots(&mut self) {
+        (self.chore, self.snapshot, self.folded.unchecked) = (None, Position::START, u64::MAX);
+    }
+
+    fn forget(&mut self, archive: &Archive) {
+        let (engine, window) = (&mut self.folded.engine, archive.budget.window);
+        let kept = if archive.keeps_all { Some(Position::START) } else { self.kept_after };
+        let forget = |engine: &mut Engine, quarters| {
+            engine.forget_up_to(part_of_window(engine, quarters).min(kept.unwrap_or(engine.head())))
+        };
+        while window < engine.window_bytes() && (1..=4).any(|quarters| forget(engine, quarters)) {}
+        if kept.is_some_and(|kept| kept <= part_of_window(engine, 1)) || engine.storage().is_some()
+        {
+            return archive.spilling.bound(engine);
+        }
+        // Events all over a large table make each checkpoint a copy of it.
+        let most = window + engine.views_bytes() / 4;
+        while most < engine.checkpointed().rows as u64 && engine.thin() {}
+    }
+
+    /// Begins a renewal if the views have much garbage, and makes one fail if they are too large without it.
+    fn check_views(&mut self, archive: &Archive) {
+        let (engine, floor) = (&self.folded.engine, archive.budget.garbage());
+        let (bytes, most) = (engine.views_bytes(), engine.memory_budget().unwrap_or(u64::MAX));
+        let unspilled = engine.storage().map_or(0, |_| engine.window_bytes());
+        let all = bytes + self.beside + unspilled.saturating_sub(archive.spilling.bytes);
+        let is_over = most < all;
+        self.is_over = is_over;
+        if matches!(self.chore, Some(Chore::Renewal(_))) {
+            // The copy stays within the memory that is left, or is given up.
+            return;
+        }
+        let is_near = |kept: Position| {
+            kept > Position::START
+                && engine.head().get() <= kept.get() + archive.budget.interval(bytes)
+        };
+        let may_renew = !archive.keeps_all && (is_over || self.kept_after.is_none_or(is_near));
+        let is_worn = engine.storage().is_some() && !self.is_stuck
+            || MOST_EVENTS < engine.head().get().saturating_sub(self.first.get());
+        let has_grown = engine.log().is_window() && self.measured + self.measured / 4 < bytes;
+        let mut has_garbage = false;
+        if may_renew && (is_over || has_grown && floor < bytes) {
+            // Derived views are taken to grow with the rows, as they did in the fresh views.
+            let [rows, fresh, fresh_rows, all] =
+                [engine.rows_bytes(), self.fresh.0, self.fresh.1, bytes]
+                    .map(|bytes| u128::from(bytes + floor));
+            has_garbage = if is_over {
+                rows + rows / 3 < all && fresh + fresh / 8 < all
+            } else {
+                2 * rows * fresh / fresh_rows < all
+            };
+            self.measured = bytes;
+        }
+        if may_renew
+            && (has_garbage || is_worn)
+            && engine.building().is_none_or(|_| engine.awaited().is_some())
+        {
+            if let Some(second) = SecondEngine::renewing(engine) {
+                (self.chore, self.parked) = (Some(Chore::Renewal(second.into())), None);
+            }
+        } else if is_over {
+            self.chore = None;
+            self.folded.engine.fail_largest();
+            self.note_other_views();
+        } else if has_garbage {
+            self.measured = 0;
+        }
+    }
+
+    /// Returns true if a renewed engine would lack events that are needed.
+    fn must_wait(&self, renewed: &SecondEngine) -> bool {
+        !self.is_over && self.kept_after.is_some_and(|kept| kept < renewed.range().0)
+    }
+
+    pub(super) fn has_chore(&self) -> bool {
+        match &self.chore {
+            Some(Chore::Renewal(second)) => self.parked.is_none() || !self.must_wait(second),
+            chore => chore.is_some(),
+        }
+    }
+
+    /// Does a step of the chore.
+    pub(super) fn work(&mut self, archive: &mut Archive) {
+        let engine = &self.folded.engine;
+        match self.chore.take() {
+            None => {}
+            Some(Chore::Snapshot(mut writer)) => {
+                let has_more = writer.step(engine, &archive.snapshots);
+                self.chore = has_more.then_some(Chore::Snapshot(writer));
+            }
+            Some(Chore::Renewal(second)) if second.definitions != *engine.definitions() => {
+                self.measured = 0;
+            }
+            Some(Chore::Renewal(mut second)) => {
+                // A small copy is always worth it, since it frees all the rest.
+                second.limit(archive.budget.beside(self.bytes()).max(archive.budget.bytes / 8));
+                match second.step(engine, engine.head(), archive) {
+                    Ok(false) => self.chore = Some(Chore::Renewal(second)),
+                    Ok(true) if self.must_wait(&second) => {
+                        self.parked.get_or_insert_with(Instant::now);
+                        self.chore = Some(Chore::Renewal(second));
+                    }
+                    outcome => {
+                        self.end_renewal(
+                            outcome.ok().and_then(|_| second.into_windowed()),
+                            archive,
+                        );
+                    }
+                }
+            }
+        }
+    }
+
+    fn end_renewal(&mut self, renewed: Option<Windowed>, archive: &Archive) {
+        if let Some(renewed) = renewed {
+            let snapshot = self.snapshot;
+            let mut retired = self.hand_over(renewed);
+            retired.forget_up_to(part_of_window(&retired, 3));
+            (self.retired, self.snapshot) = (Some(retired), snapshot);
+        }
+        // If the copy did not fit, the views were no garbage.
+        let engine = self.engine();
+        (self.fresh, self.measured) =
+            ((engine.views_bytes(), engine.rows_bytes()), engine.views_bytes());
+        self.is_stuck = self.engine().storage().is_some();
+        self.folded.unchecked = u64::MAX;
+        self.tend(archive);
+    }
+
+    /// Writes a snapshot for the next start, unless folding the new events takes only a moment.
+    pub(super) fn write_for_next_start(&mut self, archive: &Archive) {
+        let is_unfinished = matches!(self.chore.take(), Some(Chore::Snapshot(_)));
+        if !archive.keeps_all
+            && (is_unfinished || FEW_EVENTS <= self.unsaved())
+            && let Some(mut writer) = SnapshotWriter::begin(self.engine(), &archive.snapshots)
+        {
+            while writer.step(self.engine(), &archive.snapshots) {}
+        }
+    }
+}
+
+/// Returns the position after so many quarters of the events that an engine has.
+fn part_of_window(engine: &Engine, quarters: u64) -> Position {
+    let base = engine.log().base().get();
+    Position::new(base + (engine.head().get() - base).div_ceil(4) * quarters)
+}
