@@ -155,6 +155,7 @@ async function measureNodes(size: number, head: number) {
     note("ready", size, who, (performance.now() - began) / 1_000);
     const at = () => node.ask(`/views/top_customers?at=${Math.floor(head * 0.61)}`);
     note("first-past", size, who, await seconds(async () => answers.push([await at()])));
+    note("memory-past", size, who, node.megabytes());
     answers.push([await node.ask("/views/top_customers")]);
     await node.end("SIGTERM");
   }
