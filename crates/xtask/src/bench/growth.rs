@@ -17,12 +17,13 @@ const RELEASE: &str = "34c20cb";
 pub(super) const LENGTHS: [u64; 2] = [1, 10];
 
 /// The figures: their names, units and peers, and what they are in words.
-pub(super) const FIGURES: [(&str, &str, &str, &str); 9] = [
+pub(super) const FIGURES: [(&str, &str, &str, &str); 10] = [
     ("memory-articles", "MB", "release", "memory with a view of 100 rows"),
     ("memory-orders", "MB", "release", "memory with the four views of orders"),
     ("memory-filled", "MB", "release", "the same, on the node that took all events"),
     ("ready", "s", "release", "ready after `kill -9`"),
     ("first-past", "s", "release", "the first answer with `at`, after that"),
+    ("memory-past", "MB", "release", "memory right after that answer"),
     ("longest-read", "ms", "release", "the longest read by key beside a heavy query"),
     ("writes", "events/s", "release", "durable events in batches"),
     ("catch-up", "s", "file", "`follow` until the rows are right; beside it, a file"),
