@@ -6,7 +6,7 @@ use rusqlite::{Connection, Row, Rows, Statement};
 
 use super::fingerprint::{Fingerprint, Kind};
 use super::index::IndexEntry;
-use super::insert::insert_rows;
+use super::insert::{insert_rows, statements};
 use super::keys::{LogKeys, Sealed};
 use super::terms::End;
 use crate::log::{LogError, PAGE_BYTES, Record};
@@ -153,14 +153,17 @@ impl StoredEvent {
 }
 
 /// A failure ends the whole transaction. `OR FAIL` spares SQLite a journal for the statement alone.
-const INSERT: &str = "INSERT OR FAIL INTO events \
-    (position, checksum, epoch, version, stream, identity, record, key, nonce, slot)";
+const INSERT: [&str; 2] = statements!(
+    "INSERT OR FAIL INTO events \
+     (position, checksum, epoch, version, stream, identity, record, key, nonce, slot)",
+    "(?,?,?,?,?,?,?,?,?,?)"
+);
 
 /// Inserts rows.
 pub(super) fn insert(connection: &Connection, events: &[StoredEvent]) -> rusqlite::Result<()> {
     let bind =
         |statement: &mut Statement<'_>, first, event: &StoredEvent| event.bind(statement, first);
-    insert_rows(connection, (INSERT, 10), events, bind)
+    insert_rows(connection, INSERT, events, bind)
 }
 
 const SELECT: &str = "SELECT \

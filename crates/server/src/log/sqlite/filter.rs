@@ -88,15 +88,16 @@ mod tests {
 
     use super::*;
 
-    fn table(columns: &str) -> Connection {
+    fn table(create: &str) -> Connection {
         let connection = Connection::open_in_memory().unwrap();
-        connection.execute(&format!("CREATE TABLE entries ({columns})"), []).unwrap();
+        connection.execute(create, []).unwrap();
         connection
     }
 
     #[test]
     fn every_entry_of_the_file_passes_while_the_filter_is_filled_and_others_do_not_afterwards() {
-        let (file, mut filter, mut rng) = (table("half"), Filter::default(), Rng::new(1));
+        let (file, mut filter, mut rng) =
+            (table("CREATE TABLE entries (half)"), Filter::default(), Rng::new(1));
         let mut halves = Vec::new();
         let mut next = vec![i64::MIN, i64::MAX, -1, 0, 0, 0, 0, 0, 0, 0, 0, 0];
         next.extend((0..200).map(|_| rng.next_u64().cast_signed()));
@@ -116,7 +117,7 @@ mod tests {
 
     #[test]
     fn an_entry_that_is_out_of_order_is_damage_and_hides_no_other() {
-        let file = table("half INTEGER PRIMARY KEY DESC");
+        let file = table("CREATE TABLE entries (half INTEGER PRIMARY KEY DESC)");
         // An index that is sorted otherwise than its definition says stands for a damaged one.
         file.execute_batch(
             "INSERT INTO entries VALUES (1), (2), (3);

@@ -8,7 +8,7 @@ use everview_core::Position;
 use rusqlite::{Connection, params};
 
 use super::index::{IndexEntry, RecentEntries};
-use super::insert::insert_rows;
+use super::insert::{insert_rows, statements};
 use super::terms::End;
 
 /// The events from one sweep to the next: the length of the log divided by the last number, but
@@ -78,7 +78,7 @@ impl Indexer {
         let Some(Sweep { bucket, end }) = self.sweep else { return Ok(Step::default()) };
         let (entries, next) = recent.first_from(bucket, most);
         // The file may have some of them since an earlier start.
-        let insert = ("INSERT OR IGNORE INTO entries", 2);
+        let insert = statements!("INSERT OR IGNORE INTO entries", "(?,?)");
         insert_rows(connection, insert, &entries, |statement, first, (half, position)| {
             statement.raw_bind_parameter(first, half)?;
             statement.raw_bind_parameter(first + 1, position)
