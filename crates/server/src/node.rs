@@ -96,6 +96,7 @@ impl Node {
         let NodeSetup { register_commands, definitions, keys, is_audited, region, .. } = setup;
         let (whole, budget) = ((log.reader()?, history, head), MemoryBudget::new(setup.memory));
         let mut archive = Archive::new(whole, folder.as_deref(), keys.as_ref(), budget);
+        archive.ahead = Some(log.reader()?);
         if region.is_some() {
             archive.keep_all();
         }

@@ -25,6 +25,8 @@ const SAMPLE: (u64, usize) = (1_000, 16);
 #[derive(Debug)]
 pub(crate) struct Archive {
     pub(crate) log: Box<dyn LogReader>,
+    /// A second reader, with which another thread reads ahead when much is to be folded.
+    pub(crate) ahead: Option<Box<dyn LogReader>>,
     /// The end of the log when the node started.
     pub(super) head: Position,
     pub(super) snapshots: CacheFolder,
@@ -56,7 +58,8 @@ impl Archive {
         let (snapshots, outline) = (cache(SNAPSHOTS), Outline::new(cache(OUTLINE)));
         outline.folder.retain(&[outline::LABEL], head);
         let spilling = Spilling { folder: snapshots.path.clone(), bytes: budget.whole() };
-        Self { log, head, snapshots, outline, budget, spilling, keeps_all: folder.is_none() }
+        let keeps_all = folder.is_none();
+        Self { log, ahead: None, head, snapshots, outline, budget, spilling, keeps_all }
     }
 
     /// Makes the engine keep all events: a late one of another region may belong anywhere.

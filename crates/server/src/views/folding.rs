@@ -106,15 +106,7 @@ impl Folding {
             scans: Scans::default(),
             stopped: OnceCell::new(),
         };
-        for page in tail {
-            let (start, next) = (Instant::now(), folding.current.engine().head().next());
-            if folding.goes_on() && page.first().is_some_and(|record| record.position == next) {
-                match folding.current.folded.take_records(&page) {
-                    Ok(_) => folding.after_folding(start),
-                    Err(problem) => folding.fail(problem),
-                }
-            }
-        }
+        folding.fold_pages(tail);
         folding.catch_up(head);
         folding.state.send_modify(|state| state.is_current = state.failure.is_none());
         folding
@@ -128,6 +120,7 @@ impl Folding {
     /// Folds what may be the whole log.
     fn catch_up(&mut self, head: Position) {
         self.current.spacing = Some(CATCHING_UP);
+        self.fold_while_reading(head);
         self.read_log(head);
         (self.current.spacing, self.current.folded.unchecked) = (Some(1), u64::MAX);
         self.publish_state();

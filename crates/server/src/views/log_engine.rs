@@ -76,6 +76,11 @@ impl LogEngine {
         self.take_records(&records)
     }
 
+    /// Returns the most events that the next step should have.
+    pub(super) const fn pace(&self) -> usize {
+        self.pace
+    }
+
     /// Folds records that are the next in the log. Returns false if there are none.
     ///
     /// # Errors

@@ -1,10 +1,12 @@
-//! Loads the latest snapshot, while another thread reads the events after it.
+//! Loads the latest snapshot and folds the events after it, while another thread reads them.
 
-use std::thread;
+use std::sync::mpsc::sync_channel;
+use std::time::Instant;
+use std::{iter, thread};
 
 use everview_core::{Engine, Position};
 
-use super::PAGE_EVENTS;
+use super::{Folding, PAGE_EVENTS};
 use crate::log::{LogReader, Record};
 use crate::views::Archive;
 use crate::views::snapshot::SnapshotReader;
@@ -18,9 +20,13 @@ pub(super) fn restore(engine: &mut Engine, archive: &mut Archive) -> Vec<Vec<Rec
     if reader.position == Position::START {
         return Vec::new();
     }
-    let (range, bytes) = ((reader.position, *head), budget.window.saturating_mul(4));
+    let mut room = budget.window.saturating_mul(4);
+    let first = pages(&mut **log, (reader.position, *head)).take_while(move |page| {
+        room = room.saturating_sub(page.iter().map(|record| record.json.len() as u64).sum());
+        0 < room
+    });
     thread::scope(|scope| {
-        let reading = thread::Builder::new().spawn_scoped(scope, || read(&mut **log, range, bytes));
+        let reading = thread::Builder::new().spawn_scoped(scope, || first.collect());
         let mut restored = loop {
             if let Some(restored) = reader.step(snapshots) {
                 break restored;
@@ -35,20 +41,53 @@ pub(super) fn restore(engine: &mut Engine, archive: &mut Archive) -> Vec<Vec<Rec
     })
 }
 
-/// Returns the first events of a range, of about so many bytes. An error shows when the rest is read.
-fn read(
+impl Folding {
+    /// Folds the log up to a position while another thread reads it, which takes as long as folding.
+    /// The caller folds what is left.
+    pub(super) fn fold_while_reading(&mut self, last: Position) {
+        let Some(mut log) = self.archive.ahead.take() else { return };
+        let mut unread = pages(&mut *log, (self.current.engine().head(), last));
+        thread::scope(|scope| {
+            let (read, received) = sync_channel(0);
+            let reading = move || unread.try_for_each(|page| read.send(page));
+            if thread::Builder::new().name("reader".into()).spawn_scoped(scope, reading).is_ok() {
+                self.fold_pages(received);
+            }
+        });
+        self.archive.ahead = Some(log);
+    }
+
+    /// Folds pages as long as they have the next events, and the views go on.
+    pub(super) fn fold_pages(&mut self, pages: impl IntoIterator<Item = Vec<Record>>) {
+        for page in pages {
+            let mut left = &page[..];
+            while let Some(first) = left.first() {
+                if !self.goes_on() || first.position != self.current.engine().head().next() {
+                    return;
+                }
+                self.publish_state();
+                let (step, rest) = left.split_at(left.len().min(self.current.folded.pace()));
+                let start = Instant::now();
+                match self.current.folded.take_records(step) {
+                    Ok(_) => self.after_folding(start),
+                    Err(problem) => self.fail(problem),
+                }
+                left = rest;
+            }
+        }
+    }
+}
+
+/// Returns the events of a range in pages. They end at an error, which shows when the rest is read.
+fn pages(
     log: &mut dyn LogReader,
     (mut after, last): (Position, Position),
-    mut bytes: u64,
-) -> Vec<Vec<Record>> {
-    let mut pages = Vec::new();
-    while after < last && 0 < bytes {
-        let left = usize::try_from(last.get() - after.get()).unwrap_or(usize::MAX);
-        let page = log.read(after, left.min(PAGE_EVENTS)).unwrap_or_default();
-        let Some(end) = page.last() else { break };
-        after = end.position;
-        bytes = bytes.saturating_sub(page.iter().map(|record| record.json.len() as u64).sum());
-        pages.push(page);
-    }
-    pages
+) -> impl Iterator<Item = Vec<Record>> + Send {
+    iter::from_fn(move || {
+        let left = last.get().checked_sub(after.next().get())? + 1;
+        let most = usize::try_from(left).map_or(PAGE_EVENTS, |left| left.min(PAGE_EVENTS));
+        let page = log.read(after, most).ok()?;
+        after = page.last()?.position;
+        Some(page)
+    })
 }

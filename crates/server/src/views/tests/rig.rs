@@ -204,6 +204,7 @@ impl Rig {
         let mut archive =
             Archive::new(whole, Some(self.folder.path()), self.keys.as_ref(), self.budget);
         archive.spilling.bytes = 256 << 10;
+        archive.ahead = Some(Box::new(self.log.clone()));
         let (definitions, has_code) = (self.definitions.clone(), self.has_code);
         (self.views, self.thread) =
             Views::start(archive, move || Ok(engine(&definitions, has_code))).unwrap();
