@@ -1,6 +1,6 @@
 // Measures a node as its log grows, in turns with an earlier release. `cargo xtask bench --only node` runs it:
 //
-//   node node.mjs EVERVIEW RELEASE PACKAGE PYTHON EVENTS ROUNDS
+//   node node.mjs EVERVIEW RELEASE PACKAGE PYTHON NATS EVENTS ROUNDS
 //
 // It prints the figures as JSON, for logs of EVENTS events and of ten times as many. TMPDIR must be on a disk.
 
@@ -16,8 +16,8 @@ import { Readable } from "node:stream";
 import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 
-const [everview, release, packageFolder, python] = process.argv.slice(2);
-const [EVENTS, ROUNDS] = process.argv.slice(6).map(Number);
+const [everview, release, packageFolder, python, nats] = process.argv.slice(2);
+const [EVENTS, ROUNDS] = process.argv.slice(7).map(Number);
 const PROGRAMS = Object.entries({ everview, release });
 
 /** The events of a request, the requests at a time, and the events of a round of writes. */
@@ -69,20 +69,30 @@ async function seconds(work: () => Promise<unknown>): Promise<number> {
   return (performance.now() - start) / 1_000;
 }
 
-/** Starts a node, and returns it when it is ready. */
-async function start(command: string, data: string, views: string) {
-  const options = ["serve", "--data", join(folder, data), "--views", views, "--listen", "127.0.0.1:0"];
+/** Starts a program, and returns it when it has printed its address. */
+async function listening(command: string, options: string[], pattern: RegExp) {
   const program = spawn(command, options, { stdio: ["ignore", "ignore", "pipe"] });
   running.add(program);
   const ended = once(program, "close").then(() => running.delete(program));
-  const url = await new Promise<string>((resolve, reject) => {
+  const address = await new Promise<string>((resolve, reject) => {
     const said: string[] = [];
     createInterface({ input: program.stderr }).on("line", (line) => {
       said.push(line);
-      for (const address of line.match(/http:\/\/[\d.:]+/) ?? []) resolve(address);
+      for (const found of line.match(pattern) ?? []) resolve(found);
     });
     ended.then(() => reject(new Error(said.join("\n"))));
   });
+  const end = async (signal: NodeJS.Signals) => {
+    program.kill(signal);
+    await ended;
+  };
+  return { program, address, end };
+}
+
+/** Starts a node, and returns it when it is ready. */
+async function start(command: string, data: string, views: string, ...more: string[]) {
+  const options = ["serve", "--data", join(folder, data), "--views", views, "--listen", "127.0.0.1:0", ...more];
+  const { program, address: url, end } = await listening(command, options, /http:\/\/[\d.:]+/);
   const ask = async (path: string, request?: RequestInit) => {
     const answer = await fetch(url + path, request);
     const text = await answer.text();
@@ -105,10 +115,7 @@ async function start(command: string, data: string, views: string) {
       await ask(`/views/${view}?limit=0&after=${head}&where=${view === "orders" ? "subject" : "sku"}=''`);
     },
     megabytes: () => Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${program.pid}/status`, "utf8"))?.[1]) / 1_024,
-    async end(signal: NodeJS.Signals) {
-      program.kill(signal);
-      await ended;
-    },
+    end,
   };
 }
 type Node = Awaited<ReturnType<typeof start>>;
@@ -162,11 +169,13 @@ async function measureNodes(size: number, head: number) {
   assert.deepEqual(answers.slice(0, 2), answers.slice(2), "both programs have the same rows and digests");
 }
 
-/** Measures the memory with a view of 100 rows, on a node that has folded the whole log and taken more events. */
+/** Measures a start that folds the whole log into a view of 100 rows, and the memory after more events. */
 async function measureSmallView(size: number, head: number) {
   const bodies = batches(head, WRITTEN);
   for (const [who, command] of PROGRAMS) {
+    const began = performance.now();
     const node = await start(command, who, ARTICLES);
+    note("refold", size, who, (performance.now() - began) / 1_000);
     await node.write(bodies, "articles");
     assert.equal((await node.ask("/views/articles")).rows.length, 100);
     note("memory-articles", size, who, node.megabytes());
@@ -195,6 +204,30 @@ async function measureClient(size: number, node: Node) {
   }
 }
 
+/** Measures a new node of a cluster on JetStream until it is ready. */
+async function measureNewNode(size: number) {
+  const options = ["--jetstream", "--store_dir", join(folder, "nats"), "--addr", "127.0.0.1", "--port", "-1"];
+  const store = await listening(nats, options, /(?<=client connections on )[\d.:]+/);
+  const joined = (command: string, data: string) =>
+    start(command, data, ORDERS, "--log", `nats://${store.address}/shop`);
+  const first = await joined(everview, "first");
+  for (let head = 0; head < size * EVENTS; head += WRITTEN) await first.write(batches(head, WRITTEN), "orders");
+  const { rows } = await first.ask("/views/top_customers");
+  await first.end("SIGTERM");
+  for (let round = 0; round < ROUNDS; round += 1) {
+    for (const [who, command] of PROGRAMS) {
+      execFileSync("sync");
+      const began = performance.now();
+      const node = await joined(command, "new");
+      note("new-node", size, who, (performance.now() - began) / 1_000);
+      assert.deepEqual((await node.ask("/views/top_customers")).rows, rows);
+      await node.end("SIGKILL");
+      rmSync(join(folder, "new"), { recursive: true });
+    }
+  }
+  await store.end("SIGTERM");
+}
+
 function measureReplay(size: number) {
   const said = execFileSync(python, ["crates/xtask/bench/command-line.py", FILE, everview], { encoding: "utf8" });
   const [ours, theirs] = [...said.matchAll(/: ([\d.]+) s/g)].map(([, figure]) => Number(figure));
@@ -202,6 +235,7 @@ function measureReplay(size: number) {
   note("replay", size, "duckdb", theirs);
 }
 
+await measureNewNode(1);
 let head = 0;
 for (const size of [1, 10]) {
   const node = await start(everview, "log", ORDERS);

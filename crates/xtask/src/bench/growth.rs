@@ -8,7 +8,7 @@ use anyhow::Result;
 use super::Size;
 use super::contender::measured;
 use super::report::Report;
-use crate::{node, npm, project, shell};
+use crate::{cluster, node, npm, project, shell};
 
 /// The commit of the release that a node is compared with.
 const RELEASE: &str = "34c20cb";
@@ -17,16 +17,18 @@ const RELEASE: &str = "34c20cb";
 pub(super) const LENGTHS: [u64; 2] = [1, 10];
 
 /// The figures: their names, units and peers, and what they are in words.
-pub(super) const FIGURES: [(&str, &str, &str, &str); 10] = [
+pub(super) const FIGURES: [(&str, &str, &str, &str); 12] = [
     ("memory-articles", "MB", "release", "memory with a view of 100 rows"),
     ("memory-orders", "MB", "release", "memory with the four views of orders"),
     ("memory-filled", "MB", "release", "the same, on the node that took all events"),
     ("ready", "s", "release", "ready after `kill -9`"),
+    ("refold", "s", "release", "ready after a start with another view, which folds the whole log"),
     ("first-past", "s", "release", "the first answer with `at`, after that"),
     ("memory-past", "MB", "release", "memory right after that answer"),
     ("longest-read", "ms", "release", "the longest read by key beside a heavy query"),
     ("writes", "events/s", "release", "durable events in batches"),
     ("catch-up", "s", "file", "`follow` until the rows are right; beside it, a file"),
+    ("new-node", "s", "release", "a new node of a cluster on JetStream, until it is ready"),
     ("replay", "s", "duckdb", "`everview replay`; beside it, DuckDB"),
 ];
 
@@ -40,7 +42,7 @@ pub(super) fn run(size: Size, release: Option<&Path>, report: &mut Report) -> Re
     shell::run(esbuild.arg(format!("--outfile={}", built.display())))?;
     let mut script = shell::command("node");
     script.arg(built);
-    script.args([project::target("release/everview"), release, package, python]);
+    script.args([project::target("release/everview"), release, package, python, cluster::nats()?]);
     let found = measured("node", script.args([size.events.to_string(), size.rounds.to_string()]))?;
     for (name, unit, peer, _) in FIGURES {
         for (length, who) in LENGTHS.iter().flat_map(|it| [(it, "everview"), (it, peer)]) {
