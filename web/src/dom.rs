@@ -69,13 +69,6 @@ pub(crate) async fn request(method: &str, address: &str) -> Option<String> {
     JsFuture::from(answer.text().ok()?).await.ok()?.as_string()
 }
 
-/// Returns a percent-encoded header of the answer to a `GET`, or none if the request failed.
-pub(crate) async fn header_at(address: &str, name: &str) -> Option<String> {
-    let answer = JsFuture::from(window().fetch_with_str(address)).await.ok()?;
-    let value = answer.unchecked_into::<web_sys::Response>().headers().get(name).ok()??;
-    js_sys::decode_uri_component(&value).ok().map(String::from)
-}
-
 /// Returns the milliseconds since the page was opened.
 pub(crate) fn now_ms() -> f64 {
     window().performance().map_or_else(js_sys::Date::now, |performance| performance.now())

@@ -7,6 +7,7 @@ mod futures;
 mod line;
 mod markers;
 mod navigation;
+mod node;
 mod opening;
 mod past;
 mod range;
@@ -36,6 +37,7 @@ pub(crate) use commands::{CommandKind, Draft, SentCommand, fresh_key};
 pub(crate) use definitions::Applied;
 pub(crate) use find::{Finding, Outcome, Reach};
 pub(crate) use markers::{Stop, Watched, words};
+pub(crate) use node::Login;
 
 /// The seed of the cluster that is simulated if the address names no source.
 pub(crate) const FIRST_SEED: u64 = 42;
@@ -49,6 +51,8 @@ pub(crate) struct Store {
     pub(crate) address: RwSignal<Address>,
     /// The open log, once the worker has sent it.
     pub(crate) session: RwSignal<Option<SessionState>>,
+    /// The user, as the node that is followed knows them.
+    pub(crate) login: RwSignal<Login>,
     /// The progress of the search for the list of events.
     pub(crate) search: RwSignal<SearchState>,
     /// The file that is being opened.
@@ -186,6 +190,7 @@ impl Store {
             }),
             address: RwSignal::new(address),
             session: RwSignal::new(None),
+            login: RwSignal::default(),
             search: RwSignal::new(SearchState::default()),
             opening: RwSignal::new(None),
             mapping: RwSignal::new(None),
@@ -206,6 +211,7 @@ impl Store {
         store.restore_budget();
         store.open_first();
         store.keep_address();
+        store.keep_login();
         store.keep_playing();
         store.keep_watching();
         store.keep_past();

@@ -32,7 +32,8 @@ pub use mirror::{Mirror, MirrorError, Mirrored, Request, Wanted};
 pub use piece::{ACCEPT_PIECES, PieceWriter};
 pub use resume::{Resume, ResumeError};
 pub use slice::{
-    COMPARE, NO_TAG, SLICE_HEADER, SliceSum, USER_HEADER, own_key, write_later, write_left,
+    COMPARE, NO_TAG, ROLE_HEADER, SLICE_HEADER, SliceSum, USER_HEADER, own_key, write_later,
+    write_left,
 };
 
 /// The stream in which a guarded node records changes of its settings, erasures and refusals.

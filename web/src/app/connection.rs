@@ -1,15 +1,12 @@
 //! Messages about the connection to the server: its interruptions, and whose slice it brings.
 
 use everview_protocol::session::{CaughtUp, Condition, ConnectionState};
-use everview_protocol::wire::USER_HEADER;
 use leptos::prelude::*;
-use wasm_bindgen_futures::spawn_local;
 
 use crate::component::badge::{Badge, Tone};
-use crate::dom::header_at;
 use crate::model::format::{counted, duration, host, position};
-use crate::reactive::{When, part, react};
-use crate::store::Store;
+use crate::reactive::{When, part};
+use crate::store::{Login, Store};
 use crate::zone::Zone;
 
 /// Shows how old the data is while the server is silent, and afterwards the number of late events.
@@ -42,20 +39,11 @@ pub(super) fn ConnectionBar() -> impl IntoView {
 #[component]
 fn SliceBar() -> impl IntoView {
     let store = expect_context::<Store>();
-    let owner = RwSignal::new(None::<String>);
-    // The next connection may be that of another login.
-    let followed = Memo::new(move |_| {
-        let is_live = |now: &&ConnectionState| now.is_slice() && now.condition == Condition::Live;
-        store.connection().with(|now| now.as_ref().filter(is_live).map(|now| now.url.clone()))
-    });
-    react(move || {
-        let Some(url) = followed.get() else { return };
-        spawn_local(async move {
-            owner.try_set(header_at(&format!("{url}/cluster"), USER_HEADER).await);
-        });
-    });
     let words = move || {
-        let owner = owner.get().unwrap_or_else(|| "this login".into());
+        let owner = match store.login.get() {
+            Login::As { name, .. } => name,
+            Login::Unknown | Login::NotNeeded => "this login".into(),
+        };
         format!("Only the streams that {owner} may read. Positions and sums count only these.")
     };
     view! {

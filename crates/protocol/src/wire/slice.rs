@@ -28,6 +28,9 @@ pub const NO_TAG: &str = "-";
 /// The header with the name of the key or token, percent-encoded.
 pub const USER_HEADER: &str = "everview-user";
 
+/// The header with their role, such as `operator`.
+pub const ROLE_HEADER: &str = "everview-role";
+
 /// The last message of a connection whose follower has to list its streams.
 pub const COMPARE: &str = "event: compare\ndata: {}\n\n";
 

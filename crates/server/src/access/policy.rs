@@ -259,6 +259,11 @@ impl Identity {
         self.grant.limits().is_some()
     }
 
+    /// Returns the name of its role.
+    pub(crate) const fn role_name(&self) -> &'static str {
+        self.grant.role.name()
+    }
+
     /// Returns the sources of its slice, or none if it may read the whole log or no stream.
     pub(crate) fn reach(&self) -> Option<Reach> {
         let [streams, views] = self.grant.limits()?.map(<[String]>::to_vec);

@@ -11,7 +11,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{Html, IntoResponse, Response};
 use axum::{Extension, Form};
-use everview_protocol::wire::{NO_TAG, SLICE_HEADER, USER_HEADER};
+use everview_protocol::wire::{NO_TAG, ROLE_HEADER, SLICE_HEADER, USER_HEADER};
 use futures_util::StreamExt as _;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
@@ -104,14 +104,18 @@ pub(super) fn tag_of(user: &str) -> String {
     blake3::hash(user.as_bytes()).to_hex()[..20].to_owned()
 }
 
-/// Returns the headers by which a client learns whose key it has, and whether that has a slice.
+/// Returns the headers by which a client learns whose key it has, its role, and whether it has a slice.
 fn introduce(identity: &Identity) -> HeaderMap {
     let name = utf8_percent_encode(&identity.name, NON_ALPHANUMERIC).to_string();
     let tag = identity.reach().map(|reach| reach.user.as_deref().map_or(NO_TAG.into(), tag_of));
     let header = |(name, value): (_, Option<String>)| {
         Some((HeaderName::from_static(name), value?.try_into().ok()?))
     };
-    [(USER_HEADER, Some(name)), (SLICE_HEADER, tag)].into_iter().filter_map(header).collect()
+    let role = Some(identity.role_name().to_owned());
+    [(USER_HEADER, Some(name)), (ROLE_HEADER, role), (SLICE_HEADER, tag)]
+        .into_iter()
+        .filter_map(header)
+        .collect()
 }
 
 /// Lets a request pass if there is no access file, or if it allows the request.

@@ -1,0 +1,144 @@
+//! Requests of the page to the node that it follows, and the login that they are made with.
+//!
+//! They do not pass through the worker, so they are answered while that is busy with a long log.
+
+use everview_protocol::session::Condition;
+use everview_protocol::wire::{ROLE_HEADER, USER_HEADER};
+use js_sys::{JSON, Reflect};
+use leptos::prelude::*;
+use serde::de::DeserializeOwned;
+use wasm_bindgen::prelude::*;
+use wasm_bindgen_futures::{JsFuture, spawn_local};
+use web_sys::{Headers, RequestCache, RequestInit, Response};
+
+use super::Store;
+use crate::reactive::react;
+
+/// Who the node takes the page's user for.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) enum Login {
+    /// No server is the source, or it has not said it yet.
+    #[default]
+    Unknown,
+    /// The node asks for no key, so everybody may do everything.
+    NotNeeded,
+    /// The name and the role of the key or token.
+    As { name: String, role: String },
+}
+
+/// The reason why a request has no result.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum NodeError {
+    #[error("the node does not answer")]
+    Unreachable,
+    /// The node answers with a problem.
+    #[error("{detail}")]
+    Refused { status: u16, code: String, detail: String },
+    #[error("the node's answer is not understood")]
+    Unreadable,
+}
+
+/// The answer of a node.
+pub(crate) struct NodeAnswer {
+    response: Response,
+    pub(crate) text: String,
+}
+
+impl NodeAnswer {
+    /// Returns a header.
+    pub(crate) fn header(&self, name: &str) -> Option<String> {
+        self.response.headers().get(name).ok().flatten()
+    }
+
+    /// Reads the body as JSON.
+    pub(crate) fn json<T: DeserializeOwned>(&self) -> Result<T, NodeError> {
+        let value = JSON::parse(&self.text).map_err(|_| NodeError::Unreadable)?;
+        serde_wasm_bindgen::from_value(value).map_err(|_| NodeError::Unreadable)
+    }
+
+    fn accepted(self) -> Result<Self, NodeError> {
+        if self.response.ok() {
+            return Ok(self);
+        }
+        let (status, problem) = (self.response.status(), JSON::parse(&self.text).ok());
+        let field = |name: &str| Reflect::get(problem.as_ref()?, &name.into()).ok()?.as_string();
+        let detail = field("detail").unwrap_or_else(|| format!("the node answers {status}"));
+        Err(NodeError::Refused { status, code: field("code").unwrap_or_default(), detail })
+    }
+}
+
+impl Store {
+    /// Asks the node that is followed for a path, such as `/cluster`.
+    pub(crate) async fn get(self, path: &str) -> Result<NodeAnswer, NodeError> {
+        self.call("GET", path, &[], None).await
+    }
+
+    /// Sends a request to the node that is followed. A status of 300 or more is an error.
+    pub(crate) async fn call(
+        self,
+        method: &str,
+        path: &str,
+        headers: &[(&str, &str)],
+        body: Option<&str>,
+    ) -> Result<NodeAnswer, NodeError> {
+        let node = self.connection().with_untracked(|now| now.as_ref().map(|now| now.url.clone()));
+        let address = format!("{}{path}", node.ok_or(NodeError::Unreachable)?);
+        fetch(method, &address, headers, body).await.map_err(|_| NodeError::Unreachable)?.accepted()
+    }
+
+    /// Returns true if the user may change definitions, hand over and retry.
+    pub(crate) fn may_operate(self) -> bool {
+        self.login.with(|login| match login {
+            Login::Unknown => false,
+            Login::NotNeeded => true,
+            Login::As { role, .. } => role == "operator" || role == "admin",
+        })
+    }
+
+    /// Asks for the login whenever a connection begins, since it may be that of another user.
+    pub(super) fn keep_login(self) {
+        let followed = Memo::new(move |_| {
+            self.connection().with(|now| {
+                now.as_ref().map(|now| (now.url.clone(), now.condition == Condition::Live))
+            })
+        });
+        react(move || {
+            let Some((url, _)) = followed.get() else { return self.login.set(Login::Unknown) };
+            spawn_local(async move {
+                let Ok(answer) = fetch("GET", &format!("{url}/cluster"), &[], None).await else {
+                    return;
+                };
+                let name = answer.header(USER_HEADER);
+                let name = name.and_then(|name| js_sys::decode_uri_component(&name).ok());
+                let login = match name.zip(answer.header(ROLE_HEADER)) {
+                    Some((name, role)) => Login::As { name: name.into(), role },
+                    None if answer.response.ok() => Login::NotNeeded,
+                    None => Login::Unknown,
+                };
+                if followed.get_untracked().is_some_and(|(now, _)| now == url) {
+                    self.login.set(login);
+                }
+            });
+        });
+    }
+}
+
+async fn fetch(
+    method: &str,
+    address: &str,
+    headers: &[(&str, &str)],
+    body: Option<&str>,
+) -> Result<NodeAnswer, JsValue> {
+    let (init, sent) = (RequestInit::new(), Headers::new()?);
+    headers.iter().try_for_each(|(name, value)| sent.set(name, value))?;
+    init.set_method(method);
+    init.set_headers(&sent);
+    init.set_cache(RequestCache::NoStore);
+    if let Some(body) = body {
+        init.set_body(&body.into());
+    }
+    let response = JsFuture::from(window().fetch_with_str_and_init(address, &init)).await?;
+    let response: Response = response.unchecked_into();
+    let text = JsFuture::from(response.text()?).await?.as_string().unwrap_or_default();
+    Ok(NodeAnswer { response, text })
+}
