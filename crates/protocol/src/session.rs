@@ -500,6 +500,8 @@ pub struct SessionState {
     pub position: u64,
     /// True if the playhead stays at the head.
     pub is_following: bool,
+    /// True while the node answers, since the tab lacks the log. The state is then the node's.
+    pub is_remote: bool,
     /// The type of the event at the playhead.
     pub event_type: Option<String>,
     /// The time of the event at the playhead, in milliseconds since 1970.

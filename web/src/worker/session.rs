@@ -388,6 +388,7 @@ impl Session {
                 Some(_) => self.is_at_head(),
                 None => self.is_following,
             },
+            is_remote: false,
             event_type: at.as_ref().map(|event| event.event_type.into()),
             time_ms: time.map(everview_core::Timestamp::millis),
             gap_ms: gap(log, engine.position()),
