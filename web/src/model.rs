@@ -15,7 +15,6 @@ pub(crate) mod line;
 pub(crate) mod map;
 pub(crate) mod marker;
 pub(crate) mod playback;
-pub(crate) mod query;
 pub(crate) mod quorum;
 pub(crate) mod regions;
 pub(crate) mod scenario;
@@ -29,6 +28,3 @@ pub(crate) mod track;
 pub(crate) mod tree;
 pub(crate) mod window;
 pub(crate) mod word;
-
-/// The key of the missing row that stands for all rows of a view that has failed.
-pub(crate) const ALL_ROWS: &str = "\0";

@@ -5,23 +5,14 @@
 //! works for long without checking for messages, so the user can always cancel.
 
 mod budget;
-mod chart;
 mod cluster;
 mod density;
 mod diff;
 mod example;
-mod export;
-mod find;
 mod futures;
 mod kept;
-mod key;
-mod list;
-mod moments;
 mod opening;
 mod proposal;
-mod row;
-mod rows;
-mod saved;
 mod session;
 mod shell;
 mod study;
@@ -29,4 +20,5 @@ mod study;
 mod tests;
 mod unpack;
 
+use everview_protocol::inquiry::{chart, export, find, list, moments, row, rows, saved};
 pub(crate) use shell::start;

@@ -8,6 +8,7 @@ extern crate alloc;
 
 pub mod client;
 pub mod definitions;
+pub mod inquiry;
 #[cfg(feature = "javascript")]
 pub mod javascript;
 pub mod number;

@@ -1,5 +1,6 @@
 //! Actions on the events between the marks.
 
+use everview_protocol::inquiry::query::with_positions;
 use everview_protocol::session::{Reply, Request, Source};
 use leptos::prelude::*;
 
@@ -7,7 +8,6 @@ use super::Store;
 use crate::dom::save_texts;
 use crate::model::address::{Marks, Page};
 use crate::model::format::{counted, position};
-use crate::model::query::with_positions;
 
 impl Store {
     /// Marks two positions.

@@ -1,11 +1,10 @@
 //! The difference of a view between two positions, for the page.
 
-use everview_core::{Delta, Diff, Position, Row};
-use everview_protocol::session::{DiffCell, DiffPage, DiffQuery, DiffRow, RowChange};
+use everview_core::{Diff, Position};
+use everview_protocol::inquiry::diff::diff_page;
+use everview_protocol::session::{DiffPage, DiffQuery};
 
 use super::futures::Futures;
-use super::key::text_from_key;
-use super::rows::{columns, text, whole};
 
 /// The last difference, so that scrolling does not compute it again.
 #[derive(Debug, Default)]
@@ -38,39 +37,6 @@ impl DiffCache {
             self.known = Some((asked, diff));
         }
         let (_, diff) = self.known.as_ref()?;
-        let deltas = diff.deltas.iter().skip(whole(query.first)).take(query.count as usize);
-        let deltas: Vec<&Delta> = deltas.collect();
-        let either = |delta: &&Delta| delta.after.clone().or_else(|| delta.before.clone());
-        let rows: Vec<Row> = deltas.iter().filter_map(either).collect();
-        Some(DiffPage {
-            columns: columns(futures.engine().view(&query.view)?, &rows),
-            first: query.first,
-            rows: deltas.into_iter().map(row).collect(),
-            from: diff.from.get(),
-            to: diff.to.get(),
-            added: diff.added() as u64,
-            changed: diff.changed() as u64,
-            removed: diff.removed() as u64,
-        })
+        diff_page(futures.engine(), diff, query)
     }
-}
-
-fn row(delta: &Delta) -> DiffRow {
-    let plain = |row: &Row| {
-        row.iter().map(|value| DiffCell { text: text(value), before: None }).collect::<Vec<_>>()
-    };
-    let (change, cells) = match (&delta.before, &delta.after) {
-        (Some(before), Some(after)) => {
-            let mut cells = plain(after);
-            for column in delta.columns() {
-                if let (Some(cell), Some(before)) = (cells.get_mut(column), before.get(column)) {
-                    cell.before = Some(text(before));
-                }
-            }
-            (RowChange::Changed, cells)
-        }
-        (None, Some(row)) => (RowChange::Added, plain(row)),
-        (before, _) => (RowChange::Removed, before.as_ref().map(plain).unwrap_or_default()),
-    };
-    DiffRow { key: text_from_key(&delta.key), change, cells }
 }

@@ -1,10 +1,10 @@
 //! The events and rows that a view could not compute.
 
+use everview_protocol::inquiry::rows::ALL_ROWS;
 use everview_protocol::session::{QuarantinedEvent, ViewPage as Page, ViewSummary};
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
-use crate::model::ALL_ROWS;
 use crate::model::format::{grouped, position};
 use crate::reactive::{When, part};
 use crate::store::Store;

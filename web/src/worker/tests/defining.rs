@@ -1,9 +1,9 @@
 //! Definitions that are wrong.
 
+use everview_protocol::inquiry::rows::ALL_ROWS;
 use everview_protocol::session::{Reply, Request, Told};
 
 use super::{file, opened, orders, page, reply};
-use crate::model::ALL_ROWS;
 use crate::worker::session::Session;
 
 #[test]

@@ -1,9 +1,11 @@
 //! The times of events at a few positions, chosen to show idle times.
 
-use std::collections::BinaryHeap;
+use alloc::collections::BinaryHeap;
+use alloc::vec::Vec;
 
 use everview_core::{Log, Position};
-use everview_protocol::session::Moment;
+
+use crate::session::Moment;
 
 #[cfg(test)]
 mod tests;
@@ -18,7 +20,7 @@ const MOST: usize = 2_000;
 /// Returns the times of some events of the log in order, and of more events in a stretch. Events
 /// without a time are left out. With each comes the latest event up to it, so that the page knows the
 /// time of its position.
-pub(super) fn moments(log: &Log, closer: Option<(u64, u64)>) -> Vec<Moment> {
+pub fn moments(log: &Log, closer: Option<(u64, u64)>) -> Vec<Moment> {
     let mut all = stretch(log, 1, u64::MAX);
     if let Some((from, to)) = closer {
         all.extend(stretch(log, from, to));

@@ -3,21 +3,23 @@
 //! The worker keeps no state of a search: the page continues from the last answer, and stops by not
 //! asking again.
 
+use alloc::vec::Vec;
+
 use everview_core::{Engine, Position, ReadError};
-use everview_protocol::session::{FindQuery, Found, Goal, OnsetQuery, Onsets};
 
 use super::key::key_from_text;
+use crate::session::{FindQuery, Found, Goal, OnsetQuery, Onsets};
 
 /// The events that are searched before other requests are handled. A stretch far from the playhead
 /// also costs the way there, so it should not be too short.
-pub(super) const STRETCH: u64 = 4_096;
+pub const STRETCH: u64 = 4_096;
 
 /// Searches one stretch.
 ///
 /// # Errors
 ///
 /// Returns an error if there is no such view, or the condition is invalid.
-pub(super) fn find(engine: &mut Engine, query: &FindQuery) -> Result<Found, ReadError> {
+pub fn find(engine: &mut Engine, query: &FindQuery) -> Result<Found, ReadError> {
     let FindQuery { view, goal, from, to } = query;
     let end = if to < from {
         from.saturating_sub(STRETCH).max(*to)
@@ -45,7 +47,7 @@ pub(super) fn find(engine: &mut Engine, query: &FindQuery) -> Result<Found, Read
 /// # Errors
 ///
 /// Returns an error if there is no such view, or the condition is invalid.
-pub(super) fn onsets(engine: &mut Engine, query: &OnsetQuery) -> Result<Onsets, ReadError> {
+pub fn onsets(engine: &mut Engine, query: &OnsetQuery) -> Result<Onsets, ReadError> {
     let reached = query.after.saturating_add(STRETCH).min(engine.head().get());
     let (after, to) = (Position::new(query.after), Position::new(reached));
     let onsets = engine.onsets(&query.view, &query.condition, after, to)?;
@@ -56,7 +58,7 @@ pub(super) fn onsets(engine: &mut Engine, query: &OnsetQuery) -> Result<Onsets, 
 const ASIDE: usize = 4_096;
 
 /// Returns the positions of events that views set aside, after a position.
-pub(super) fn set_aside(engine: &Engine, after: u64) -> Onsets {
+pub fn set_aside(engine: &Engine, after: u64) -> Onsets {
     let positions = engine.set_aside(Position::new(after), ASIDE);
     let positions: Vec<u64> = positions.into_iter().map(Position::get).collect();
     let is_all = positions.len() < ASIDE;

@@ -1,10 +1,14 @@
 //! The rows of a view as bars.
 
+use alloc::format;
+use alloc::string::ToString as _;
+use alloc::vec::Vec;
+
 use everview_core::{Engine, Key, Row, Timestamp, Value};
-use everview_protocol::session::{Bar, ChartPage, ChartQuery};
 
 use super::key::text_from_key;
 use super::rows::text;
+use crate::session::{Bar, ChartPage, ChartQuery};
 
 #[cfg(test)]
 mod tests;
@@ -23,7 +27,7 @@ const DAY_MS: i64 = 86_400_000;
 
 /// Returns a view as a chart: over time if its first column has times, or else the rows with the
 /// largest numbers. Returns nothing if there are no numbers, or too many rows.
-pub(super) fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
+pub fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
     let view = engine.view(&query.view).filter(|view| view.len() <= ROWS)?;
     let columns = view.columns();
     let rows: Vec<_> = view.keyed(0, ROWS).collect();

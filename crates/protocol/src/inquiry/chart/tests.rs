@@ -1,7 +1,7 @@
+use crate::definitions;
+use crate::session::ChartQuery;
 use everview_core::orders::{OrderStream, VIEWS};
 use everview_core::{Engine, Format, Limits, Mapping, Reader};
-use everview_protocol::definitions;
-use everview_protocol::session::ChartQuery;
 
 use super::chart;
 

@@ -3,6 +3,9 @@
 //! Values are separated by commas: `order-1`, `north,2026`. A text is quoted as in JSON if it could
 //! be read as something else.
 
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
 use everview_core::json::{Json, quote};
 use everview_core::{Key, Value};
 
@@ -10,7 +13,7 @@ use everview_core::{Key, Value};
 mod tests;
 
 /// Returns the text of a key.
-pub(super) fn text_from_key(key: &[Value]) -> String {
+pub fn text_from_key(key: &[Value]) -> String {
     key.iter().map(part).collect::<Vec<_>>().join(",")
 }
 
@@ -28,7 +31,7 @@ fn part(value: &Value) -> String {
 }
 
 /// Returns the key for a text. Every text stands for one.
-pub(super) fn key_from_text(text: &str) -> Key {
+pub fn key_from_text(text: &str) -> Key {
     let mut values = Vec::new();
     let mut rest = (!text.is_empty()).then_some(text);
     while let Some(text) = rest {

@@ -1,11 +1,14 @@
 //! The list of events, optionally filtered.
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use everview_core::json::Json;
 use everview_core::{Event, Log, Position};
-use everview_protocol::session::{EventPage, EventRow, Filter, SearchState};
 use memchr::memchr2_iter;
 
-use crate::model::query::Query;
+use super::query::Query;
+use crate::session::{EventPage, EventRow, Filter, SearchState};
 
 #[cfg(test)]
 mod tests;
@@ -18,7 +21,7 @@ const BRIEF: usize = 160;
 
 /// The events that pass a filter, which are found in stretches.
 #[derive(Debug, Default)]
-pub(super) struct EventList {
+pub struct EventList {
     filter: Filter,
     query: Query,
     /// The positions of the matches, in order. Unused without a filter.
@@ -29,25 +32,25 @@ pub(super) struct EventList {
 
 impl EventList {
     /// Starts again with another filter.
-    pub(super) fn narrow(&mut self, mut filter: Filter) {
+    pub fn narrow(&mut self, mut filter: Filter) {
         filter.text = filter.text.trim().to_lowercase();
         let query = Query::from(&*filter.text);
         *self = Self { filter, query, ..Self::default() };
     }
 
     /// Starts again with the same filter, for another log.
-    pub(super) fn restart(&mut self) {
-        let filter = std::mem::take(&mut self.filter);
+    pub fn restart(&mut self) {
+        let filter = core::mem::take(&mut self.filter);
         self.narrow(filter);
     }
 
     /// Stops the search.
-    pub(super) fn stop(&mut self) {
+    pub fn stop(&mut self) {
         self.is_stopped = true;
     }
 
     /// Removes the matches after a rewind. If the start of the log has changed, starts again.
-    pub(super) fn rewind(&mut self, log: &Log, base: Position, to: Position) {
+    pub fn rewind(&mut self, log: &Log, base: Position, to: Position) {
         if log.base() != base {
             return self.restart();
         }
@@ -56,12 +59,12 @@ impl EventList {
     }
 
     /// Returns true if there are events left to search.
-    pub(super) fn is_busy(&self, log: &Log) -> bool {
+    pub fn is_busy(&self, log: &Log) -> bool {
         !self.filter.is_empty() && !self.is_stopped && self.scanned < log.head().get()
     }
 
     /// Searches until all events are searched, or `is_due` returns true.
-    pub(super) fn work(&mut self, log: &Log, is_due: &mut dyn FnMut() -> bool) {
+    pub fn work(&mut self, log: &Log, is_due: &mut dyn FnMut() -> bool) {
         while self.is_busy(log) {
             let head = log.head().get();
             let (first, last) = self.query.positions.unwrap_or((1, u64::MAX));
@@ -81,7 +84,7 @@ impl EventList {
     }
 
     /// Returns the progress of the search.
-    pub(super) fn state(&self, log: &Log) -> SearchState {
+    pub fn state(&self, log: &Log) -> SearchState {
         let (base, head) = (log.base().get(), log.head().get());
         let is_filtered = !self.filter.is_empty();
         SearchState {
@@ -94,14 +97,14 @@ impl EventList {
     }
 
     /// Returns some rows.
-    pub(super) fn page(&self, log: &Log, first: u64, count: u32) -> EventPage {
+    pub fn page(&self, log: &Log, first: u64, count: u32) -> EventPage {
         let last = first.saturating_add(u64::from(count)).min(self.state(log).found);
         let rows = (first..last).filter_map(|place| row(log, self.position(log, place)?)).collect();
         EventPage { first, rows }
     }
 
     /// Returns the index of the last row at or before a position.
-    pub(super) fn place(&self, log: &Log, position: u64) -> Option<u64> {
+    pub fn place(&self, log: &Log, position: u64) -> Option<u64> {
         let rows = if self.filter.is_empty() {
             position.min(log.head().get()).saturating_sub(log.base().get())
         } else {
@@ -111,7 +114,7 @@ impl EventList {
     }
 
     /// Returns the position of the next row after `position`, or of the last one before it.
-    pub(super) fn step(&self, log: &Log, position: u64, is_forward: bool) -> Option<u64> {
+    pub fn step(&self, log: &Log, position: u64, is_forward: bool) -> Option<u64> {
         if self.filter.is_empty() {
             return if is_forward {
                 Some(position + 1).filter(|&next| next <= log.head().get())
@@ -146,7 +149,7 @@ impl EventList {
 }
 
 /// Returns the row of an event.
-pub(super) fn row(log: &Log, position: u64) -> Option<EventRow> {
+pub fn row(log: &Log, position: u64) -> Option<EventRow> {
     let event = log.get(Position::new(position))?;
     Some(EventRow {
         position,
@@ -177,7 +180,7 @@ fn brief(data: &str) -> String {
 }
 
 /// Returns the milliseconds between the event at a position and the one before it.
-pub(super) fn gap(log: &Log, position: Position) -> Option<i64> {
+pub fn gap(log: &Log, position: Position) -> Option<i64> {
     let before = log.time(position.previous())?;
     Some(log.time(position)?.millis_since(before))
 }
@@ -185,7 +188,7 @@ pub(super) fn gap(log: &Log, position: Position) -> Option<i64> {
 /// Returns the first event that is at least `milliseconds` later than the one at a position or, if
 /// they are negative, the last event that is at least as much earlier. Returns the end of the log
 /// if there is none, and nothing if the event has no time.
-pub(super) fn later(log: &Log, position: Position, milliseconds: i64) -> Option<u64> {
+pub fn later(log: &Log, position: Position, milliseconds: i64) -> Option<u64> {
     let head = log.head();
     let time = |position: Position| log.time(position);
     let (mut at, begin) = match time(position) {
@@ -219,7 +222,7 @@ pub(super) fn later(log: &Log, position: Position, milliseconds: i64) -> Option<
 }
 
 /// Returns true if a text contains another one in lower case, ignoring case.
-pub(super) fn contains(text: &str, lower: &str) -> bool {
+pub fn contains(text: &str, lower: &str) -> bool {
     let Some(&first) = lower.as_bytes().first() else { return true };
     if !lower.is_ascii() {
         return text.to_lowercase().contains(lower);

@@ -1,17 +1,22 @@
 //! The rows of a view as a file.
 
+use alloc::borrow::ToOwned as _;
+use alloc::format;
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
 use everview_core::json::quote;
 use everview_core::{Engine, Row, Value};
-use everview_protocol::FORMULA_SIGNS;
-use everview_protocol::session::{RowsFormat, RowsQuery};
 
 use super::rows::RowCache;
+use crate::FORMULA_SIGNS;
+use crate::session::{RowsFormat, RowsQuery};
 
 #[cfg(test)]
 mod tests;
 
 /// Returns all rows that a query matches, or nothing if there is no such view.
-pub(super) fn saved(rows: &mut RowCache, engine: &Engine, query: &RowsQuery) -> Option<String> {
+pub fn saved(rows: &mut RowCache, engine: &Engine, query: &RowsQuery) -> Option<String> {
     let columns = engine.view(&query.rows.view)?.columns();
     let rows = rows.all(engine, &query.rows)?;
     Some(match query.format {

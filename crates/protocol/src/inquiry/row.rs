@@ -1,17 +1,21 @@
 //! The explanation of a row's cells and the history of a row, for the page.
 
+use alloc::borrow::ToOwned as _;
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
 use everview_core::json::Json;
 use everview_core::{
     Cause, Contribution, Delta, Engine, Position, Row, Timestamp, Value, View, WhyError,
-};
-use everview_protocol::session::{
-    CauseRow, ContributionRow, HistoryPage, HistoryQuery, RowChange, SourceRow, Version,
-    VersionCell, WhyPage, WhyQuery,
 };
 
 use super::find::STRETCH;
 use super::key::{key_from_text, text_from_key};
 use super::rows::text;
+use crate::session::{
+    CauseRow, ContributionRow, HistoryPage, HistoryQuery, RowChange, SourceRow, Version,
+    VersionCell, WhyPage, WhyQuery,
+};
 
 /// The most contributions that are listed.
 const CONTRIBUTIONS: usize = 20;
@@ -23,7 +27,7 @@ const CAUSES: usize = 500;
 const ORIGINS: [&str; 6] = ["command", "command_id", "commandId", "node", "node_id", "nodeId"];
 
 /// Explains the value of a cell at the playhead.
-pub(super) fn why(engine: &mut Engine, query: &WhyQuery) -> Result<WhyPage, WhyError> {
+pub fn why(engine: &mut Engine, query: &WhyQuery) -> Result<WhyPage, WhyError> {
     let view = engine.view(&query.view);
     let columns = view.map_or_else(Vec::new, |view| view.columns().to_vec());
     let first = view.map_or(0, View::key_columns);
@@ -86,7 +90,7 @@ fn contribution(contribution: &Contribution) -> ContributionRow {
 
 /// Returns the history of a row: as many changes as were asked for or, in a derived view, those in
 /// a stretch of the log. Returns nothing if there is no such view.
-pub(super) fn history(engine: &mut Engine, query: &HistoryQuery) -> Option<HistoryPage> {
+pub fn history(engine: &mut Engine, query: &HistoryQuery) -> Option<HistoryPage> {
     let is_derived = engine.view(&query.view)?.is_derived();
     let (deltas, next) =
         if is_derived { derived_changes(engine, query)? } else { table_changes(engine, query)? };

@@ -1,20 +1,26 @@
 //! The rows of views for the page: filtered, sorted, and only those that are asked for.
 
+use alloc::string::{String, ToString as _};
+use alloc::vec;
+use alloc::vec::Vec;
+
 use everview_core::{Engine, Key, Row, Value, View};
-use everview_protocol::session::{
-    CellKind, Column, MissingRow, QuarantinedEvent, Sort, ViewPage, ViewQuery, ViewSummary,
-};
 
 use super::key::text_from_key;
 use super::list::contains;
-use crate::model::ALL_ROWS;
+use crate::session::{
+    CellKind, Column, MissingRow, QuarantinedEvent, Sort, ViewPage, ViewQuery, ViewSummary,
+};
+
+/// The key of the missing row that stands for all rows of a view that has failed.
+pub const ALL_ROWS: &str = "\0";
 
 /// The most errors of a view that are sent to the page.
 const TROUBLES: usize = 20;
 
 /// The last filtered and sorted rows, so that scrolling does not sort them again.
 #[derive(Debug, Default)]
-pub(super) struct RowCache {
+pub struct RowCache {
     made_for: Option<CacheKey>,
     rows: Vec<Keyed>,
 }
@@ -32,12 +38,12 @@ struct CacheKey {
 
 impl RowCache {
     /// Forgets the rows, since a view with the same name and digest may have other columns.
-    pub(super) fn clear(&mut self) {
+    pub fn clear(&mut self) {
         *self = Self::default();
     }
 
     /// Returns some rows of a view, or nothing if there is no such view. `definition` is its text.
-    pub(super) fn page(
+    pub fn page(
         &mut self,
         engine: &Engine,
         query: &ViewQuery,
@@ -69,7 +75,7 @@ impl RowCache {
     }
 
     /// Returns all rows that a query matches, in its order, or nothing if there is no such view.
-    pub(super) fn all(&mut self, engine: &Engine, query: &ViewQuery) -> Option<Vec<Row>> {
+    pub fn all(&mut self, engine: &Engine, query: &ViewQuery) -> Option<Vec<Row>> {
         self.arrange(engine.view(&query.view)?, query);
         Some(self.rows.iter().map(|(_, row)| row.clone()).collect())
     }
@@ -101,7 +107,7 @@ impl RowCache {
 }
 
 /// Returns a summary of each view.
-pub(super) fn summaries(engine: &Engine) -> Vec<ViewSummary> {
+pub fn summaries(engine: &Engine) -> Vec<ViewSummary> {
     let summary = |view: View<'_>| ViewSummary {
         name: view.name().into(),
         rows: view.len() as u64,
@@ -112,7 +118,8 @@ pub(super) fn summaries(engine: &Engine) -> Vec<ViewSummary> {
     engine.views().map(summary).collect()
 }
 
-pub(super) fn columns(view: View<'_>, rows: &[Row]) -> Vec<Column> {
+/// Returns the columns of a view, with the kinds of cells that these rows have.
+pub fn columns(view: View<'_>, rows: &[Row]) -> Vec<Column> {
     let kind = |index: usize| {
         let known = rows.iter().filter_map(|row| row.get(index)).find(|value| !value.is_null());
         match known {
@@ -154,7 +161,7 @@ fn missing(view: View<'_>) -> Vec<MissingRow> {
 }
 
 /// Returns a value as it is displayed, with a dash for null.
-pub(super) fn text(value: &Value) -> String {
+pub fn text(value: &Value) -> String {
     match value {
         Value::Null => "–".into(),
         Value::Text(text) => text.to_string(),

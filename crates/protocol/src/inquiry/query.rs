@@ -1,15 +1,19 @@
 //! The text in the search box above the list of events.
 
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
 #[cfg(test)]
 mod tests;
 
 /// The filters in the text.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Query {
+pub struct Query {
     /// A range of positions, written as `pos:100..200`.
-    pub(crate) positions: Option<(u64, u64)>,
+    pub positions: Option<(u64, u64)>,
     /// The rest, which events must contain.
-    pub(crate) text: String,
+    pub text: String,
 }
 
 impl From<&str> for Query {
@@ -22,7 +26,7 @@ impl From<&str> for Query {
 }
 
 /// Returns the text with its range of positions replaced by this one.
-pub(crate) fn with_positions(text: &str, (from, to): (u64, u64)) -> String {
+pub fn with_positions(text: &str, (from, to): (u64, u64)) -> String {
     let rest = if text.split_whitespace().any(|term| positions(term).is_some()) {
         without_positions(text)
     } else {
