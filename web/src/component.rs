@@ -8,6 +8,7 @@ pub(crate) mod editor;
 pub(crate) mod find;
 pub(crate) mod grid;
 pub(crate) mod header;
+pub(crate) mod health;
 pub(crate) mod help;
 pub(crate) mod history;
 pub(crate) mod icon;

@@ -9,6 +9,7 @@ pub(crate) mod fault;
 pub(crate) mod figure;
 pub(crate) mod form;
 pub(crate) mod format;
+pub(crate) mod health;
 pub(crate) mod incident;
 pub(crate) mod key;
 pub(crate) mod line;

@@ -12,6 +12,7 @@ mod opening;
 mod past;
 mod range;
 mod share;
+mod status;
 mod storage;
 mod timeline;
 
@@ -53,6 +54,8 @@ pub(crate) struct Store {
     pub(crate) session: RwSignal<Option<SessionState>>,
     /// The user, as the node that is followed knows them.
     pub(crate) login: RwSignal<Login>,
+    /// The health of the source.
+    pub(crate) status: status::Status,
     /// The progress of the search for the list of events.
     pub(crate) search: RwSignal<SearchState>,
     /// The file that is being opened.
@@ -191,6 +194,7 @@ impl Store {
             address: RwSignal::new(address),
             session: RwSignal::new(None),
             login: RwSignal::default(),
+            status: status::Status::default(),
             search: RwSignal::new(SearchState::default()),
             opening: RwSignal::new(None),
             mapping: RwSignal::new(None),
@@ -212,6 +216,7 @@ impl Store {
         store.open_first();
         store.keep_address();
         store.keep_login();
+        store.keep_health();
         store.keep_playing();
         store.keep_watching();
         store.keep_past();

@@ -14,6 +14,7 @@ mod mirror;
 mod piece;
 mod resume;
 mod slice;
+mod status;
 
 use alloc::string::String;
 use core::fmt::Write as _;
@@ -34,6 +35,10 @@ pub use resume::{Resume, ResumeError};
 pub use slice::{
     COMPARE, NO_TAG, ROLE_HEADER, SLICE_HEADER, SliceSum, USER_HEADER, own_key, write_later,
     write_left,
+};
+pub use status::{
+    FollowerStatus, FollowersReport, HistoryReport, Lag, Liveness, NodeStatus, Period,
+    ReactionStatus, Sample, ServerState, StatusReport, StoreServer, StoreStatus,
 };
 
 /// The stream in which a guarded node records changes of its settings, erasures and refusals.

@@ -26,7 +26,7 @@ use crate::command_line::output::printable;
 use crate::log::{LogError, SqliteLog};
 pub(crate) use entry::Change;
 pub(crate) use incident::Recorder;
-pub(crate) use members::Members;
+pub(crate) use members::{Heard, Members};
 pub(crate) use replica::{Copied, Replica};
 
 /// The folder in a data folder that has the copy of the shared log.

@@ -10,6 +10,7 @@ use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::time::Instant;
 
 use bytes::Bytes;
 use everview_cluster::{History, Lineage, Term};
@@ -41,6 +42,8 @@ pub(crate) struct Commit {
     frames: Bytes,
     /// The trace spans of the requests that sent the events.
     pub(crate) spans: Spans,
+    /// The time at which this node had the events.
+    at: Instant,
 }
 
 /// The stream and type of an event, by which followers choose, and the place of its text.
@@ -95,7 +98,7 @@ impl Commit {
             let json = end - json.len()..end;
             events.push(CommittedEvent { stream, event_type, version, frame, json });
         }
-        Self { after, events, term, frames: frames.into(), spans }
+        Self { after, events, term, frames: frames.into(), spans, at: Instant::now() }
     }
 
     /// Returns how many of the events are at or before a position.
@@ -264,6 +267,20 @@ impl Feed {
             streams.retain(|_, followers| Arc::strong_count(followers) > 1);
         }
         Arc::clone(streams.entry(stream.to_owned()).or_default())
+    }
+
+    /// Returns the time at which the event after a position came, if it is still in memory, and the
+    /// last position that had come `until` a time.
+    pub(crate) fn published_between(
+        &self,
+        position: Position,
+        until: Instant,
+    ) -> Option<(Instant, Position)> {
+        let recent = self.recent.read().unwrap_or_else(PoisonError::into_inner);
+        let at = recent.commits.partition_point(|commit| commit.last() <= position);
+        let first = recent.commits.get(at).filter(|first| first.after <= position)?;
+        let last = recent.commits.partition_point(|commit| commit.at <= until).checked_sub(1);
+        Some((first.at, last.map_or(position, |last| recent.commits[last].last())))
     }
 
     /// Returns the JSON of the event of a stream at a position, if it is still in memory.

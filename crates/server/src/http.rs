@@ -23,6 +23,7 @@ mod reactions;
 mod slice;
 pub(crate) mod starting;
 mod state;
+mod status;
 mod views;
 
 use std::sync::Arc;
@@ -63,6 +64,9 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(reactions::secret))
         .routes(routes!(state::cluster))
         .routes(routes!(state::lead))
+        .routes(routes!(status::status))
+        .routes(routes!(status::followers))
+        .routes(routes!(status::history))
         .routes(routes!(state::conflicts))
         .routes(routes!(state::health))
         .routes(routes!(state::readiness))

@@ -21,6 +21,7 @@ mod region;
 mod rules;
 mod server;
 mod slices;
+mod status;
 mod tls;
 mod traces;
 mod views;

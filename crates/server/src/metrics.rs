@@ -11,6 +11,7 @@ use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::{Registry, Unit};
 
 use crate::node::Node;
+use crate::status::AnswerTimes;
 use crate::views::ViewsState;
 
 /// How long the metrics wait for views that are busy.
@@ -29,6 +30,7 @@ pub(crate) struct Metrics {
     pub(crate) followers: Gauge,
     /// 1 if rates are counted in Redis.
     pub(crate) shared_rates: Gauge,
+    pub(crate) answers: Arc<AnswerTimes>,
 }
 
 impl Default for Metrics {
@@ -42,6 +44,7 @@ impl Default for Metrics {
             left_out: Counter::default(),
             followers,
             shared_rates,
+            answers: Arc::default(),
         }
     }
 }
@@ -77,7 +80,7 @@ pub(crate) async fn text(node: &Arc<Node>) -> String {
     let ViewsState { position, quarantined, failed, .. } = node.views.state();
     let position = position.get();
     let head = node.feed.head().get();
-    let Metrics { commits, events, retries, left_out, followers, shared_rates } =
+    let Metrics { commits, events, retries, left_out, followers, shared_rates, .. } =
         node.metrics.clone();
     let mut registry = Registry::with_prefix("everview");
     registry.register_with_unit(

@@ -25,6 +25,7 @@ use crate::log::{ERASED_STREAM, EventLog, LogError, LogKeys, Record};
 use crate::metrics::Metrics;
 use crate::reactions::Reactions;
 use crate::server::{NodeSetup, ServeError};
+use crate::status::Status;
 use crate::views::{Archive, MemoryBudget, Views, ViewsState};
 use crate::writer::{LogChange, NodeLog, Writer, WriterSetup};
 pub use ahead::TimeAhead;
@@ -48,6 +49,7 @@ pub(crate) struct Node {
     pub(crate) readers: Readers,
     pub(crate) metrics: Metrics,
     pub(crate) reactions: Reactions,
+    pub(crate) status: Status,
     /// How far after the node's clock an event may be dated, if that is limited.
     max_ahead: Option<Duration>,
     /// The folder for definitions and snapshots, if they are stored.
@@ -137,6 +139,7 @@ impl Node {
             readers,
             metrics,
             reactions: Reactions::new(setup.reactions, definitions.text(), head),
+            status: Status::default(),
             max_ahead: setup.max_ahead,
             folder,
             keys,

@@ -36,6 +36,7 @@ use crate::node::module_of;
 use crate::region::RegionClock;
 use crate::rules::{Rules, RulesStatus, SlowTurn};
 use crate::slices::Slice;
+use crate::status::AnswerTimes;
 use crate::views::Views;
 use group::Group;
 use own::OwnLog;
@@ -308,6 +309,7 @@ pub(crate) struct Writer {
     trouble: watch::Receiver<Option<String>>,
     cluster: Option<Arc<Cluster>>,
     views: Views,
+    answers: Arc<AnswerTimes>,
     pub(crate) rules: watch::Receiver<RulesStatus>,
 }
 
@@ -344,7 +346,8 @@ impl Writer {
         let reader = log.as_mut().reader()?;
         let ((status, rules), is_shared) =
             (watch::channel(RulesStatus::default()), cluster.is_some());
-        let writer = Self { jobs, trouble, cluster, views: views.clone(), rules };
+        let answers = Arc::clone(&metrics.answers);
+        let writer = Self { jobs, trouble, cluster, views: views.clone(), answers, rules };
         let run = move || {
             let mut bus = CommandBus::new();
             register(&mut bus);
@@ -369,7 +372,20 @@ impl Writer {
             check_unreserved(&event.subject)?;
             check_unreserved(&event.source)?;
         }
-        self.append_own(append).await
+        self.timed(self.append_own(append)).await
+    }
+
+    /// Counts the time of a client's write, unless another node has to take it.
+    async fn timed<T>(
+        &self,
+        write: impl Future<Output = Result<T, WriteError>>,
+    ) -> Result<T, WriteError> {
+        let waiting = self.answers.begin();
+        let result = write.await;
+        if !matches!(result, Err(WriteError::Elsewhere(_))) {
+            waiting.end();
+        }
+        result
     }
 
     /// Appends events that the node made itself, or fetched from another region.
@@ -399,7 +415,7 @@ impl Writer {
         let mut turn = None;
         loop {
             let job = CommandJob { dispatch: Arc::clone(&dispatch), turn: turn.take() };
-            let decided = self.send(|answer| Job::Command(job, answer)).await;
+            let decided = self.timed(self.send(|answer| Job::Command(job, answer))).await;
             if matches!(decided, Err(WriteError::RulesLate)) && start.elapsed() < RULES_PATIENCE {
                 turn =
                     RulesStatus::wait(&self.rules, &dispatch.envelope.command.command_type).await;

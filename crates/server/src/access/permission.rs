@@ -105,11 +105,16 @@ impl Need {
             ("GET", "/streams/{stream}/events") => (Read, Target::Stream(name())),
             ("POST", "/streams/{stream}/events") => (Write, Target::Stream(name())),
             ("GET", "/views/{view}" | "/views/{view}/changes") => (Read, Target::View(name())),
-            ("GET", "/slice" | "/views" | "/definitions" | "/commands" | "/cluster")
+            (
+                "GET",
+                "/slice" | "/views" | "/definitions" | "/commands" | "/cluster" | "/status",
+            )
             | ("POST", "/slice") => (Read, Target::Slice),
-            ("GET", "/events" | "/conflicts" | "/snapshot" | "/openapi.json") => {
-                (Read, Target::Everything)
-            }
+            (
+                "GET",
+                "/events" | "/conflicts" | "/snapshot" | "/openapi.json" | "/status/followers"
+                | "/status/history",
+            ) => (Read, Target::Everything),
             ("POST", "/events") => (Write, Target::Everything),
             ("POST", "/commands/{type}") => match Query::try_from_uri(address) {
                 Ok(Query(StreamQuery { stream })) => (Write, Target::Command(stream)),

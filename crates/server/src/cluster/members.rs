@@ -3,15 +3,17 @@
 //! It reads no clock, and nothing in it decides what gets into the log.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use everview_cluster::{Grant, NodeId, Reading, Timing};
 use everview_core::Epoch;
-use everview_protocol::wire::{ClusterReport, MemberReport, MemberRole};
+use everview_protocol::wire::{ClusterReport, Liveness, MemberReport, MemberRole, StoreStatus};
 use serde::{Deserialize, Serialize};
 
 use super::Mode;
 use crate::log::LogError;
+use crate::status::Bulletin;
 
 /// The longest that a node leaves the next entry to one that was refused before.
 const TURN: Duration = Duration::from_millis(100);
@@ -21,6 +23,12 @@ const OUT_OF_TOUCH: Duration = Duration::from_secs(2);
 
 /// The time after which a silent node is no longer listed.
 const FORGOTTEN: Duration = Duration::from_hours(1);
+
+/// The time that the other nodes get to connect again after the store was away.
+const RECONNECTING: Duration = Duration::from_secs(3);
+
+/// The most bulletins that wait for the observer.
+const UNREAD: usize = 256;
 
 /// The holders of a lease as a node tells them apart: itself, and any other.
 pub(super) const THIS_NODE: NodeId = NodeId::new(0);
@@ -43,6 +51,16 @@ pub(super) enum Notice {
     Appended(String, u64),
     /// A node has been waiting to append since the entry with this number.
     Waiting(String, u64),
+    Bulletin(Box<Bulletin>),
+}
+
+/// Another node, as it was last heard.
+#[derive(Debug)]
+pub(crate) struct Heard {
+    pub(crate) report: MemberReport,
+    pub(crate) at: Instant,
+    pub(crate) state: Liveness,
+    pub(crate) bulletin: Option<(Arc<Bulletin>, Instant)>,
 }
 
 /// The state of a cluster.
@@ -55,17 +73,21 @@ pub(crate) struct Members {
     /// The leader of the latest term.
     pub(crate) leader: Option<String>,
     /// The report of the cluster, without its nodes.
-    pub(super) facts: ClusterReport,
+    pub(crate) facts: ClusterReport,
+    /// The servers of the store.
+    pub(crate) store: StoreStatus,
+    /// This node's next bulletin.
+    pub(crate) unsent: Option<Bulletin>,
     /// The number of requests that wait for the log.
     pub(crate) requests: u64,
     /// The number of events that this node had, and the store has lost.
-    pub(super) lost: u64,
+    pub(crate) lost: u64,
     /// The streams that this node has erased again, until the audit has them.
     pub(crate) erased_again: Vec<String>,
     /// The number of the latest entry that a node has announced.
     pub(super) announced: u64,
     /// The last time at which this node had the whole log.
-    pub(super) touched: Option<Instant>,
+    pub(crate) touched: Option<Instant>,
     /// The last renewal of a lease that expired, and when this node set out to replace it.
     pub(super) claimed: Option<(Instant, Instant)>,
     /// Since when this node could have heard the leader.
@@ -73,6 +95,11 @@ pub(crate) struct Members {
     /// It has this node's own name while another node has a better right to that.
     others: BTreeMap<String, (MemberReport, Instant)>,
     waiting: BTreeMap<String, (u64, Instant)>,
+    /// Since when the store has answered this node without a gap.
+    connected: Instant,
+    /// The last bulletin of each other node, and those that the observer has not seen.
+    bulletins: BTreeMap<String, (Arc<Bulletin>, Instant)>,
+    unread: Vec<Arc<Bulletin>>,
 }
 
 /// Returns a time of the [`Timing`] that the simulator uses.
@@ -92,6 +119,8 @@ impl Members {
             started: Start::default(),
             leader: None,
             facts: ClusterReport::default(),
+            store: StoreStatus::default(),
+            unsent: None,
             requests: 0,
             lost: 0,
             erased_again: Vec::new(),
@@ -101,6 +130,9 @@ impl Members {
             listening: now,
             others: BTreeMap::new(),
             waiting: BTreeMap::new(),
+            connected: now,
+            bulletins: BTreeMap::new(),
+            unread: Vec::new(),
         }
     }
 
@@ -120,7 +152,60 @@ impl Members {
                 self.announced = self.announced.max(number);
             }
             Notice::Waiting(node, since) => drop(self.waiting.insert(node, (since, now))),
+            Notice::Bulletin(bulletin) if bulletin.node == self.own.node => {}
+            Notice::Bulletin(bulletin) => {
+                let bulletin: Arc<Bulletin> = bulletin.into();
+                self.bulletins.retain(|_, (_, heard)| now - *heard < FORGOTTEN);
+                self.bulletins.insert(bulletin.node.clone(), (Arc::clone(&bulletin), now));
+                self.unread.truncate(UNREAD);
+                self.unread.push(bulletin);
+            }
         }
+    }
+
+    /// Returns the bulletins that have come since the last call.
+    pub(crate) fn take_bulletins(&mut self) -> Vec<Arc<Bulletin>> {
+        std::mem::take(&mut self.unread)
+    }
+
+    /// Returns for how long the store has not answered, if that is longer than usual.
+    pub(crate) fn store_silence(&self, now: Instant) -> Option<Duration> {
+        Some(self.staleness(now)).filter(|silence| timing(|of| of.suspicion_ms) < *silence)
+    }
+
+    /// Returns the other nodes by name. One is down only if it was silent while the store answered.
+    pub(crate) fn heard_nodes(&self, now: Instant) -> Vec<Heard> {
+        let touched = self.touched.filter(|_| self.store_silence(now).is_none());
+        let heard = |(report, at): &(MemberReport, Instant)| {
+            let state = match touched {
+                Some(touched) if self.connected <= *at => {
+                    let is_silent = timing(|of| of.suspicion_ms) < touched - *at;
+                    if is_silent { Liveness::Down } else { Liveness::Running }
+                }
+                Some(touched) if RECONNECTING < touched - self.connected => Liveness::Down,
+                _ => Liveness::Unknown,
+            };
+            let mut report = report.clone();
+            report.role = self.role_by_term(&report);
+            let bulletin = self.bulletins.get(&report.node).cloned();
+            Heard { report, at: *at, state, bulletin }
+        };
+        self.others.values().filter(|(_, at)| now - *at < FORGOTTEN).map(heard).collect()
+    }
+
+    /// Returns the role of another node. Its last heartbeat may be older than the term.
+    fn role_by_term(&self, node: &MemberReport) -> MemberRole {
+        match node.role {
+            MemberRole::Active | MemberRole::Reader => node.role,
+            _ if self.leader.as_ref() == Some(&node.node) => MemberRole::Leader,
+            _ => MemberRole::Standby,
+        }
+    }
+
+    /// Returns the role of this node or of another one that is alive.
+    pub(crate) fn role_of(&self, name: &str, now: Instant) -> Option<MemberRole> {
+        let other = || self.alive(now).find(|node| node.node == name).map(|node| node.role);
+        (name == self.own.node).then(|| self.role()).or_else(other)
     }
 
     /// Returns an error while another node has the name of this one.
@@ -164,7 +249,7 @@ impl Members {
     pub(super) fn touch(&mut self, now: Instant) {
         // A node that was frozen or cut off cannot tell whether the leader was silent.
         if timing(|of| of.suspicion_ms) < self.staleness(now) {
-            self.listening = now;
+            (self.listening, self.connected) = (now, now);
         }
         self.touched = Some(now);
     }
@@ -329,6 +414,22 @@ mod tests {
         assert_eq!(report, own);
         let heard = serde_json::from_slice(&old.unwrap()).unwrap();
         assert!(matches!(heard, Notice::Heartbeat { report, started: (0, 0) } if report == own));
+    }
+
+    #[test]
+    fn a_node_is_down_only_if_it_was_silent_while_the_store_answered() {
+        let (mut members, at) = standby();
+        let mut state_after = |touches: &[u64], now| {
+            for touch in touches {
+                members.touch(at(*touch));
+            }
+            members.heard_nodes(at(now))[0].state
+        };
+
+        assert_eq!(state_after(&[250], 1_200), Liveness::Running);
+        assert_eq!(state_after(&[], 1_300), Liveness::Unknown);
+        assert_eq!(state_after(&[9_000, 10_000], 10_000), Liveness::Unknown);
+        assert_eq!(state_after(&[11_000, 12_000, 12_250], 12_250), Liveness::Down);
     }
 
     #[test]

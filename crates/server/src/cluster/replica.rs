@@ -204,6 +204,10 @@ impl Replica {
             let (report, started) = (members.own.clone(), members.started);
             self.store.announce(&Notice::Heartbeat { report, started });
         }
+        if let Some(bulletin) = members.unsent.take() {
+            self.store.announce(&Notice::Bulletin(bulletin.into()));
+            self.store.ask_for_servers(&cluster);
+        }
         let is_standby = members.role() == MemberRole::Standby;
         drop(members);
         if is_standby {

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use everview_protocol::wire::StoreStatus;
 use serde::{Deserialize, Serialize};
 use tokio_rustls::rustls::ClientConfig;
 
@@ -40,6 +41,9 @@ pub(super) trait Store: Send + Sync {
     fn timeline(&self, _known: Option<Timeline>) -> Result<Option<Timeline>, String> {
         Ok(None)
     }
+
+    /// Returns its servers, as far as it tells them.
+    async fn servers(&self) -> Result<StoreStatus, LogError>;
 
     /// Returns the number of the last entry.
     async fn head(&self) -> Result<u64, LogError>;

@@ -27,6 +27,7 @@ use crate::command_line::output::json::push_value;
 use crate::log::LogError;
 use crate::node::Node;
 use crate::slices::Slice;
+use crate::status::{Connected, Visitor};
 use crate::views::{Stopped, Views, ViewsState};
 use crate::writer::ClusterJob;
 
@@ -72,7 +73,7 @@ pub(super) async fn changes(
     State(node): State<Arc<Node>>,
     Path(view): Path<String>,
     Query(ChangesQuery { filter, order, limit, list, heartbeat }): Query<ChangesQuery>,
-    (headers, limited, within): (HeaderMap, Limited, Within),
+    (visitor, headers, limited, within): (Visitor, HeaderMap, Limited, Within),
 ) -> Result<Response, Problem> {
     if let Some(id) = headers.get(event_stream::LAST_EVENT_ID) {
         // The client has rows, maybe from another node. Older ones must not replace them.
@@ -90,15 +91,20 @@ pub(super) async fn changes(
         folded.await.map(drop).map_err(|_| Stopped)?;
         check_current(&node)?;
     }
+    let reads = format!("the view {view}");
     let read = Read { view, filter, order, limit, after: None };
     let asked = Arc::new(AskedRows { read, slice: within.slice(&node)?, is_list });
     let (subscription, rows) = Subscription::open(&node.views, asked).await?;
     let pause = Duration::from_millis(heartbeat.unwrap_or(15_000).clamp(100, 60_000));
     let (check, heartbeat) = (Instant::now(), Instant::now() + pause);
-    let changes = ChangeStream { node, subscription, states, check, heartbeat, pause };
+    let connected = node.connect(visitor, &reads, node.views.state().position);
+    let changes = ChangeStream { node, connected, subscription, states, check, heartbeat, pause };
     let later = stream::unfold(Some(changes), move |changes| async move {
         let mut changes = changes?;
-        Some(match changes.next().await.transpose()? {
+        changes.connected.wait();
+        let next = changes.next().await;
+        changes.connected.reach(changes.states.borrow().position);
+        Some(match next.transpose()? {
             Ok(text) => (text, Some(changes)),
             Err(problem) => (event_stream::problem(problem, limited), None),
         })
@@ -119,6 +125,7 @@ fn check_current(node: &Node) -> Result<(), Problem> {
 /// The state of a client's connection.
 struct ChangeStream {
     node: Arc<Node>,
+    connected: Connected,
     subscription: Subscription,
     states: watch::Receiver<ViewsState>,
     /// The times of the next check and of the next comment, which changes of other rows do not move.

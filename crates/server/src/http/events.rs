@@ -25,6 +25,7 @@ use crate::feed::{EventFilter, cursor_at};
 use crate::log::LogError;
 use crate::node::Node;
 use crate::slices::Slice;
+use crate::status::Visitor;
 use crate::writer::{Append, Appended, ClusterJob, Precondition};
 
 /// The query of an address that reads events.
@@ -60,9 +61,9 @@ pub(super) struct EventsQuery {
 pub(super) async fn follow(
     State(node): State<Arc<Node>>,
     Query(query): Query<EventsQuery>,
-    (headers, limited): (HeaderMap, Limited),
+    (visitor, headers, limited): (Visitor, HeaderMap, Limited),
 ) -> Result<Response, Problem> {
-    answer(node, query, (&headers, limited, None), None).await
+    answer(node, query, (visitor, &headers, limited, None), None).await
 }
 
 /// Returns the events of one stream after a cursor. The `ETag` of NDJSON is the version of the stream.
@@ -81,18 +82,19 @@ pub(super) async fn follow_stream(
     State(node): State<Arc<Node>>,
     Path(stream): Path<String>,
     Query(query): Query<EventsQuery>,
-    (headers, limited, within): (HeaderMap, Limited, Within),
+    (visitor, headers, limited, within): (Visitor, HeaderMap, Limited, Within),
 ) -> Result<Response, Problem> {
     let query = EventsQuery { stream: Some(stream.clone()), ..query };
     let slice = within.slice(&node)?;
-    answer(node, query, (&headers, limited, slice), Some((stream, precondition(&headers)?))).await
+    let expected = Some((stream, precondition(&headers)?));
+    answer(node, query, (visitor, &headers, limited, slice), expected).await
 }
 
 /// `expected` is the stream of the address, and what the request expects of it.
 async fn answer(
     node: Arc<Node>,
     query: EventsQuery,
-    (headers, limited, slice): (&HeaderMap, Limited, Option<Slice>),
+    (visitor, headers, limited, slice): (Visitor, &HeaderMap, Limited, Option<Slice>),
     expected: Option<(String, Precondition)>,
 ) -> Result<Response, Problem> {
     let resumed = headers.get(event_stream::LAST_EVENT_ID).and_then(|id| id.to_str().ok());
@@ -152,7 +154,8 @@ async fn answer(
         fields = format!("{fields}id: {}\n", cursor_at(&history, shared));
     }
     let (pause, start) = (heartbeat_pause(query.heartbeat), (history, shared, wanted));
-    let mut events = FollowerStream::new(node, start, (fields, &answer), pause, (limited, slice));
+    let reader = (visitor, limited, slice);
+    let mut events = FollowerStream::new(node, start, (fields, &answer), pause, reader);
     events.takes_pieces = event_stream::takes_pieces(headers);
     Ok((cursor, event_stream::response(events.body())).into_response())
 }

@@ -24,6 +24,7 @@ use crate::log::LogError;
 use crate::metrics::FollowerGuard;
 use crate::node::Node;
 use crate::slices::Slice;
+use crate::status::{Connected, Visitor};
 
 /// The state of a follower's connection.
 pub(super) struct FollowerStream {
@@ -49,6 +50,7 @@ pub(super) struct FollowerStream {
     /// Counts this follower while it is connected.
     #[expect(dead_code, reason = "it is kept to be dropped")]
     followed: FollowerGuard,
+    connected: Connected,
 }
 
 impl FollowerStream {
@@ -59,7 +61,7 @@ impl FollowerStream {
         (history, position, wanted): (History, Position, EventFilter),
         (mut text, answer): (String, &Frame),
         pause: Duration,
-        (limited, slice): (Limited, Option<Slice>),
+        (visitor, limited, slice): (Visitor, Limited, Option<Slice>),
     ) -> Self {
         answer.write(&mut text);
         let heads = node.feed.heads();
@@ -68,6 +70,12 @@ impl FollowerStream {
         let heartbeat = Instant::now();
         let answer = Some(text.into());
         let followed = node.metrics.follow();
+        let reads = match (&wanted.stream, wanted.is_all()) {
+            (Some(_), _) => "one stream",
+            (None, false) => "some types",
+            (None, true) => "everything",
+        };
+        let connected = node.connect(visitor, reads, position);
         let has_failed = false;
         Self {
             node,
@@ -84,6 +92,7 @@ impl FollowerStream {
             heartbeat,
             has_failed,
             followed,
+            connected,
         }
     }
 
@@ -92,6 +101,7 @@ impl FollowerStream {
         let (node, history, limited) = (Arc::clone(&self.node), self.history.clone(), self.limited);
         let pieces = stream::unfold(self, |mut following| async {
             let mut bytes = following.next().await?;
+            following.connected.reach(following.position);
             if let (Some(slice), Some(stream)) = (&following.slice, &following.wanted.stream)
                 && let Err(problem) = slice::check(&following.node, slice, stream).await
             {
@@ -147,6 +157,7 @@ impl FollowerStream {
                 }
                 Next::Nothing => {}
             }
+            self.connected.wait();
             let is_woken = self.wanted.stream.is_some();
             tokio::select! {
                 () = news => {}

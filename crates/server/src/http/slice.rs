@@ -18,6 +18,7 @@ use super::gzip::Dense;
 use super::{Problem, event_stream, events};
 use crate::node::Node;
 use crate::slices::{Held, Reach, Slice};
+use crate::status::Visitor;
 use sending::Sending;
 
 /// The query of the address of a slice.
@@ -49,9 +50,9 @@ pub(super) struct SliceQuery {
 pub(super) async fn follow(
     State(node): State<Arc<Node>>,
     Query(query): Query<SliceQuery>,
-    (headers, within): (HeaderMap, Within),
+    (visitor, headers, within): (Visitor, HeaderMap, Within),
 ) -> Result<Response, Problem> {
-    answer(node, query, (&headers, within), None).await
+    answer(node, query, (visitor, &headers, within), None).await
 }
 
 /// The same for a follower that lists how many events it has of each stream.
@@ -69,16 +70,16 @@ pub(super) async fn follow(
 pub(super) async fn compare(
     State(node): State<Arc<Node>>,
     Query(query): Query<SliceQuery>,
-    (headers, within): (HeaderMap, Within),
+    (visitor, headers, within): (Visitor, HeaderMap, Within),
     Json(counts): Json<HashMap<String, u64>>,
 ) -> Result<Response, Problem> {
-    answer(node, query, (&headers, within), Some(counts)).await
+    answer(node, query, (visitor, &headers, within), Some(counts)).await
 }
 
 async fn answer(
     node: Arc<Node>,
     query: SliceQuery,
-    (headers, Within(reach)): (&HeaderMap, Within),
+    (visitor, headers, Within(reach)): (Visitor, &HeaderMap, Within),
     counts: Option<HashMap<String, u64>>,
 ) -> Result<Response, Problem> {
     let resume = events::resume(query.after.as_deref())?;
@@ -106,7 +107,7 @@ async fn answer(
     };
     let followed = slice.follow(&held).ok_or_else(|| not_ready("the log is folded again"))?;
     let pause = events::heartbeat_pause(query.heartbeat);
-    let mut sending = Sending::new(node, (history, shared, claim), followed, pause);
+    let mut sending = Sending::new(node, (history, shared, claim), followed, pause, visitor);
     sending.takes_pieces = event_stream::takes_pieces(headers);
     let is_large = sending.is_large();
     let mut response = event_stream::response(sending.body(first));

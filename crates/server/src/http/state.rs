@@ -1,12 +1,15 @@
 //! The addresses for the state of a node: health, metrics and snapshots.
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use axum::Json;
-use axum::extract::State;
+use axum::extract::{Query, State};
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_protocol::wire::{ClusterReport, MemberReport, MemberRole, RegionReport};
+use serde::Deserialize;
+use utoipa::IntoParams;
 
 use super::Problem;
 use super::guard::{Caller, Limited};
@@ -76,24 +79,44 @@ pub(super) async fn conflicts(
     Ok(Json(report))
 }
 
-/// Makes this node the leader. The writes that the old one has not answered are sent here.
+/// The query of the address that changes the leader.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct LeaderQuery {
+    /// The name of the node that is to lead; without it, this node.
+    to: Option<String>,
+}
+
+/// Makes this node or another one the leader. The writes that the old one has not answered are sent
+/// there.
 #[utoipa::path(
     post,
     path = "/cluster/leader",
-    responses((status = 204, description = "This node leads"), (status = 409, description = "Its mode is not active-passive"))
+    params(LeaderQuery),
+    responses((status = 204, description = "The node leads"), (status = 409, description = "Its mode is not active-passive, or it is not heard"))
 )]
 pub(super) async fn lead(
     State(node): State<Arc<Node>>,
+    Query(LeaderQuery { to }): Query<LeaderQuery>,
     Caller(by): Caller,
 ) -> Result<StatusCode, Problem> {
-    let role = node.cluster.as_ref().map(|cluster| cluster.members().role());
+    let own = node.pulse().node;
+    let to = to.unwrap_or_else(|| own.clone());
+    let role = match &node.cluster {
+        Some(cluster) => cluster.members().role_of(&to, Instant::now()),
+        None => (to == own).then_some(MemberRole::Leader),
+    };
+    if role.is_none() {
+        let detail = format!("expected a node that runs, found `{to}`: /cluster lists them");
+        return Err(Problem::new(StatusCode::CONFLICT, "not-a-standby", detail));
+    }
     if matches!(role, Some(MemberRole::Active | MemberRole::Reader)) {
         let detail = "only a node with --mode active-passive can be made the leader";
         return Err(Problem::new(StatusCode::CONFLICT, "not-a-standby", detail));
     }
-    node.audit.record(&Action::HandOverAsked { by, to: node.pulse().node }).await;
+    node.audit.record(&Action::HandOverAsked { by, to: to.clone() }).await;
     node.writer.in_cluster(ClusterJob::CatchUp).await?;
-    node.writer.in_cluster(ClusterJob::Lead).await?;
+    node.writer.in_cluster(ClusterJob::Lead(to)).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicU64;
 
 use everview_core::{Engine, Timestamp};
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
+use everview_protocol::wire::ReactionStatus;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
@@ -81,6 +82,21 @@ impl Summary {
             }
         }
         notices
+    }
+
+    /// Returns the numbers of each reaction, which viewers may read too.
+    pub(crate) fn statuses(&self) -> Vec<ReactionStatus> {
+        let status = |(name, Tally { states, problem, .. }): (&String, &Tally)| {
+            let ([failed, retrying, held, waiting], is_stopped) = (*states, problem.is_some());
+            ReactionStatus {
+                name: name.clone(),
+                waiting: held + waiting,
+                retrying,
+                failed,
+                is_stopped,
+            }
+        };
+        self.reactions.iter().map(status).collect()
     }
 
     pub(crate) fn register(&self, registry: &mut Registry) {

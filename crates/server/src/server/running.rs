@@ -117,6 +117,7 @@ impl Entrance {
                 tokio::time::sleep(Duration::from_millis(500)).await;
             }
         });
+        runtime.spawn(Arc::clone(node).observe());
         let views = node.views.clone();
         runtime.spawn(async move { views.print_notices().await });
         let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
@@ -202,6 +203,7 @@ impl Running {
     /// Accepts no more requests, answers the current ones, and ends the node.
     pub fn stop(self) {
         self.runtime.block_on(self.working.stop());
+        self.runtime.block_on(self.everview.node().save_uptime());
         // If this fails, a standby takes over when the lease has expired.
         let _ = self.runtime.block_on(self.everview.node().writer.in_cluster(ClusterJob::HandOver));
         self.everview.node().set_stopping(true);

@@ -28,8 +28,8 @@ const TICK: Duration = Duration::from_millis(25);
 pub(crate) enum ClusterJob {
     /// Copy every entry that the store has now.
     CatchUp,
-    /// Make this node the leader.
-    Lead,
+    /// Make the node with this name the leader.
+    Lead(String),
     /// If this node leads, make a standby the leader.
     HandOver,
     /// Give all nodes these definitions.
@@ -173,7 +173,7 @@ impl WriterThread<Replica> {
         let members = self.log.cluster.members();
         let standby = members.alive(Instant::now()).find(|node| node.role == MemberRole::Standby);
         let leader = match (job, members.role(), standby) {
-            (ClusterJob::Lead, MemberRole::Standby, _) => members.own.node.clone(),
+            (ClusterJob::Lead(to), ..) if members.leader.as_ref() != Some(to) => to.clone(),
             (ClusterJob::HandOver, MemberRole::Leader, Some(standby)) => standby.node.clone(),
             _ => return Ok(vec![Ok(Done::Cluster)]),
         };

@@ -5,6 +5,7 @@ use leptos::prelude::*;
 
 use super::NodeCard;
 use crate::component::badge::{Badge, Tone};
+use crate::component::health::HealthFacts;
 use crate::component::sentence::sentence;
 use crate::model::format::{duration, grouped};
 use crate::reactive::{When, part};
@@ -32,6 +33,7 @@ pub(super) fn ServerCluster(report: RwSignal<ClusterReport>) -> impl IntoView {
         }
     };
     view! {
+        <HealthFacts />
         <Members report />
         <div class="stops server-parts">
             <section class="stop node" aria-label="Node">

@@ -172,6 +172,16 @@ impl StoreConnection {
         result.map_err(|_| LogError::Unavailable(format!("no answer within {time:?}")))?
     }
 
+    /// Asks the store for its servers without waiting for them. After a failure, the last ones stay.
+    pub(super) fn ask_for_servers(&self, cluster: &Arc<Cluster>) {
+        let (Ok(store), cluster) = (self.current(), Arc::clone(cluster)) else { return };
+        self.runtime.spawn(async move {
+            if let Ok(Ok(servers)) = tokio::time::timeout(TIMEOUT, store.servers()).await {
+                cluster.members().store = servers;
+            }
+        });
+    }
+
     /// Sends a notice without waiting for it. The next heartbeat makes up for a lost one.
     pub(super) fn announce(&self, notice: &Notice) {
         let bytes = self.wrapping.wrap(0, &serde_json::to_vec(notice).unwrap_or_default());

@@ -10,6 +10,7 @@ use async_trait::async_trait;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
+use everview_protocol::wire::{ServerState, StoreServer, StoreStatus};
 use futures_util::StreamExt as _;
 use futures_util::future::select_all;
 use percent_encoding::percent_decode_str;
@@ -37,6 +38,12 @@ const HEADER_BYTES: usize = 128;
 
 /// The time after which the head is asked for once more.
 const ASK_AGAIN: Duration = Duration::from_millis(100);
+
+/// The nanoseconds without a sign of a replica after which it counts as down. It gives one each second.
+const SILENT_NANOS: u64 = 3_000_000_000;
+
+/// The number of entries that a replica may lack while it keeps up.
+const IN_FLIGHT: u64 = 16;
 
 pub(super) struct JetStream {
     client: Client,
@@ -223,6 +230,32 @@ impl Store for JetStream {
     fn staleness(&self) -> Duration {
         // A leader steps down 10 s after it has lost its quorum.
         Duration::from_secs(12)
+    }
+
+    async fn servers(&self) -> Result<StoreStatus, LogError> {
+        let info = self.call(format!("STREAM.INFO.{}", self.name), json!({}), &[]).await?;
+        let (cluster, mut status) = (&info.unwrap_or_default()["cluster"], StoreStatus::default());
+        let replica = |replica: &Value| {
+            let is_silent =
+                replica["active"].as_u64().is_none_or(|it| it == 0 || SILENT_NANOS < it);
+            let state = match replica["lag"].as_u64() {
+                _ if replica["offline"] == true || is_silent => ServerState::Down,
+                Some(lag) if IN_FLIGHT < lag => ServerState::Behind,
+                _ => ServerState::Current,
+            };
+            StoreServer { name: replica["name"].as_str().unwrap_or_default().into(), state }
+        };
+        status.servers =
+            cluster["replicas"].as_array().into_iter().flatten().map(replica).collect();
+        let name = match cluster["leader"].as_str() {
+            Some(leader) => leader.into(),
+            None if status.servers.is_empty() => self.client.server_info().server_name,
+            None => return Err(LogError::Unavailable("JetStream has no leader".into())),
+        };
+        status.servers.push(StoreServer { name, state: ServerState::Leads });
+        status.servers.sort_by(|one, other| one.name.cmp(&other.name));
+        status.needs_majority = true;
+        Ok(status)
     }
 
     async fn head(&self) -> Result<u64, LogError> {

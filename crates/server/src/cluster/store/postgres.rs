@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use everview_protocol::wire::{ServerState, StoreServer, StoreStatus};
 use tokio::task::JoinSet;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
@@ -31,6 +32,11 @@ const SETTINGS: &str = "
         current_setting('fsync') = 'off' OR current_setting('synchronous_commit') = 'off',
         current_setting('synchronous_standby_names') = ''
             OR current_setting('synchronous_commit') IN ('off', 'local')";
+
+/// Only a role with `pg_monitor` is told the state of a replica. One that is down is not listed.
+const REPLICAS: &str = "
+    SELECT coalesce(application_name, ''), state = 'streaming'
+    FROM pg_stat_replication ORDER BY 1 LIMIT 16";
 
 const READ: &str = "
     SELECT number, entry FROM (
@@ -130,6 +136,20 @@ impl Store for Postgres {
             }
             _ => Ok(self.timeline),
         }
+    }
+
+    async fn servers(&self) -> Result<StoreStatus, LogError> {
+        let mut status = StoreStatus::default();
+        status.servers.push(StoreServer { name: "primary".into(), state: ServerState::Leads });
+        for row in self.run(REPLICAS, &[], None).await.map_err(unavailable)? {
+            let state = match row.try_get(1).map_err(unavailable)? {
+                Some(true) => ServerState::Current,
+                Some(false) => ServerState::Behind,
+                None => ServerState::Connected,
+            };
+            status.servers.push(StoreServer { name: row.try_get(0).map_err(unavailable)?, state });
+        }
+        Ok(status)
     }
 
     async fn head(&self) -> Result<u64, LogError> {

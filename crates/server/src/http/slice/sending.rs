@@ -21,6 +21,7 @@ use crate::log::LogError;
 use crate::metrics::FollowerGuard;
 use crate::node::Node;
 use crate::slices::{Following, Missing, SliceChange};
+use crate::status::{Connected, Visitor};
 
 /// The most events in a piece, and the bytes after which it ends.
 const PIECE_EVENTS: usize = 2_000;
@@ -55,6 +56,7 @@ pub(super) struct Sending {
     /// Counts this follower while it is connected.
     #[expect(dead_code, reason = "it is kept to be dropped")]
     followed: FollowerGuard,
+    connected: Connected,
 }
 
 impl Sending {
@@ -64,9 +66,11 @@ impl Sending {
         (history, position, claim): (History, Position, Option<SliceSum>),
         (following, change): (Following, SliceChange),
         pause: Duration,
+        visitor: Visitor,
     ) -> Self {
         Self {
             followed: node.metrics.follow(),
+            connected: node.connect(visitor, "its slice", position),
             node,
             history,
             following,
@@ -113,6 +117,7 @@ impl Sending {
                 text = event_stream::problem(error.into(), Limited(true));
             }
         }
+        self.connected.reach(self.unsent.last().map_or(self.position, |(next, _)| next.previous()));
         // The events may be those of a term that this follower was not told.
         (!text.is_empty() && self.node.feed.lineage() == self.history.lineage())
             .then(|| text.into())
@@ -157,6 +162,7 @@ impl Sending {
         if let Some(first) = self.first.take() {
             return Some(first);
         }
+        self.connected.wait();
         tokio::select! {
             () = self.following.news() => {}
             () = sleep_until(self.heartbeat) => {}

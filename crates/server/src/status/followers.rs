@@ -1,0 +1,247 @@
+//! The clients that follow a node, and where those of a lost node have gone.
+//!
+//! Clients have no ids. One is recognised by its login, its program and the data that it follows.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use everview_core::Position;
+use everview_protocol::wire::FollowerStatus;
+
+use super::{lag, lock, millis, shortened};
+use crate::feed::Feed;
+use crate::node::Node;
+
+/// A follower that is back within this time has not moved. Each new term ends all connections.
+const RETURN: Duration = Duration::from_secs(5);
+
+/// The most characters of a name, and the most groups, that are kept of a follower.
+const NAME_LENGTH: usize = 64;
+const GROUPS: usize = 4;
+
+/// The position of a follower that has been sent all that it asked for.
+const CURRENT: u64 = u64::MAX;
+
+/// The sender of a request, as far as the node knows it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Visitor {
+    name: Option<String>,
+    groups: Vec<String>,
+    client: String,
+}
+
+/// A visitor, and the data that it follows.
+type Kind = (Visitor, String);
+
+#[derive(Debug)]
+struct Follower {
+    kind: Kind,
+    since: Instant,
+    position: AtomicU64,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Followers(Arc<Mutex<Register>>);
+
+#[derive(Debug, Default)]
+struct Register {
+    next: u64,
+    connected: BTreeMap<u64, Arc<Follower>>,
+    /// For those that have just left, the times at which they had come and have left.
+    left: BTreeMap<Kind, Vec<(Instant, Instant)>>,
+}
+
+/// Lists a follower until it is dropped.
+#[derive(Debug)]
+pub(crate) struct Connected {
+    number: u64,
+    follower: Arc<Follower>,
+    register: Arc<Mutex<Register>>,
+}
+
+impl Visitor {
+    /// `agent` is the header `User-Agent`.
+    pub(crate) fn new(name: Option<&str>, groups: &[String], agent: &str) -> Self {
+        let browsers = [
+            ("Edg/", "Edge"),
+            ("Firefox/", "Firefox"),
+            ("Chrome/", "Chrome"),
+            ("Safari/", "Safari"),
+        ];
+        let browser = browsers.into_iter().find(|(sign, _)| agent.contains(sign));
+        let client = browser.map_or(agent.split(' ').next().unwrap_or_default(), |(_, name)| name);
+        Self {
+            name: name.map(|name| shortened(name, NAME_LENGTH)),
+            groups: groups.iter().take(GROUPS).map(|it| shortened(it, NAME_LENGTH)).collect(),
+            client: shortened(client, NAME_LENGTH / 2),
+        }
+    }
+}
+
+impl Node {
+    /// Lists a follower of some data, which has the events up to a position.
+    pub(crate) fn connect(&self, visitor: Visitor, reads: &str, position: Position) -> Connected {
+        self.status.followers.add(
+            (visitor, shortened(reads, NAME_LENGTH)),
+            position,
+            Instant::now(),
+        )
+    }
+}
+
+impl Connected {
+    /// Records that the connection has taken the events up to a position.
+    pub(crate) fn reach(&self, position: Position) {
+        self.follower.position.store(position.get(), Relaxed);
+    }
+
+    /// Records that it has taken all that it asked for, and that the node waits for more.
+    pub(crate) fn wait(&self) {
+        self.follower.position.store(CURRENT, Relaxed);
+    }
+}
+
+impl Drop for Connected {
+    fn drop(&mut self) {
+        let mut register = lock(&self.register);
+        register.connected.remove(&self.number);
+        let times = (self.follower.since, Instant::now());
+        register.left.entry(self.follower.kind.clone()).or_default().push(times);
+    }
+}
+
+impl Followers {
+    fn add(&self, kind: Kind, position: Position, now: Instant) -> Connected {
+        let mut register = lock(&self.0);
+        let earlier = register.left.get_mut(&kind).and_then(Vec::pop);
+        let since = earlier.filter(|(_, left)| now - *left < RETURN).map_or(now, |(came, _)| came);
+        let follower = Arc::new(Follower { kind, since, position: position.get().into() });
+        register.next += 1;
+        let number = register.next;
+        register.connected.insert(number, Arc::clone(&follower));
+        Connected { number, follower, register: Arc::clone(&self.0) }
+    }
+
+    pub(super) fn forget_old(&self, now: Instant) {
+        lock(&self.0).left.retain(|_, times| {
+            times.retain(|(_, left)| now - *left < RETURN);
+            !times.is_empty()
+        });
+    }
+
+    pub(super) fn count(&self) -> u64 {
+        lock(&self.0).connected.len() as u64
+    }
+
+    /// Returns the number of followers that have come after a time.
+    pub(super) fn come_after(&self, time: Instant) -> u64 {
+        lock(&self.0).connected.values().filter(|follower| time <= follower.since).count() as u64
+    }
+
+    /// Returns the followers that are furthest behind, and then those that came last.
+    pub(super) fn list(&self, feed: &Feed, most: usize, now: Instant) -> Vec<FollowerStatus> {
+        let head = feed.head().get();
+        let placed = |one: &Arc<Follower>| (one.position.load(Relaxed).min(head), Arc::clone(one));
+        let mut all: Vec<_> = lock(&self.0).connected.values().map(placed).collect();
+        all.sort_by_key(|(position, follower)| (*position, Reverse(follower.since)));
+        let told = |(position, follower): &(u64, Arc<Follower>)| {
+            let (Visitor { name, groups, client }, reads) = follower.kind.clone();
+            let mut told = FollowerStatus::default();
+            (told.name, told.groups, told.client, told.reads) = (name, groups, client, reads);
+            (told.lag, told.connected_ms) =
+                (lag(feed, *position, now), millis(now - follower.since));
+            told
+        };
+        all.iter().take(most).map(told).collect()
+    }
+}
+
+/// Marks the followers that have come from a node that has been silent for so long, and adds those
+/// that it `had` and that have come nowhere.
+pub(super) fn trace(
+    all: &mut Vec<FollowerStatus>,
+    (node, silent_ms): (&str, u64),
+    had: &[FollowerStatus],
+) {
+    let mut newcomers: BTreeSet<usize> = (0..all.len())
+        .filter(|at| all[*at].from.is_none() && all[*at].connected_ms <= silent_ms)
+        .collect();
+    for lost in had {
+        let is_same = |at: &usize| {
+            let one = &all[*at];
+            (&one.name, &one.reads, &one.client) == (&lost.name, &lost.reads, &lost.client)
+        };
+        if let Some(at) = newcomers.iter().copied().find(is_same) {
+            newcomers.remove(&at);
+            all[at].from = Some(node.into());
+        } else {
+            let mut lost = lost.clone();
+            (lost.node, lost.from) = (None, Some(node.into()));
+            all.push(lost);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use everview_cluster::History;
+
+    use super::*;
+
+    fn on(node: &str, name: &str, connected_ms: u64) -> FollowerStatus {
+        let mut follower = FollowerStatus::default();
+        (follower.node, follower.name) = (Some(node.into()), Some(name.into()));
+        follower.connected_ms = connected_ms;
+        follower
+    }
+
+    #[test]
+    fn only_a_follower_that_came_after_a_node_fell_silent_has_moved_from_it() {
+        let mut all = vec![on("A", "depot", 60_000), on("B", "shop", 900), on("B", "new", 10)];
+        let had = [on("C", "depot", 5_000), on("C", "shop", 5_000), on("C", "shop", 5_000)];
+
+        trace(&mut all, ("C", 2_000), &had);
+
+        let told = |it: &FollowerStatus| {
+            [&it.name, &it.from, &it.node].map(|it| it.as_deref().unwrap_or("-")).join(" ")
+        };
+        let all: Vec<_> = all.iter().map(told).collect();
+        assert_eq!(all, ["depot - A", "shop C B", "new - B", "depot C -", "shop C -"]);
+    }
+
+    #[test]
+    fn a_follower_that_connects_again_at_once_is_no_newcomer() {
+        let (followers, start) = (Followers::default(), Instant::now());
+        let add = |name, seconds| {
+            let kind = (Visitor::new(Some(name), &[], "node"), String::new());
+            followers.add(kind, Position::START, start + Duration::from_secs(seconds))
+        };
+        drop([add("back", 0), add("late", 0)]);
+
+        let _connected = [add("back", 2), add("new", 2), add("late", 3_600)];
+
+        assert_eq!(followers.come_after(start + Duration::from_secs(1)), 2);
+    }
+
+    #[test]
+    fn those_furthest_behind_are_listed_first() {
+        let (followers, now) = (Followers::default(), Instant::now());
+        let add = |agent, position| {
+            followers.add(
+                (Visitor::new(None, &[], agent), String::new()),
+                Position::new(position),
+                now,
+            )
+        };
+        let all = [add("curl/8.5", 70), add("Mozilla/5.0 Chrome/1 Safari/2", 20), add("node", 0)];
+        all[2].wait();
+
+        let listed = followers.list(&Feed::new(History::default(), Position::new(100)), 2, now);
+
+        let listed: Vec<_> = listed.iter().map(|it| (&*it.client, it.lag.events)).collect();
+        assert_eq!(listed, [("Chrome", 80), ("curl/8.5", 30)]);
+    }
+}

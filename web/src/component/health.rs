@@ -1,0 +1,77 @@
+//! The health of the source in one sentence. It is always that of now.
+
+use leptos::prelude::*;
+
+use crate::component::badge::Tone;
+use crate::model::address::{Page, Section};
+use crate::model::health::{Clause, Health, Level, Subject};
+use crate::reactive::part;
+use crate::store::Store;
+
+/// The state of the nodes and of writes, and the first problems, each with a link.
+#[component]
+pub(crate) fn HealthLine() -> impl IntoView {
+    let store = expect_context::<Store>();
+    let says = move || store.status.health.with(|health| sentence(&health.sentence(), store));
+    view! { <h1 class="answer health-line" id="health">{part(says)}</h1> }
+}
+
+/// The same with a sign, and with every further problem in a line below it.
+#[component]
+pub(crate) fn HealthFacts() -> impl IntoView {
+    let store = expect_context::<Store>();
+    let all = move || {
+        let health = store.status.health.get();
+        let sign = sign(health.level());
+        let Health { mut state, mut problems, notes } = health;
+        if problems.first().is_some_and(|it| it.subject == Some(Subject::Followers)) {
+            state.push(problems.remove(0));
+        }
+        let facts = notes.iter().chain(&problems).map(|clause| fact(clause, store)).collect_view();
+        view! {
+            <h1 class="answer health-line" id="health">{sign}{sentence(&state, store)}</h1>
+            <ul class="health-facts" id="health-facts">{facts}</ul>
+        }
+    };
+    view! { <div>{part(all)}</div> }
+}
+
+/// Draws the shape of a level.
+pub(crate) fn sign(level: Level) -> AnyView {
+    let tone = match level {
+        Level::Fine => Tone::Ok,
+        Level::Unknown => Tone::Idle,
+        Level::Warning => Tone::Warn,
+        Level::Outage => Tone::Crit,
+    };
+    view! { <span class=tone.class()>{tone.sign()}</span> }.into_any()
+}
+
+fn sentence(clauses: &[Clause], store: Store) -> AnyView {
+    let draw = |clause: &Clause| {
+        let [before, key, after] = clause.words.clone();
+        let key = linked(view! { <b>{key}</b> }.into_any(), clause.subject, store);
+        view! { <span class="health-clause">{before}{key}{after}"."</span>" " }
+    };
+    clauses.iter().map(draw).collect_view().into_any()
+}
+
+fn fact(clause: &Clause, store: Store) -> AnyView {
+    let subject = clause.subject.filter(|subject| *subject != Subject::Nodes);
+    view! { <li>{sign(clause.level)}{linked(clause.text().into_any(), subject, store)}</li> }
+        .into_any()
+}
+
+fn linked(words: AnyView, subject: Option<Subject>, store: Store) -> AnyView {
+    let Some(subject) = subject else { return words };
+    let link = store.address.with(|address| match subject {
+        Subject::Nodes | Subject::Reactions | Subject::Followers => {
+            address.on(Page::Cluster(Section::Map))
+        }
+        Subject::Failovers => address.on(Page::Cluster(Section::Failovers)),
+        Subject::Conflicts => address.on(Page::Cluster(Section::Conflicts)),
+        Subject::Views => address.on(Page::Views),
+        Subject::Refused(_) => address.on(Page::Definitions),
+    });
+    view! { <a href=link.to_string()>{words}</a> }.into_any()
+}

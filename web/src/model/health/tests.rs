@@ -1,0 +1,159 @@
+use everview_protocol::wire::{StoreServer, StoreStatus};
+
+use super::*;
+
+fn node(name: &str, role: MemberRole) -> NodeStatus {
+    let mut node = NodeStatus::default();
+    (node.node, node.role, node.state) = (name.into(), role, Liveness::Running);
+    node
+}
+
+/// Returns the health of the standby B, its leader A and the standby C, after a change.
+fn cluster(change: impl FnOnce(&mut StatusReport)) -> Health {
+    let mut report = StatusReport::default();
+    report.store = Some(StoreStatus::default());
+    let roles = [("B", MemberRole::Standby), ("A", MemberRole::Leader), ("C", MemberRole::Standby)];
+    report.nodes = roles.map(|(name, role)| node(name, role)).into();
+    change(&mut report);
+    Health::of_server(&Contact::Told(report.into()))
+}
+
+fn alone(change: impl FnOnce(&mut StatusReport)) -> Health {
+    cluster(|report| {
+        (report.store, report.nodes) = (None, vec![node("everview", MemberRole::Leader)]);
+        change(report);
+    })
+}
+
+fn kill(node: &mut NodeStatus, silent_ms: u64) {
+    (node.state, node.silent_ms) = (Liveness::Down, silent_ms);
+}
+
+fn texts(clauses: &[Clause]) -> String {
+    clauses.iter().map(Clause::text).collect::<Vec<_>>().join(". ")
+}
+
+fn said(health: &Health) -> (Level, String) {
+    (health.level(), texts(&health.sentence()))
+}
+
+#[test]
+fn a_single_node_speaks_of_no_cluster() {
+    let (fine, full) = (alone(|_| {}), alone(|it| it.nodes[0].write_trouble = Some("full".into())));
+
+    assert_eq!(said(&fine), (Level::Fine, "The server runs. Writes are accepted".into()));
+    assert_eq!(said(&full), (Level::Outage, "The server runs. The log takes no writes".into()));
+    assert_eq!(full.headline(), "The log takes no writes");
+}
+
+#[test]
+fn a_healthy_cluster_says_who_would_take_over() {
+    let health = cluster(|_| {});
+
+    assert_eq!(said(&health), (Level::Fine, "3 of 3 nodes run. Writes are accepted".into()));
+    assert_eq!(texts(&health.notes), "If A fails, B or C takes over");
+    assert_eq!(health.headline(), "3 of 3 nodes run");
+}
+
+#[test]
+fn a_standby_that_is_down_is_named_and_leads_to_its_followers() {
+    let health = cluster(|it| kill(&mut it.nodes[2], 12_400));
+
+    let sentence = "2 of 3 nodes run. Writes are accepted. C has been down for 12 s";
+    assert_eq!(said(&health), (Level::Warning, sentence.into()));
+    assert_eq!(texts(&health.notes), "No write was lost. If A fails too, B takes over");
+    assert_eq!(health.problems[0].subject, Some(Subject::Followers));
+    assert_eq!(health.headline(), "C has been down for 12 s");
+}
+
+#[test]
+fn writes_wait_while_a_killed_leader_has_no_successor() {
+    let killed = cluster(|it| kill(&mut it.nodes[1], 1_200));
+    let last = cluster(|it| {
+        it.nodes[1..].iter_mut().for_each(|node| kill(node, 5_000));
+        (it.nodes[0].role, it.nodes[1].role) = (MemberRole::Leader, MemberRole::Standby);
+    });
+    let reader = cluster(|it| {
+        it.nodes[1..].iter_mut().for_each(|node| kill(node, 5_000));
+        it.nodes[0].role = MemberRole::Reader;
+    });
+
+    let sentence = "2 of 3 nodes run. Writes wait for a new leader. A has been down for 1 s";
+    assert_eq!(said(&killed), (Level::Outage, sentence.into()));
+    assert_eq!(said(&last).1, "1 of 3 nodes runs. Writes are accepted. A and C are down");
+    assert_eq!(last.notes[1].text(), "If B fails too, nobody takes over");
+    assert_eq!(reader.headline(), "No node takes writes");
+}
+
+#[test]
+fn no_node_is_blamed_while_the_store_is_down() {
+    let health = cluster(|it| {
+        it.store.as_mut().unwrap().silent_ms = Some(4_000);
+        it.nodes[0].write_trouble = Some("the connection was lost".into());
+        it.nodes[1..].iter_mut().for_each(|node| node.state = Liveness::Unknown);
+    });
+
+    let sentence =
+        "The shared log has not answered B for 4 s. Writes wait there, and B still answers reads";
+    assert_eq!(said(&health), (Level::Outage, sentence.into()));
+    assert_eq!(texts(&health.notes), "A and C cannot be heard without the log");
+}
+
+#[test]
+fn writes_are_not_promised_while_the_leader_is_not_heard() {
+    let health = cluster(|it| it.nodes[1].state = Liveness::Unknown);
+
+    let sentence = "2 of 3 nodes run. Writes may wait. The state of A is unknown";
+    assert_eq!(said(&health), (Level::Unknown, sentence.into()));
+}
+
+#[test]
+fn a_page_that_is_cut_off_says_nothing_of_the_nodes() {
+    let lost = |ms, is_offline| {
+        said(&Health::of_server(&Contact::Lost { host: "shop:4300".into(), ms, is_offline })).1
+    };
+
+    let sentence = "This page cannot reach shop:4300. Health has been unknown for 1 m";
+    assert_eq!(lost(Some(61_000), false), sentence);
+    assert_eq!(lost(None, true), "This browser is offline. Health is unknown");
+}
+
+#[test]
+fn without_a_status_health_is_unknown() {
+    for contact in [Contact::Asking, Contact::Untold, Contact::Told(Box::default())] {
+        let (level, sentence) = said(&Health::of_server(&contact));
+        assert!(level == Level::Unknown && sentence.starts_with("Health is unknown"), "{sentence}");
+    }
+}
+
+#[test]
+fn every_problem_is_named_or_counted() {
+    let health = cluster(|it| {
+        let server = |state| StoreServer { name: String::new(), state };
+        let servers = [ServerState::Leads, ServerState::Down, ServerState::Current].map(server);
+        it.store.as_mut().unwrap().servers = servers.into();
+        it.nodes[0].lag = Lag { events: 40, ms: Some(9_000) };
+        it.nodes[2].trouble = Some("the rules cannot be loaded".into());
+        it.reactions = vec![ReactionStatus { failed: 1, retrying: 2, ..ReactionStatus::default() }];
+        (it.lost, it.refused, it.first_refused, it.failed_views, it.is_apart) =
+            (2, 1, Some(7), 1, true);
+    });
+
+    assert_eq!(
+        texts(&health.problems),
+        "1 of the log's 3 servers is down. 2 answered writes were lost. The views of B are 9.0 s \
+         behind. C is not ready. The other region is not heard. 1 view failed. 3 calls of reactions \
+         failed. 1 event was refused by a view"
+    );
+    assert_eq!(health.problems[7].subject, Some(Subject::Refused(Some(7))));
+    assert!(said(&health).1.ends_with("servers is down. There are 7 more problems"));
+}
+
+#[test]
+fn a_file_speaks_of_events_and_views_only() {
+    let of = |troubles: &[u64]| said(&Health::of_file(1_204, troubles)).1;
+
+    assert_eq!(of(&[0, 0]), "1,204 events in 2 views. No view has refused one");
+    assert_eq!(of(&[0, 3]), "1,204 events in 2 views. 3 events were refused by a view");
+    assert_eq!(of(&[1, 1]), "1,204 events in 2 views. 2 views have refused events");
+}

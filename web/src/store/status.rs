@@ -1,0 +1,174 @@
+//! The health of the source, and the reports that the page asks its node for again and again.
+
+use std::rc::Rc;
+
+use everview_protocol::session::Source;
+use everview_protocol::wire::StatusReport;
+use gloo::timers::callback::Timeout;
+use gloo::timers::future::TimeoutFuture;
+use leptos::prelude::*;
+use serde::de::DeserializeOwned;
+use wasm_bindgen_futures::spawn_local;
+
+use super::Store;
+use super::node::{NodeAnswer, NodeError};
+use crate::dom::now_ms;
+use crate::model::format::host;
+use crate::model::health::{Contact, Health};
+use crate::reactive::react;
+
+/// The time between two requests for the status, in milliseconds.
+const PAUSE_MS: u32 = 700;
+
+/// The time after which a node that has not answered counts as unreachable.
+const PATIENCE_MS: u32 = 3_000;
+
+type Hear = Rc<dyn Fn(Result<NodeAnswer, NodeError>)>;
+
+/// The state of the source now, wherever the playhead is.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Status {
+    pub(crate) contact: RwSignal<Contact>,
+    /// It is empty for the simulation.
+    pub(crate) health: RwSignal<Health>,
+}
+
+impl Store {
+    /// Returns the JSON at a path, and keeps it current while it is wanted and the owner lives.
+    pub(crate) fn report<T: Default + DeserializeOwned + Send + Sync + 'static>(
+        self,
+        (path, pause_ms): (&'static str, u32),
+        is_wanted: Signal<bool>,
+    ) -> RwSignal<T> {
+        let report = RwSignal::new(T::default());
+        let hear = move |answer: Result<NodeAnswer, _>| {
+            if let Ok(found) = answer.and_then(|answer| answer.json()) {
+                report.set(found);
+            }
+        };
+        self.poll((path, pause_ms), is_wanted, Rc::new(hear));
+        report
+    }
+
+    /// Reads the status of the node, while that tells one.
+    pub(crate) fn with_status<T>(self, read: impl FnOnce(&StatusReport) -> T) -> Option<T> {
+        self.status.contact.with(|contact| match contact {
+            Contact::Told(report) => Some(read(report)),
+            _ => None,
+        })
+    }
+
+    /// Returns true if the node has said that this login may read the whole log.
+    pub(crate) fn reads_all(self) -> bool {
+        self.with_status(|status| !status.is_limited).unwrap_or_default()
+    }
+
+    /// Returns true if the node answers, and the shared log does not.
+    pub(crate) fn is_log_silent(self) -> bool {
+        self.with_status(|status| status.store.as_ref()?.silent_ms).flatten().is_some()
+    }
+
+    fn poll(self, (path, pause_ms): (&'static str, u32), is_wanted: Signal<bool>, hear: Hear) {
+        let asked = Memo::new(move |_| {
+            let node = self.connection().with(|now| now.as_ref().map(|now| now.url.clone()));
+            node.filter(|_| is_wanted.get()).map(|node| (node, self.login.get()))
+        });
+        react(move || {
+            if asked.with(Option::is_none) {
+                return;
+            }
+            // It is disposed of when the page moves to another node.
+            let (asking, hear) = (StoredValue::new(()), Rc::clone(&hear));
+            let tell = move |answer| {
+                if !asking.is_disposed() {
+                    hear(answer);
+                }
+            };
+            spawn_local(async move {
+                while !asking.is_disposed() {
+                    let late = tell.clone();
+                    let late = Timeout::new(PATIENCE_MS, move || late(Err(NodeError::Unreachable)));
+                    let answer = self.get(path).await;
+                    drop(late);
+                    // The audit would note each refusal.
+                    let is_closed =
+                        matches!(answer, Err(NodeError::Refused { status: 401 | 403, .. }));
+                    tell(answer);
+                    if is_closed {
+                        return;
+                    }
+                    TimeoutFuture::new(pause_ms).await;
+                }
+            });
+        });
+    }
+
+    /// Keeps the health current, also in the title of the tab.
+    pub(super) fn keep_health(self) {
+        let Status { contact, health } = self.status;
+        let source = Memo::new(move |_| {
+            self.session.with(|open| open.as_ref().map(|open| open.source.clone()))
+        });
+        let answered = StoredValue::new(None);
+        react(move || {
+            source.track();
+            answered.set_value(None);
+            contact.set(Contact::Asking);
+        });
+        let hear = move |answer| contact.set(self.contact_after(answer, answered));
+        self.poll(("/status", PAUSE_MS), Signal::derive(move || self.is_server()), Rc::new(hear));
+        // The views of the past may not have refused an event yet.
+        let file = Memo::new(move |before: Option<&(u64, Vec<u64>)>| {
+            self.session.with(|open| match (open, before) {
+                (Some(open), Some(before))
+                    if open.position < open.head && open.head == before.0 =>
+                {
+                    before.clone()
+                }
+                (Some(open), _) => (open.head, open.views.iter().map(|it| it.troubles).collect()),
+                (None, _) => (0, Vec::new()),
+            })
+        });
+        react(move || {
+            let now = match source.get() {
+                Some(Source::Server { .. }) => contact.with(Health::of_server),
+                Some(Source::File { .. }) => {
+                    file.with(|(events, views)| Health::of_file(*events, views))
+                }
+                _ => Health::default(),
+            };
+            if health.with_untracked(|before| *before != now) {
+                let headline = now.headline();
+                let mark = if headline.is_empty() { "" } else { " · " };
+                document().set_title(&format!("{headline}{mark}Everview"));
+                health.set(now);
+            }
+        });
+    }
+
+    #[expect(
+        clippy::cast_possible_truncation,
+        clippy::cast_sign_loss,
+        reason = "a page's age fits"
+    )]
+    fn contact_after(
+        self,
+        answer: Result<NodeAnswer, NodeError>,
+        answered: StoredValue<Option<f64>>,
+    ) -> Contact {
+        match answer.and_then(|answer| answer.json()) {
+            Ok(report) => {
+                answered.set_value(Some(now_ms()));
+                Contact::Told(report)
+            }
+            // A proxy answers so for a node that is gone.
+            Err(NodeError::Unreachable | NodeError::Refused { status: 502 | 504, .. }) => {
+                let url = self.connection().get_untracked().map(|now| now.url).unwrap_or_default();
+                let ms = answered.get_value().map(|then| (now_ms() - then) as u64);
+                let host = host(&url).trim_end_matches('/').into();
+                Contact::Lost { host, ms, is_offline: !window().navigator().on_line() }
+            }
+            Err(_) => Contact::Untold,
+        }
+    }
+}
