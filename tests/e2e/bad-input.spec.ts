@@ -26,7 +26,7 @@ async function isNotOpened(page: Page, reason: RegExp): Promise<void> {
 
 test("half a line at the end, a line of nonsense and a duplicate are counted", async ({ page }) => {
   await open(page, "broken.ndjson");
-  await expect(page.locator(".overview")).toContainText(/1 repeated and counted once.*2 records refused/);
+  await expect(page.locator(".board-summary")).toContainText(/1 repeated and counted once.*2 records refused/);
   const [nonsense, half] = await refused(page);
   expect(nonsense).toMatch(/^2: not JSON: .* at byte 0$/);
   expect(half).toMatch(/^5: .*(end|not JSON)/);

@@ -28,11 +28,30 @@ test("the day with the largest revenue is found without typing", { tag: "@quick"
   await choices.getByRole("button", { name: "day", exact: true }).click();
   await expect(page.locator(".answer")).toHaveText(/Add up the\s+amount_cents\s+of every\s+OrderPaid\s+event, for each\s+day/);
   await page.getByRole("button", { name: "Keep as “amount cents by day”" }).click();
-  await expect(page.getByText(/has the most amount cents:/).first()).toBeVisible();
-  await expect(page.getByRole("img", { name: /amount cents/ })).toBeVisible();
+  await expect(page.getByText(/has the most amount: €/).first()).toBeVisible();
+  await expect(page.getByRole("img", { name: /the most amount/ })).toBeVisible();
   const { clicks, keys } = await counted(page);
   expect(clicks).toBeLessThanOrEqual(6);
   expect(keys).toBe(0);
+});
+
+test("a tile of one's own is on a saved board after five choices", { tag: "@quick" }, async ({ page }) => {
+  await page.getByRole("button", { name: "Try one" }).click();
+  await expect(page.locator(".board-saved")).toHaveText("Proposed from the views");
+  const before = (await counted(page)).clicks;
+  const lists = { View: "orders", Measure: "Average total", "Split by": "status" };
+
+  await page.getByRole("button", { name: "Add tile" }).click();
+  const menu = page.getByRole("dialog", { name: "Menu of the tile" });
+  await menu.getByRole("button", { name: "Bars" }).click();
+  for (const [name, label] of Object.entries(lists)) await menu.getByLabel(name).selectOption({ label });
+
+  await expect(page.locator(".board-saved")).toHaveText("Saved with the file");
+  const { clicks, keys } = await counted(page);
+  expect(clicks - before + Object.keys(lists).length).toBeLessThanOrEqual(5);
+  expect(keys).toBe(0);
+  await page.reload();
+  await expect(page.locator(".tile").last()).toContainText(/Average total by status.*shipped€\d+\.\d\d/);
 });
 
 test("one press kills the leader, and leads to the sentence that says what was lost", { tag: "@quick" }, async ({ page }) => {

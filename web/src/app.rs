@@ -27,6 +27,7 @@ use crate::component::opener::Opener;
 use crate::component::progress::Progress;
 use crate::dom::{focus, on_window};
 use crate::model::address::Page;
+use crate::page::board::BoardPage;
 use crate::page::build::BuildPage;
 use crate::page::chaos::{ChaosPage, Lab};
 use crate::page::cluster::ClusterPage;
@@ -130,6 +131,7 @@ fn CurrentPage() -> impl IntoView {
         }
         match page.get() {
             Page::Overview => view! { <OverviewPage /> }.into_any(),
+            Page::Board(name) => view! { <BoardPage name /> }.into_any(),
             Page::Streams => view! { <StreamsPage /> }.into_any(),
             Page::Views => view! { <ViewsPage /> }.into_any(),
             Page::View(name) => view! { <ViewPage name /> }.into_any(),

@@ -1,6 +1,7 @@
 //! The components of the pages. They get signals, and call callbacks.
 
 pub(crate) mod badge;
+pub(crate) mod chart;
 pub(crate) mod crash;
 pub(crate) mod dialog;
 pub(crate) mod drawer;

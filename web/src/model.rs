@@ -2,6 +2,7 @@
 
 pub(crate) mod address;
 pub(crate) mod axis;
+pub(crate) mod board;
 pub(crate) mod breakpoint;
 pub(crate) mod chart;
 pub(crate) mod date;
@@ -27,5 +28,6 @@ pub(crate) mod tick;
 pub(crate) mod tour;
 pub(crate) mod track;
 pub(crate) mod tree;
+pub(crate) mod unit;
 pub(crate) mod window;
 pub(crate) mod word;

@@ -1,5 +1,6 @@
 //! The state of the page: signals, and the requests to the worker that fill them.
 
+mod boards;
 mod commands;
 mod definitions;
 mod find;
@@ -34,6 +35,7 @@ use crate::model::seek::SeekQueue;
 use crate::model::tour::Door;
 use crate::wish::Wish;
 
+pub(crate) use boards::Saving;
 pub(crate) use commands::{CommandKind, Draft, SentCommand, fresh_key};
 pub(crate) use definitions::Applied;
 pub(crate) use find::{Finding, Outcome, Reach};
@@ -74,6 +76,8 @@ pub(crate) struct Store {
     simulated: StoredValue<Simulated>,
     /// The commands that were sent, the latest first.
     pub(crate) sent: RwSignal<Vec<SentCommand>>,
+    /// The boards.
+    boards: StoredValue<boards::Boards>,
     /// The form for commands.
     pub(crate) draft: RwSignal<Draft>,
     /// The text of the editor for definitions, once it was opened.
@@ -205,6 +209,7 @@ impl Store {
             travel: StoredValue::new(Travel::new()),
             simulated: StoredValue::new(Simulated::default()),
             sent: RwSignal::new(Vec::new()),
+            boards: StoredValue::default(),
             draft: RwSignal::new(Draft::default()),
             definitions: RwSignal::new(None),
         };
@@ -217,6 +222,7 @@ impl Store {
         store.keep_address();
         store.keep_login();
         store.keep_health();
+        store.keep_boards();
         store.keep_playing();
         store.keep_watching();
         store.keep_past();

@@ -6,6 +6,7 @@
 
 extern crate alloc;
 
+pub mod board;
 pub mod client;
 pub mod definitions;
 pub mod inquiry;

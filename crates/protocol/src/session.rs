@@ -234,6 +234,8 @@ pub enum Request {
     Chart(ChartQuery),
     /// Returns all rows of a view as a file.
     Rows(RowsQuery),
+    /// A request of a board.
+    Board(crate::board::BoardRequest),
     /// Returns the fields of the open events.
     Fields,
     /// Returns some rows of a view that differ between two positions.
@@ -354,6 +356,8 @@ pub enum Reply {
     Chart(Option<ChartPage>),
     /// To [`Request::Rows`]; none if there is no such view.
     Rows(Option<String>),
+    /// To [`Request::Board`].
+    Board(crate::board::BoardReply),
     /// To [`Request::Fields`], the most frequent type first.
     Fields(Vec<TypeFields>),
     /// To [`Request::Diff`]; none if there is no such view.

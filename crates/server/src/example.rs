@@ -1,11 +1,14 @@
 //! Simulates a shop that sends commands, so that a new node has events to show.
 
+mod history;
+
 use std::sync::Arc;
 use std::time::Duration;
 
 use everview_core::command::Message as _;
 use everview_core::orders::{OrderEvent, OrderStream};
 
+use crate::clock;
 use crate::node::Node;
 use crate::writer::WriteError;
 
@@ -13,15 +16,25 @@ use crate::writer::WriteError;
 const SEED: u64 = 7;
 
 /// Sends `rate` commands a second until the node stops. After a restart it continues with the next
-/// order.
-pub(crate) async fn run(node: Arc<Node>, rate: f64) {
+/// order. With `days`, it first makes up for the past, and keeps to the rhythm of the day.
+pub(crate) async fn run(node: Arc<Node>, rate: f64, days: Option<u16>) {
+    if let Some(days) = days {
+        history::fill(&node, rate, days).await;
+    }
     let mut turn = tokio::time::interval(pause(rate));
     let mut done = placed(&node).await;
-    for (index, generated) in (0..).zip(OrderStream::new(SEED)) {
+    let orders: Box<dyn Iterator<Item = _> + Send> = match days {
+        Some(_) => Box::new(history::orders()),
+        None => Box::new(OrderStream::new(SEED)),
+    };
+    for (index, generated) in (0..).zip(orders) {
         while done <= index {
             tokio::select! {
                 _ = turn.tick() => {}
                 () = node.stopping() => return,
+            }
+            if days.is_some() {
+                turn.reset_after(pause(rate * history::busyness(clock::now())));
             }
             done = match node.writer.dispatch(generated.to_command()).await {
                 // The leader runs the shop, and this node goes on from there if it takes over.

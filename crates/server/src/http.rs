@@ -1,5 +1,6 @@
 //! The HTTP interface of a node: its routes and what every request passes through.
 
+mod boards;
 mod bodies;
 mod changes;
 mod commands;
@@ -56,6 +57,8 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(views::list))
         .routes(routes!(views::read))
         .routes(routes!(changes::changes))
+        .routes(routes!(boards::read, boards::save))
+        .routes(routes!(boards::answer))
         .routes(routes!(definitions::definitions, definitions::define))
         .routes(routes!(definitions::replace_app))
         .routes(routes!(reactions::list))

@@ -154,6 +154,7 @@ pub struct Server {
     register_views: Box<dyn FnOnce(&mut Engine) + Send>,
     allowed: Allowed,
     example: Option<f64>,
+    example_days: Option<u16>,
     view_budget: Option<u64>,
     memory: Option<u64>,
     max_ahead: Option<Duration>,
@@ -191,6 +192,7 @@ impl Server {
             register_views: Box::new(|_| {}),
             allowed: Allowed::default(),
             example: None,
+            example_days: None,
             view_budget: None,
             memory: None,
             max_ahead: None,
@@ -328,6 +330,12 @@ impl Server {
         self
     }
 
+    /// Begins the [example](Self::example) so many days ago. The shop is then quieter by night.
+    pub const fn example_days(mut self, days: u16) -> Self {
+        self.example_days = Some(days);
+        self
+    }
+
     /// Sets the bytes that one view may take, as [`Engine::set_view_budget`] does.
     pub const fn view_budget(mut self, bytes: u64) -> Self {
         self.view_budget = Some(bytes);
@@ -431,7 +439,7 @@ impl Server {
             thread.spawn(move || exchange.run(&node)).map_err(ServeError::System)?;
         }
         if let Some(rate) = self.example {
-            runtime.spawn(example::run(Arc::clone(&node), rate));
+            runtime.spawn(example::run(Arc::clone(&node), rate, self.example_days));
         }
         Ok(running)
     }

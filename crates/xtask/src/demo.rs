@@ -31,8 +31,9 @@ pub(crate) fn run(options: &DemoOptions) -> Result<()> {
     let program = build(options.release)?;
     thread::spawn(move || announce(address));
     let mut server = shell::command(&program.display().to_string());
-    server.args(["serve", "--example", "--listen", &address.to_string(), "--data"]);
-    shell::run(server.arg(project::target("demo-data")))
+    server.args(["serve", "--example", "0.5", "--example-days", "7"]);
+    server.args(["--listen", &address.to_string(), "--data"]);
+    shell::run(server.arg(project::target("demo-week")))
 }
 
 /// Builds the server with its dashboard, and returns its path.

@@ -141,7 +141,7 @@ const AREAS: [(&str, Page); 5] = [
 /// Returns the name of the area to which a page belongs.
 const fn area(page: &Page) -> &'static str {
     match page {
-        Page::Overview => "Overview",
+        Page::Overview | Page::Board(_) => "Overview",
         Page::Streams | Page::Commands => "Events",
         Page::Views | Page::View(_) | Page::Definitions | Page::Build => "Views",
         Page::Cluster(_) => "Cluster",

@@ -29,6 +29,16 @@ pub(crate) enum Icon {
     /// A scale with marks.
     Scale,
     Close,
+    /// Opens a menu.
+    More,
+    Plus,
+    Check,
+    /// An alert.
+    Bell,
+    /// A number has grown.
+    Rise,
+    /// A number has shrunk.
+    Fall,
     /// Save as a file.
     Save,
 }
@@ -64,6 +74,14 @@ impl Icon {
             }
             Self::Flag => "M4 14V2.5h8l-2 3 2 3H4",
             Self::Scale => "M2 6v6M14 6v6M2 9h12M6 7.5v3M10 7.5v3",
+            Self::More => "M3 8h.5M7.75 8h.5M12.5 8h.5",
+            Self::Plus => "M8 3v10M3 8h10",
+            Self::Check => "M3 8.5l3.5 3.5L13 4.5",
+            Self::Bell => {
+                "M3 11.5h10c-1-1-1.3-2-1.3-5a3.7 3.7 0 0 0-7.4 0c0 3-.3 4-1.3 5zM6.8 13.8h2.4"
+            }
+            Self::Rise => "M8 13V3M4 7l4-4 4 4",
+            Self::Fall => "M8 3v10M4 9l4 4 4-4",
             Self::Close => "M4 4l8 8M12 4l-8 8",
             Self::Save => "M8 2.5v8M5 7.5l3 3 3-3M3 13.5h10",
         }

@@ -151,6 +151,8 @@ pub(crate) enum Page {
     /// The summary of the open session.
     #[default]
     Overview,
+    /// The board with a name; the first one if that is empty.
+    Board(String),
     /// The list of events.
     Streams,
     /// The list of views.

@@ -2,13 +2,16 @@
 
 use core::fmt::Write as _;
 
+use everview_protocol::board::Unit;
 use everview_protocol::session::{Bar, ChartPage};
 
 use super::axis::float;
 use super::date::{DAY_MS, Date};
-use super::figure::{figure, short};
 use super::tick::dates;
+use super::unit::{cell, short, signs_for, words};
+use lines::End;
 
+pub(crate) mod lines;
 #[cfg(test)]
 mod tests;
 
@@ -37,14 +40,30 @@ pub(crate) struct Chart {
     pub(crate) here: String,
     /// The average of the days around each bar.
     pub(crate) average: Option<String>,
+    /// Lines over time, the area below the first, and their ends.
+    pub(crate) lines: Vec<String>,
+    pub(crate) area: String,
+    pub(crate) ends: Vec<End>,
     /// Round values, with their heights from the top.
     pub(crate) values: Vec<(f64, String)>,
-    /// Dates or names, with their places.
+    /// Dates, with their places.
     pub(crate) names: Vec<(f64, String)>,
     /// The place from which on the log has not been read yet.
     pub(crate) not_yet: Option<f64>,
     /// The bar that is pointed out.
     pub(crate) pointed: Option<Pointed>,
+}
+
+/// The way in which the texts of a chart are written and placed.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Look {
+    pub(crate) unit: Unit,
+    /// The least distance between two texts below the chart.
+    pub(crate) apart: f64,
+    /// The height of a name at the end of a line.
+    pub(crate) line_height: f64,
+    /// The milliseconds by which the time zone is ahead of UTC.
+    pub(crate) ahead: i64,
 }
 
 /// A bar with its words.
@@ -102,6 +121,17 @@ impl Chart {
     /// Lays out a chart. `end_ms` is the time of the log's last event, and `key` that of the row to
     /// point out; without it, this is the one with the largest value.
     pub(crate) fn new(page: &ChartPage, end_ms: Option<i64>, key: Option<&str>) -> Self {
+        let unit = Unit::of_column(&page.column);
+        Self::with_look(page, end_ms, key, Look { unit, apart: APART, line_height: 0.0, ahead: 0 })
+    }
+
+    /// Does the same with another unit, or for another size.
+    pub(crate) fn with_look(
+        page: &ChartPage,
+        end_ms: Option<i64>,
+        key: Option<&str>,
+        look: Look,
+    ) -> Self {
         let places = BarPlaces::of(page, end_ms);
         let values = page.bars.iter().map(|bar| bar.value);
         let most = values.clone().fold(0.0, f64::max);
@@ -110,7 +140,8 @@ impl Chart {
         let top = |value: f64| (most - value) / height * 100.0;
         let chosen = page.bars.iter().position(|bar| Some(bar.key.as_str()) == key);
         let chosen = chosen.or_else(|| largest(page));
-        let mut chart = Self { values: round_values(least, most, top), ..Self::default() };
+        let mut chart =
+            Self { values: round_values((least, most), look.unit, top), ..Self::default() };
         for (index, bar) in page.bars.iter().enumerate() {
             let left = places.left(bar, index) + places.width() * (1.0 - FILLED) / 2.0;
             let right = left + places.width() * FILLED;
@@ -131,7 +162,7 @@ impl Chart {
                 Pointed {
                     key: bar.key.clone(),
                     name,
-                    value: figure(&bar.text, 0),
+                    value: cell(&bar.text, look.unit),
                     at,
                     is_late: LATE < at,
                 }
@@ -143,7 +174,11 @@ impl Chart {
             let end = places.left(last, 0) + places.width();
             chart.not_yet = (end < 99.0).then_some(end);
         }
-        chart.names = names(page, &places);
+        if places.is_time {
+            #[expect(clippy::cast_possible_truncation, reason = "a few thousand places")]
+            let end = places.from + places.unit * (places.count as i64);
+            chart.names = time_names((places.from, end), look.apart);
+        }
         chart
     }
 
@@ -171,9 +206,12 @@ pub(crate) fn sentence(page: &ChartPage) -> Option<(String, String)> {
     if page.bars.len() < 2 {
         return None;
     }
-    let column = page.column.replace('_', " ");
+    let column = words(&page.column);
     let name = name(largest, page.unit_ms);
-    Some((format!("{name} has the most {column}:"), figure(&largest.text, 0)))
+    Some((
+        format!("{name} has the most {column}:"),
+        cell(&largest.text, Unit::of_column(&page.column)),
+    ))
 }
 
 /// Returns the name of the time from one bar to the next.
@@ -228,42 +266,50 @@ fn average(page: &ChartPage, places: &BarPlaces, top: impl Fn(f64) -> f64) -> St
     line
 }
 
-/// Returns up to four round values with their heights.
-fn round_values(least: f64, most: f64, top: impl Fn(f64) -> f64) -> Vec<(f64, String)> {
+/// Returns the distance between up to four values that are round in the unit in which they are shown.
+fn round_step(least: f64, most: f64, unit: Unit) -> f64 {
     let reach = most.max(-least);
+    let (.., one) = signs_for(reach, unit);
     if reach <= 0.0 {
-        return vec![(100.0, "0".into())];
+        return one;
     }
-    let size = 10_f64.powf(reach.log10().floor());
-    let step = [0.2, 0.5, 1.0, 2.0, 5.0].into_iter().map(|times| times * size);
-    let step = step.into_iter().find(|step| (most - least) / step <= 4.0).unwrap_or(10.0 * size);
-    let first = (least / step).ceil();
-    let values = (0..6).map(|number| (first + f64::from(number)) * step);
-    values.filter(|value| *value <= most).map(|value| (top(value), short(value))).collect()
+    let size = 10_f64.powf((reach / one).log10().floor()) * one;
+    let mut steps = [0.2, 0.5, 1.0, 2.0, 5.0].into_iter().map(|times| times * size);
+    // A count has no halves.
+    let is_whole = |step: f64| 1.0 <= step || reach.fract() != 0.0;
+    steps.find(|step| (most - least) / step <= 4.0 && is_whole(*step)).unwrap_or(10.0 * size)
 }
 
-fn names(page: &ChartPage, places: &BarPlaces) -> Vec<(f64, String)> {
-    let mut last = f64::NEG_INFINITY;
-    let mut is_apart = |place: &(f64, String)| {
-        let is_apart = APART <= place.0 - last;
-        if is_apart {
-            last = place.0;
-        }
-        is_apart
-    };
-    if places.is_time {
-        #[expect(clippy::cast_possible_truncation, reason = "a few thousand places")]
-        let end = places.from + places.unit * (places.count as i64);
-        let all = dates(places.from - 1, end).into_iter().map(|(start, text)| {
-            let share = float((start - places.from).unsigned_abs())
-                / float((end - places.from).unsigned_abs());
-            (share * 100.0, text)
-        });
-        return all.filter(|(at, _)| *at < 97.0).filter(|place| is_apart(place)).collect();
+/// Returns these values with their heights.
+fn round_values(
+    (least, most): (f64, f64),
+    unit: Unit,
+    top: impl Fn(f64) -> f64,
+) -> Vec<(f64, String)> {
+    let reach = most.max(-least);
+    if reach <= 0.0 {
+        return vec![(100.0, short(0.0, 0.0, unit))];
     }
-    let all = page.bars.iter().enumerate();
-    let all = all.map(|(index, bar)| (places.left(bar, index), bar.label.clone()));
-    all.filter(|place| is_apart(place)).collect()
+    let step = round_step(least, most, unit);
+    let first = (least / step).ceil();
+    let values = (0..6).map(|number| (first + f64::from(number)) * step);
+    values
+        .filter(|value| *value <= most)
+        .map(|value| (top(value), short(value, reach, unit)))
+        .collect()
+}
+
+/// Returns dates between two times with their places, so many that they are `apart`.
+fn time_names((from, to): (i64, i64), apart: f64) -> Vec<(f64, String)> {
+    let place = |start: i64| float(start.abs_diff(from)) / float(to.abs_diff(from).max(1)) * 100.0;
+    let mut names: Vec<(f64, String)> = Vec::new();
+    for (start, text) in dates(from - 1, to) {
+        let at = place(start);
+        if at < 100.0 - apart / 2.0 && names.last().is_none_or(|(last, _)| apart <= at - last) {
+            names.push((at, text));
+        }
+    }
+    names
 }
 
 /// Returns a line through values that change in steps, and the area below it. `points` are places

@@ -71,12 +71,3 @@ pub(crate) fn difference(before: &str, after: &str) -> Option<String> {
     let text = figure(&Exact::text(by, places), 0);
     Some(if by < 0 { text } else { format!("+{text}") })
 }
-
-/// Returns a number in a few signs, for an axis: `40 k`.
-pub(crate) fn short(number: f64) -> String {
-    let units = [(1e9, " bn"), (1e6, " m"), (1e3, " k")];
-    let unit = units.into_iter().find(|(size, _)| *size <= number.abs());
-    let (size, name) = unit.unwrap_or((1.0, ""));
-    let text = format!("{:.2}", number / size);
-    format!("{}{name}", text.trim_end_matches('0').trim_end_matches('.'))
-}

@@ -31,6 +31,15 @@ const DIGESTS: u32 = 64;
 /// The beginning of the name of a session that was opened from a capsule.
 const CAPSULE_OF: &str = "capsule of ";
 
+/// Boards are stored among the breakpoints of a capsule, under this name, which no view can have.
+/// So capsules with boards have the layout of those without.
+const BOARDS: &str = "";
+
+/// Returns boards as an entry among breakpoints, if there are any.
+pub(super) fn entry_of(boards: &str) -> Option<(String, String)> {
+    (!boards.is_empty()).then(|| (BOARDS.into(), boards.into()))
+}
+
 /// The parts of a session that the browser has to keep.
 pub(super) struct Parcel {
     /// Its name.
@@ -76,13 +85,19 @@ pub(super) enum ReopenError {
 }
 
 impl Parcel {
-    pub(super) fn of(name: &str, definitions: &str, futures: &mut Futures, is_whole: bool) -> Self {
+    pub(super) fn of(
+        name: &str,
+        (definitions, boards): (&str, &str),
+        futures: &mut Futures,
+        is_whole: bool,
+    ) -> Self {
         let forks = futures.plans();
         let engine = futures.root_mut();
         let capsule = Capsule {
             name: name.into(),
             definitions: definitions.into(),
             proof: Capsule::proof(engine, 1),
+            breakpoints: entry_of(boards).into_iter().collect(),
             forks,
             ..Capsule::default()
         };
@@ -145,9 +160,10 @@ fn replay(capsule: &Capsule, events: &[u8]) -> Result<Engine, ReopenError> {
 }
 
 fn opened(capsule: Capsule, engine: Engine, is_stored: bool) -> Opened {
-    let Capsule { name, definitions, forks, .. } = capsule;
+    let Capsule { name, definitions, forks, breakpoints, .. } = capsule;
+    let boards = breakpoints.into_iter().find(|(view, _)| view == BOARDS).unwrap_or_default().1;
     let source = Source::File { name, url: None };
-    Opened { source, engine, definitions, forks, is_stored }
+    Opened { source, engine, definitions, boards, forks, is_stored }
 }
 
 fn verdict(capsule: &Capsule, engine: &mut Engine) -> Verdict {
@@ -174,7 +190,12 @@ fn place_of(capsule: &Capsule) -> SharedPlace {
         position: capsule.position.map(Position::get),
         marks: capsule.marks.map(|mark| mark.map(Position::get)),
         bookmarks: capsule.bookmarks.iter().map(number).collect(),
-        breakpoints: capsule.breakpoints.clone(),
+        breakpoints: capsule
+            .breakpoints
+            .iter()
+            .filter(|(view, _)| view != BOARDS)
+            .cloned()
+            .collect(),
     }
 }
 

@@ -138,6 +138,8 @@ pub(super) struct Opened {
     pub(super) source: Source,
     pub(super) engine: Engine,
     pub(super) definitions: String,
+    /// The boards as JSON; empty if there are none.
+    pub(super) boards: String,
     /// The plans of its forks.
     pub(super) forks: Vec<(u64, ForkPlan)>,
     /// True if the browser keeps its events already.
@@ -209,7 +211,14 @@ impl Opening {
 
     fn opened(&self, engine: Engine, definitions: String) -> Opened {
         let source = Source::File { name: self.name.clone(), url: self.url.clone() };
-        Opened { source, engine, definitions, forks: Vec::new(), is_stored: false }
+        Opened {
+            source,
+            engine,
+            definitions,
+            boards: String::new(),
+            forks: Vec::new(),
+            is_stored: false,
+        }
     }
 
     /// Returns true if the events so far are shown.

@@ -2,6 +2,7 @@
 
 mod answer;
 mod arriving;
+mod boards;
 mod defining;
 mod followed;
 mod forks;
@@ -65,6 +66,7 @@ pub(super) struct Session {
     list: EventList,
     rows: RowCache,
     diff: DiffCache,
+    boards: boards::Boards,
     budget: Budget,
     /// True if the page knows that spilled data cannot be read back.
     has_failed: bool,
@@ -109,6 +111,7 @@ impl Session {
             list: EventList::default(),
             rows: RowCache::default(),
             diff: DiffCache::default(),
+            boards: boards::Boards::default(),
             budget: Budget::default(),
             has_failed: false,
             keeping: Keeping::Never,
@@ -127,6 +130,7 @@ impl Session {
         self.futures = Futures::new(opened.engine);
         self.futures.restore(opened.forks);
         self.definitions = opened.definitions;
+        self.boards.text = opened.boards;
         (self.building, self.previous) = (None, None);
         self.end_build(Reply::Done);
         (self.cluster, self.server) = (None, None);
@@ -177,8 +181,9 @@ impl Session {
             self.keeping = Keeping::Failed { reason: error.to_string() };
             return None;
         }
-        (unkept != Unkept::Nothing)
-            .then(|| Parcel::of(name, &self.definitions, &mut self.futures, is_whole))
+        (unkept != Unkept::Nothing).then(|| {
+            Parcel::of(name, (&self.definitions, &self.boards.text), &mut self.futures, is_whole)
+        })
     }
 
     /// Records if the browser keeps a session, unless another is open by now.
@@ -219,6 +224,7 @@ impl Session {
         let log = self.futures.engine().log();
         self.list.work(log, is_due);
         let is_busy = self.is_building() || self.list.is_busy(log);
+        let is_busy = self.draw_curves(is_due) || is_busy;
         self.study_on(is_due) || is_busy
     }
 
@@ -253,7 +259,8 @@ impl Session {
         }
     }
 
-    fn capsule(&mut self, place: SharedPlace) -> Reply {
+    fn capsule(&mut self, mut place: SharedPlace) -> Reply {
+        place.breakpoints.extend(super::kept::entry_of(&self.boards.text));
         match capsule(&self.source, &self.definitions, &mut self.futures, place) {
             Some(capsule) => Reply::Capsule(capsule),
             None => Reply::Impossible(TOO_MANY.into()),

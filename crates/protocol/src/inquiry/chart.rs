@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
-use everview_core::{Engine, Key, Row, Timestamp, Value};
+use everview_core::{Engine, Key, Row, Timestamp, Value, ViewDefinition};
 
 use super::key::text_from_key;
 use super::rows::text;
@@ -20,15 +20,23 @@ const ROWS: usize = 20_000;
 const TIMES: usize = 2_000;
 
 /// The most bars of other charts.
-const GROUPS: usize = 30;
+const GROUPS: usize = 12;
 
 /// The time between the bars if there is only one.
 const DAY_MS: i64 = 86_400_000;
 
 /// Returns a view as a chart: over time if its first column has times, or else the rows with the
-/// largest numbers. Returns nothing if there are no numbers, or too many rows.
+/// largest numbers. Returns nothing if there are no numbers, too many rows, or a row for each of many
+/// streams, whose names say nothing.
 pub fn chart(engine: &Engine, query: &ChartQuery) -> Option<ChartPage> {
     let view = engine.view(&query.view).filter(|view| view.len() <= ROWS)?;
+    let has_streams = engine.definitions().views.iter().any(|(name, definition)| {
+        *name == query.view
+            && matches!(definition, ViewDefinition::Table(it) if it.key == ["subject"])
+    });
+    if has_streams && GROUPS < view.len() {
+        return None;
+    }
     let columns = view.columns();
     let rows: Vec<_> = view.keyed(0, ROWS).collect();
     let names = view.key_columns().max(1);

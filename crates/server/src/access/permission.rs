@@ -113,8 +113,9 @@ impl Need {
             (
                 "GET",
                 "/events" | "/conflicts" | "/snapshot" | "/openapi.json" | "/status/followers"
-                | "/status/history",
-            ) => (Read, Target::Everything),
+                | "/status/history" | "/boards",
+            )
+            | ("POST", "/boards/answer") => (Read, Target::Everything),
             ("POST", "/events") => (Write, Target::Everything),
             ("POST", "/commands/{type}") => match Query::try_from_uri(address) {
                 Ok(Query(StreamQuery { stream })) => (Write, Target::Command(stream)),
@@ -123,7 +124,7 @@ impl Need {
             ("DELETE", "/streams/{stream}") => (Erase, Target::Stream(name())),
             ("PUT", "/definitions" | "/app")
             | ("GET", "/metrics" | "/reactions" | "/reactions/secret")
-            | ("POST", "/cluster/leader" | "/reactions/retry" | "/reactions/discard") => {
+            | ("POST", "/boards" | "/cluster/leader" | "/reactions/retry" | "/reactions/discard") => {
                 (Operate, Target::Everything)
             }
             _ => return None,

@@ -54,6 +54,10 @@ pub(crate) struct ServeOptions {
     #[arg(long, value_name = "RATE", num_args = 0..=1, default_missing_value = "5", value_parser = rate)]
     example: Option<f64>,
 
+    /// Begin the made-up shop so many days ago; it then reaches its rate only at the busiest hours
+    #[arg(long, value_name = "DAYS", requires = "example", value_parser = clap::value_parser!(u16).range(1..=366))]
+    example_days: Option<u16>,
+
     #[arg(long = "allow-origin", value_name = "ORIGIN")]
     #[arg(help = "Allow pages of this origin, such as https://shop.example; may be repeated")]
     origins: Vec<String>,
@@ -154,6 +158,7 @@ pub(crate) fn run(options: ServeOptions) -> Result<(), ServeError> {
         };
         server = server.commands(register).first_definitions(orders::VIEWS).example(rate);
     }
+    server = options.example_days.into_iter().fold(server, Server::example_days);
     let traces = Export::start().map_err(ServeError::System)?;
     let running = server.start()?;
     let (address, log) = (running.address(), folder.display());

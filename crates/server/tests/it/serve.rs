@@ -2,6 +2,7 @@
 
 mod bad_input;
 mod binding;
+mod boards;
 mod budget;
 mod changes;
 mod commands;

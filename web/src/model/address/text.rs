@@ -11,6 +11,7 @@ impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.page {
             Page::Overview => f.write_str("#/")?,
+            Page::Board(name) => write!(f, "#/board/{}", encoded(name))?,
             Page::Streams => f.write_str("#/streams")?,
             Page::Views => f.write_str("#/views")?,
             Page::View(name) => write!(f, "#/views/{}", encoded(name))?,
@@ -162,6 +163,7 @@ impl From<&str> for Address {
 
 fn page_from_path(path: &str) -> Page {
     match path.split_once('/').unwrap_or((path, "")) {
+        ("board", name) => Page::Board(decoded(name)),
         ("streams", _) => Page::Streams,
         ("views", "") => Page::Views,
         ("views", name) => Page::View(decoded(name)),

@@ -1,6 +1,7 @@
+use everview_protocol::board::{Figure, Line, Unit};
 use everview_protocol::session::{Bar, ChartPage};
 
-use super::{Chart, curve, sentence};
+use super::{Chart, Look, curve, sentence};
 use crate::model::date::DAY_MS;
 
 const OCTOBER: i64 = 1_569_888_000_000;
@@ -14,7 +15,7 @@ fn days(values: &[i32]) -> ChartPage {
         text: value.to_string(),
     };
     ChartPage {
-        column: "revenue".into(),
+        column: "revenue_cents".into(),
         unit_ms: Some(DAY_MS),
         bars: (0..).zip(values).map(bar).collect(),
         rest: 0,
@@ -26,11 +27,11 @@ fn the_largest_bar_is_pointed_out_unless_a_row_is_chosen() {
     let page = days(&[10, 40, 20, 0]);
     let chart = Chart::new(&page, None, None);
     let pointed = chart.pointed.unwrap();
-    assert_eq!((pointed.name.as_str(), pointed.value.as_str()), ("Wed 2 Oct 2019", "40"));
+    assert_eq!((pointed.name.as_str(), pointed.value.as_str()), ("Wed 2 Oct 2019", "€0.40"));
     assert_eq!((pointed.at, pointed.is_late), (37.5, false));
     assert_eq!(chart.here, "M28.00 100.0V0.0H47.00V100.0z");
     assert_eq!(chart.bars.matches('z').count(), 3);
-    assert_eq!(Chart::new(&page, None, Some("2")).pointed.unwrap().value, "20");
+    assert_eq!(Chart::new(&page, None, Some("2")).pointed.unwrap().value, "€0.20");
     assert_eq!(sentence(&page).unwrap().0, "Wed 2 Oct 2019 has the most revenue:");
 }
 
@@ -45,16 +46,16 @@ fn what_the_log_has_still_to_tell_is_left_open() {
 
 #[test]
 fn values_below_zero_hang_down() {
-    let chart = Chart::new(&days(&[-10, 10]), None, None);
+    let chart = Chart::new(&days(&[-1_000, 1_000]), None, None);
     assert!(chart.bars.starts_with("M6.00 50.0V100.0"));
     assert_eq!(
         chart.values,
         [
-            (100.0, "-10".into()),
-            (75.0, "-5".into()),
-            (50.0, "0".into()),
-            (25.0, "5".into()),
-            (0.0, "10".into())
+            (100.0, "−€10".into()),
+            (75.0, "−€5".into()),
+            (50.0, "€0".into()),
+            (25.0, "€5".into()),
+            (0.0, "€10".into())
         ]
     );
 }
@@ -69,6 +70,20 @@ fn a_month_of_days_has_an_average() {
 fn nothing_gives_an_empty_chart() {
     let chart = Chart::new(&ChartPage::default(), None, None);
     assert_eq!((chart.pointed, chart.bars.as_str()), (None, ""));
+}
+
+#[test]
+fn lines_end_at_the_playhead_with_their_names_apart() {
+    let line = |value: f64| Line {
+        figure: Figure { value: Some(value), ..Figure::default() },
+        points: vec![(OCTOBER, 0.0), (OCTOBER + DAY_MS / 2, value)],
+    };
+    let look = Look { unit: Unit::Plain, apart: 9.0, line_height: 10.0, ahead: 0 };
+    let (day, noon) = ((OCTOBER, OCTOBER + DAY_MS), OCTOBER + DAY_MS / 2);
+    let chart = Chart::of_lines(&[line(4.0), line(0.0), line(0.0)], day, noon, look);
+    assert_eq!((chart.lines[0].as_str(), chart.not_yet), ("M0.00 100.0L50.00 0.0", Some(50.0)));
+    assert_eq!(chart.ends.iter().map(|end| end.name_top).collect::<Vec<_>>(), [5.0, 85.0, 95.0]);
+    assert_eq!((chart.names.len(), &chart.names[1]), (8, &(12.5, "03:00".into())));
 }
 
 #[test]

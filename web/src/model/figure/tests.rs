@@ -1,4 +1,4 @@
-use super::{difference, figure, short};
+use super::{difference, figure};
 
 #[test]
 fn numbers_are_grouped_and_padded() {
@@ -29,9 +29,4 @@ fn a_difference_is_exact() {
     ] {
         assert_eq!(difference(before, after).as_deref(), shown, "{before} {after}");
     }
-}
-
-#[test]
-fn an_axis_has_few_signs() {
-    assert_eq!([0.0, 950.0, 40_000.0, 2.5e6].map(short), ["0", "950", "40 k", "2.5 m"]);
 }

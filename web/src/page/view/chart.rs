@@ -1,15 +1,22 @@
 //! A view as a chart.
 
-use everview_protocol::session::{ChartPage, ChartQuery, Reply, Request, Sort};
+use everview_protocol::board::Unit;
+use everview_protocol::session::{Bar, ChartPage, ChartQuery, Reply, Request, Sort};
 use leptos::html;
 use leptos::prelude::*;
 use web_sys::PointerEvent;
 
+use crate::component::chart::{NamedBar, draw, named_bars};
 use crate::component::track::share_at;
-use crate::model::address::{Page, Pane, Selected};
-use crate::model::chart::{Chart, Pointed, sentence};
-use crate::reactive::{part, react};
+use crate::model::address::{Page, Pane, Selected, ViewForm};
+use crate::model::chart::{Chart, sentence};
+use crate::model::format::grouped;
+use crate::model::unit::cell;
+use crate::reactive::{When, part, react};
 use crate::store::{Store, Turn};
+
+/// The most groups of a chart above a table.
+const GROUPS: usize = 7;
 
 /// Returns the chart of a view at the playhead. It draws the chosen column, or the one by which the
 /// rows are sorted.
@@ -83,9 +90,9 @@ pub(in crate::page) fn ChartPane(
             Chart::bar_at(page.as_ref()?, end.get_untracked(), share * 100.0)
         })
     };
-    let choose = move |event: PointerEvent| {
+    let choose = move |key: Option<String>| {
         let is_view = store.address.with_untracked(|address| matches!(address.page, Page::View(_)));
-        if let Some(key) = bar_at(&event).filter(|_| is_view) {
+        if let Some(key) = key.filter(|_| is_view) {
             let column = chart.with_untracked(|page| page.as_ref().map(|page| page.column.clone()));
             store.address.update(|address| {
                 address.selected = Some(Selected { key, column });
@@ -93,52 +100,43 @@ pub(in crate::page) fn ChartPane(
             });
         }
     };
-    view! {
-        <figure class="chart" role="img" aria-label=Signal::derive(words)>
-            <div
-                class="plot"
-                node_ref=area
-                on:pointermove=move |event| hovered.set(bar_at(&event))
-                on:pointerleave=move |_| hovered.set(None)
-                on:pointerdown=choose
-            >
-                {part(move || drawn.get().map(|chart| draw(&chart)))}
-            </div>
-        </figure>
-    }
-}
-
-fn draw(chart: &Chart) -> impl IntoView + use<> {
-    let value = |(top, text): &(f64, String)| {
-        view! {
-            <span class="chart-value" style:--at=format!("{top}%")><span>{text.clone()}</span></span>
-        }
+    let groups = move || {
+        let page = chart.get()?;
+        let pointed = drawn.with(|chart| Some(chart.as_ref()?.pointed.as_ref()?.key.clone()));
+        let bar = |bar: Bar| NamedBar {
+            text: cell(&bar.text, Unit::of_column(&page.column)),
+            is_pointed: Some(&bar.key) == pointed.as_ref(),
+            name: bar.label,
+            value: bar.value,
+            share: None,
+            explain: Box::new(move || choose(Some(bar.key.clone()))),
+        };
+        let is_alone = store.address.with(|address| address.form == ViewForm::Chart);
+        let shown = page.bars.len().min(if is_alone { usize::MAX } else { GROUPS });
+        let rest = page.rest + (page.bars.len() - shown) as u64;
+        let rest = (0 < rest).then(|| format!("and {} smaller", grouped(rest)));
+        Some(view! {
+            <figure class="chart-groups" aria-label=Signal::derive(words)>
+                {named_bars(page.bars.iter().take(shown).cloned().map(bar).collect())}
+                <p class="view-facts">{rest}</p>
+            </figure>
+        })
     };
-    let name = |(left, text): &(f64, String)| {
-        view! { <span class="chart-name" style:--at=format!("{left}%")>{text.clone()}</span> }
-    };
-    let line = chart.average.clone();
+    let is_over_time =
+        move || chart.with(|page| page.as_ref().is_none_or(|page| page.unit_ms.is_some()));
     view! {
-        {chart.values.iter().map(value).collect_view()}
-        <svg viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
-            <path class="chart-bars" d=chart.bars.clone() />
-            <path class="chart-here" d=chart.here.clone() />
-            {line.clone().map(|line| view! { <path class="chart-line" d=line /> })}
-        </svg>
-        {line.map(|_| view! { <span class="chart-about">"average of 7 days"</span> })}
-        {chart.pointed.as_ref().map(pointed)}
-        {chart.not_yet.map(|at| view! {
-            <span class="chart-not-yet" style:--at=format!("{at}%")><span>"not yet"</span></span>
-        })}
-        {chart.names.iter().map(name).collect_view()}
-    }
-}
-
-fn pointed(bar: &Pointed) -> impl IntoView + use<> {
-    view! {
-        <span class="chart-pointed" class:chart-late=bar.is_late style:--at=format!("{}%", bar.at)>
-            <b>{bar.name.clone()}</b>
-            {format!(" {}", bar.value)}
-        </span>
+        <When is_true=is_over_time otherwise=move || part(groups)>
+            <figure class="chart" role="img" aria-label=Signal::derive(words)>
+                <div
+                    class="plot"
+                    node_ref=area
+                    on:pointermove=move |event| hovered.set(bar_at(&event))
+                    on:pointerleave=move |_| hovered.set(None)
+                    on:pointerdown=move |event| choose(bar_at(&event))
+                >
+                    {part(move || drawn.get().map(|chart| draw(&chart)))}
+                </div>
+            </figure>
+        </When>
     }
 }

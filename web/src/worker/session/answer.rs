@@ -82,6 +82,7 @@ impl Session {
             Request::Rows(query) => {
                 Reply::Rows(saved(&mut self.rows, self.futures.engine(), &query))
             }
+            Request::Board(request) => self.board(request),
             Request::Fields => Reply::Fields(fields(log)),
             Request::Diff(query) => Reply::Diff(self.diff.page(&mut self.futures, &query)),
             Request::Why(query) => result(why(self.futures.engine_mut(), &query), Reply::Why),

@@ -81,7 +81,14 @@ impl Session {
         let mut engine = Engine::new(Limits { input_bytes: u64::MAX, ..LIMITS });
         engine.define(&definitions::parse(&definitions)?)?;
         let source = Source::Server { url: url.into() };
-        self.open(Opened { source, engine, definitions, forks: Vec::new(), is_stored: false });
+        self.open(Opened {
+            source,
+            engine,
+            definitions,
+            boards: String::new(),
+            forks: Vec::new(),
+            is_stored: false,
+        });
         let state = ConnectionState {
             url: url.into(),
             moved_from: None,

@@ -70,7 +70,14 @@ impl Session {
             cluster.define(&parsed);
         }
         cluster.compare(&engine);
-        self.open(Opened { source, engine, definitions, forks: Vec::new(), is_stored: false });
+        self.open(Opened {
+            source,
+            engine,
+            definitions,
+            boards: String::new(),
+            forks: Vec::new(),
+            is_stored: false,
+        });
         self.cluster = Some(cluster);
     }
 

@@ -23,6 +23,26 @@ fn read(capsule: &SharedCapsule) -> (Capsule, Vec<u8>) {
 }
 
 #[test]
+fn boards_are_kept_with_a_file_and_go_into_its_capsule() {
+    use everview_protocol::board::{BoardReply, BoardRequest};
+    let (mut session, boards) = (file(&orders(30)), r#"[{"name":"Shop","tiles":[]}]"#);
+    let events = session.parcel().unwrap().events.unwrap();
+    reply(&mut session, Request::Board(BoardRequest::Keep(boards.into())));
+
+    let kept = crate::worker::kept::reopen(&session.parcel().unwrap().about, &events).unwrap();
+    let (capsule, events) = read(&made(&mut session, SharedPlace::default()));
+    let (shared, told) = uncapsule(capsule, &events).unwrap();
+
+    assert_eq!(told.place, SharedPlace::default());
+    for opened in [kept, shared] {
+        let mut again = Session::new();
+        again.open(opened);
+        let found = reply(&mut again, Request::Board(BoardRequest::Kept));
+        assert_eq!(found, Reply::Board(BoardReply::Kept(boards.into())));
+    }
+}
+
+#[test]
 fn a_capsule_is_opened_as_it_was_made() {
     let mut session = file(&orders(30));
     reply(&mut session, Request::Fork(WhatIf::Without { position: 3 }));

@@ -35,9 +35,13 @@ fn other_rows_are_drawn_with_the_longest_bar_first() {
     let page = chart(&engine, &query("revenue_by_region", Some("revenue_cents"))).unwrap();
     assert_eq!((page.column.as_str(), page.unit_ms, page.rest), ("revenue_cents", None, 0));
     assert!(page.bars.is_sorted_by(|one, other| other.value <= one.value));
-    let orders = chart(&engine, &query("orders", Some("region"))).unwrap();
-    assert_eq!((orders.column.as_str(), orders.bars.len()), ("items", 30), "a region is no number");
-    assert_eq!(orders.rest + 30, engine.view("orders").unwrap().len() as u64);
+    let other = chart(&engine, &query("top_customers", Some("customer"))).unwrap();
+    assert_eq!((other.column.as_str(), other.bars.len()), ("orders", 10), "a name is no number");
+}
+
+#[test]
+fn a_row_for_each_of_many_streams_gives_no_chart() {
+    assert_eq!(chart(&engine(), &query("orders", Some("items"))), None);
 }
 
 #[test]

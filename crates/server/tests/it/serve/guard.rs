@@ -99,10 +99,11 @@ fn every_address_needs_a_key_with_the_right_role() {
             let erases = method == "DELETE";
             let operates = erases
                 || method == "PUT"
+                || method == "POST" && path == "/boards"
                 || path.starts_with("/reactions")
                 || matches!(&**path, "/metrics" | "/cluster/leader");
-            let expected =
-                [method != "GET" && path != "/slice" || operates, operates, erases, false];
+            let reads = method == "GET" || matches!(&**path, "/slice" | "/boards/answer");
+            let expected = [!reads || operates, operates, erases, false];
             let refused = [&viewer, &writer, &operator, &admin].map(|key| status(key) == 403);
             assert_eq!(refused, expected, "{method} {path}");
         }

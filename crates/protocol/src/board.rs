@@ -1,0 +1,240 @@
+//! Boards: tiles that show views as numbers, charts and tables.
+//!
+//! A [`Board`] is plain data, which a node or a browser stores. A [`Reader`] computes what its
+//! tiles show at the playhead of an engine.
+
+mod alert;
+mod answer;
+mod levels;
+mod outline;
+mod period;
+mod proposal;
+mod query;
+mod reader;
+mod table;
+#[cfg(test)]
+mod tests;
+mod unit;
+mod why;
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
+
+pub use alert::Alert;
+pub use answer::{
+    BoardAnswer, BoardQuery, BoardReply, BoardRequest, Explanation, Figure, Line, Part, Point,
+    Question, Reading, Shown, Table, TableRow,
+};
+pub use outline::{ColumnFacts, ColumnKind, Outline, ViewFacts};
+pub use period::Period;
+pub use reader::{Effort, Reader};
+pub use unit::Unit;
+
+/// The most boards of a log.
+pub const MOST_BOARDS: usize = 30;
+
+/// The most tiles of a board.
+pub const MOST_TILES: usize = 24;
+
+/// The most characters of a name or title.
+pub const MOST_CHARACTERS: usize = 80;
+
+/// The boards of a node, as `GET /boards` returns them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SavedBoards {
+    /// The number of saves so far. A save names the version that it replaces.
+    pub version: u64,
+    /// The name of the key or token that saved them, if the node asks for one.
+    #[serde(default)]
+    pub by: Option<String>,
+    /// The time of the save, in milliseconds since 1970.
+    #[serde(default)]
+    pub time_ms: Option<i64>,
+    /// The boards. The first one is the first screen.
+    pub boards: Vec<Board>,
+}
+
+/// Tiles that follow one playhead.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Board {
+    /// Its name, which no other board of the log has.
+    pub name: String,
+    /// The time to the moment with which numbers are compared. Without it, one that suits the log.
+    #[serde(default)]
+    pub period: Option<Period>,
+    /// The tiles, in the order in which they are read.
+    pub tiles: Vec<Tile>,
+}
+
+/// A number, chart or table on a board.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Tile {
+    /// Its title. If that is empty, the measure is named.
+    pub title: String,
+    /// The way in which it is drawn.
+    pub kind: Kind,
+    /// The number that it shows. A table is sorted by its column.
+    pub measure: Measure,
+    /// The time over which the number is taken.
+    pub reach: Reach,
+    /// The unit. Without it, the name of the column decides.
+    pub unit: Option<Unit>,
+    /// Its size on the board.
+    pub size: Size,
+    /// The `SELECT` of a [`Kind::Query`].
+    pub sql: String,
+}
+
+/// The way in which a tile is drawn.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Kind {
+    /// One number, with its change and a small curve.
+    #[default]
+    Number,
+    /// A line over time for each group.
+    Lines,
+    /// A bar for each of the last periods.
+    Columns,
+    /// A bar for each group.
+    Bars,
+    /// The first rows of the view.
+    Table,
+    /// The first rows of an SQL query over the views.
+    Query,
+}
+
+/// A number that is added up over the rows of a view.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Measure {
+    /// The view's name.
+    pub view: String,
+    /// The column that is added up. Without it, the rows are counted.
+    pub column: Option<String>,
+    /// The number by which the sum is divided.
+    pub per: Divisor,
+    /// The column whose values are the groups.
+    pub by: Option<String>,
+}
+
+impl Measure {
+    /// Returns the name of what is added up. A count of some events is named after its view:
+    /// `order_paid_events` for the column `events` of `order_paid_by_day`.
+    pub fn name(&self) -> String {
+        match (self.column.as_deref(), self.view.split_once("_by_")) {
+            (Some("events"), Some((stem, _))) if stem != "events" => {
+                alloc::format!("{stem}_events")
+            }
+            (column, _) => column.unwrap_or(&self.view).into(),
+        }
+    }
+}
+
+/// The number by which a sum is divided.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Divisor {
+    /// The sum stays as it is.
+    #[default]
+    One,
+    /// The number of rows with a value, which gives the average.
+    Rows,
+    /// The sum of another column.
+    Column(String),
+}
+
+/// The time over which a number is taken.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Reach {
+    /// The number as the view has it. A curve covers the whole log.
+    #[default]
+    Total,
+    /// Its growth since the period began. Lines cover the period, and show the growth per
+    /// [window](Period::window_ms).
+    Period,
+    /// The same for a number. Lines cover the whole log, and show the growth per period.
+    EachPeriod,
+}
+
+/// The size of a tile, on a board of four columns.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Size {
+    /// One column and one row.
+    #[default]
+    Small,
+    /// One column and two rows.
+    Medium,
+    /// Two columns and two rows.
+    Wide,
+    /// Three columns and three rows.
+    Large,
+    /// Four columns and two rows.
+    Full,
+}
+
+/// The reason why boards cannot be saved.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum BoardsError {
+    /// There are too many boards.
+    #[error("expected at most {MOST_BOARDS} boards, found {0}")]
+    Boards(usize),
+    /// A board has too many tiles.
+    #[error("expected at most {MOST_TILES} tiles on a board, found {0}")]
+    Tiles(usize),
+    /// A name is empty, or a name or title is too long.
+    #[error("expected a name of 1 to {MOST_CHARACTERS} characters, found {0}")]
+    Name(usize),
+    /// Two boards have one name.
+    #[error("expected each board to have a name of its own, found `{0}` twice")]
+    Repeated(String),
+}
+
+/// Checks the numbers and names of boards and tiles. Views are not checked: they come and go.
+///
+/// # Errors
+///
+/// Returns the first problem.
+pub fn check(boards: &[Board]) -> Result<(), BoardsError> {
+    if MOST_BOARDS < boards.len() {
+        return Err(BoardsError::Boards(boards.len()));
+    }
+    for (index, Board { name, tiles, .. }) in boards.iter().enumerate() {
+        let titles = tiles.iter().map(|tile| &tile.title).chain([name]);
+        let longest = titles.map(|text| text.chars().count()).max().unwrap_or_default();
+        if name.trim().is_empty() {
+            return Err(BoardsError::Name(0));
+        } else if MOST_CHARACTERS < longest {
+            return Err(BoardsError::Name(longest));
+        } else if MOST_TILES < tiles.len() {
+            return Err(BoardsError::Tiles(tiles.len()));
+        } else if boards[..index].iter().any(|other| other.name == *name) {
+            return Err(BoardsError::Repeated(name.clone()));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the name of a column as SQL writes it.
+fn sql_name(name: &str) -> String {
+    const WORDS: [&str; 14] = [
+        "all", "by", "case", "end", "from", "group", "in", "is", "limit", "on", "order", "select",
+        "to", "when",
+    ];
+    let is_plain = name.starts_with(|sign: char| sign.is_ascii_lowercase())
+        && name.chars().all(|sign| sign.is_ascii_alphanumeric() || sign == '_')
+        && !WORDS.contains(&name);
+    if is_plain { name.into() } else { quoted(name) }
+}
+
+fn quoted(name: &str) -> String {
+    alloc::format!("\"{}\"", name.replace('"', "\"\""))
+}

@@ -1,0 +1,143 @@
+//! The columns of the views, as far as tiles can use them.
+
+use alloc::collections::BTreeSet;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use everview_core::{Engine, Row, Value, View, ViewDefinition};
+use serde::{Deserialize, Serialize};
+
+use super::proposal::propose;
+use super::query::has_word;
+use super::{Board, Unit};
+
+/// The rows of a view by which its columns are judged.
+const SAMPLE: usize = 400;
+
+/// The most values of a column with groups.
+const GROUPS: usize = 30;
+
+/// The views of an engine, and a first board for them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Outline {
+    /// The views, in the order of their definitions.
+    pub views: Vec<ViewFacts>,
+    /// A board that suits them.
+    pub proposed: Board,
+}
+
+/// A view, as far as tiles can use it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ViewFacts {
+    /// Its name.
+    pub name: String,
+    /// The number of its rows at the head.
+    pub rows: u64,
+    /// True if it has a row for each stream.
+    pub has_streams: bool,
+    /// True if it has only the first rows of an order, whose sum means little.
+    pub is_ranking: bool,
+    /// Its columns.
+    pub columns: Vec<ColumnFacts>,
+}
+
+/// A column, as far as tiles can use it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ColumnFacts {
+    /// Its name.
+    pub name: String,
+    /// The kind of its values.
+    pub kind: ColumnKind,
+}
+
+/// The kind of a column's values.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ColumnKind {
+    /// Numbers whose sum means something.
+    Amount,
+    /// Other numbers.
+    Number,
+    /// A few different values.
+    Group,
+    /// Other values.
+    Text,
+    /// No value was seen.
+    Unknown,
+}
+
+impl Outline {
+    /// Judges the views at the head. Those with more than `most` rows are judged by their definitions
+    /// alone, since the first reading of a view sorts it.
+    pub(super) fn of(engine: &mut Engine, is_live: bool, most: u64) -> Self {
+        let playhead = engine.position();
+        engine.seek(engine.head());
+        let is_own = |view: &View<'_>| view.name().starts_with(char::is_alphanumeric);
+        let views: Vec<_> =
+            engine.views().filter(is_own).map(|it| facts(engine, it, most)).collect();
+        let has_times = engine.log().latest_up_to(engine.head()).is_some();
+        engine.seek(playhead);
+        Self { proposed: propose(&views, is_live, has_times), views }
+    }
+}
+
+fn facts(engine: &Engine, view: View<'_>, most: u64) -> ViewFacts {
+    let definition = engine.definitions().views.iter().find(|(name, _)| name == view.name());
+    let definition = definition.map(|(_, definition)| definition);
+    let is_read = view.len() as u64 <= most;
+    let rows: Vec<Row> = if is_read { view.page(0, SAMPLE).collect() } else { Vec::new() };
+    let column = |(index, name): (usize, &String)| {
+        let cells = rows.iter().filter_map(|row| row.get(index)).filter(|cell| !cell.is_null());
+        let values: BTreeSet<&Value> = cells.collect();
+        let is_number = |cell: &&Value| matches!(cell, Value::Int(_) | Value::Decimal(_));
+        let is_date = |cell: &&Value| {
+            matches!(cell, Value::Text(text) if text.as_bytes().get(4) == Some(&b'-')
+                && text.bytes().take(4).all(|byte| byte.is_ascii_digit()))
+        };
+        let is_key = index < view.key_columns() && !view.is_derived();
+        let kind = match () {
+            () if values.iter().all(is_number) && is_added(definition, name) => ColumnKind::Amount,
+            () if values.is_empty() => ColumnKind::Unknown,
+            () if values.iter().all(is_number) && !is_key => {
+                let is_part =
+                    ["average", "avg", "largest", "smallest", "max", "min", "last", "unit"];
+                let is_money = Unit::of_column(name).is_money()
+                    && !name.split('_').any(|word| is_part.contains(&word));
+                if is_money { ColumnKind::Amount } else { ColumnKind::Number }
+            }
+            () if values.iter().any(is_date) || GROUPS < values.len() => ColumnKind::Text,
+            () if 1 < values.len() => ColumnKind::Group,
+            () => ColumnKind::Text,
+        };
+        ColumnFacts { name: name.clone(), kind }
+    };
+    ViewFacts {
+        name: view.name().into(),
+        rows: view.len() as u64,
+        has_streams: matches!(definition, Some(ViewDefinition::Table(it)) if it.key == ["subject"]),
+        is_ranking: matches!(definition, Some(ViewDefinition::Query(sql))
+            if has_word(&sql.to_lowercase(), "limit")),
+        columns: view.columns().iter().enumerate().map(column).collect(),
+    }
+}
+
+/// Returns true if the definition of a view adds up or counts in a column.
+fn is_added(definition: Option<&ViewDefinition>, column: &str) -> bool {
+    match definition {
+        Some(ViewDefinition::Table(table)) => {
+            table.on.iter().flat_map(|(_, clause)| &clause.add).any(|(name, _)| name == column)
+        }
+        Some(ViewDefinition::Query(sql)) => {
+            let (sql, column) = (sql.to_lowercase(), column.to_lowercase());
+            let words: Vec<&str> = sql.split_whitespace().collect();
+            let sql = words.join(" ");
+            let items = sql.split(" from ").next().unwrap_or_default();
+            items.trim_start_matches("select ").split(',').map(str::trim).any(|item| {
+                let (call, name) = item.split_once(" as ").unwrap_or((item, item));
+                let is_sum = call.starts_with("sum(") || call.starts_with("count(");
+                name == column && is_sum && !call.contains("distinct") && !call.contains('/')
+            })
+        }
+        None => false,
+    }
+}

@@ -1,0 +1,83 @@
+//! The past days of the shop, which is busy by day and quiet by night.
+
+use everview_core::orders::{Generated, OrderStream};
+use everview_core::{Position, Timestamp};
+
+use super::{SEED, pause, placed};
+use crate::clock;
+use crate::node::Node;
+use crate::writer::{Append, as_line};
+
+const HOUR_MS: i64 = 3_600_000;
+const DAY_MS: i64 = 24 * HOUR_MS;
+
+/// The share of the full rate at each full hour in UTC, and on each day of the week from Thursday,
+/// in percent.
+const HOURS: [u8; 24] = [
+    16, 12, 10, 10, 11, 13, 18, 32, 58, 82, 95, 100, 94, 88, 90, 96, 100, 97, 90, 82, 70, 54, 38,
+    24,
+];
+const DAYS: [u8; 7] = [98, 90, 66, 74, 94, 96, 100];
+
+/// The events that are appended together.
+const BATCH: usize = 2_000;
+
+/// The generated shops that are mixed. The bursts of a single one would hide the rhythm of the day.
+const BRANCHES: u64 = 9;
+
+/// Returns the commands of all branches in turn.
+pub(super) fn orders() -> impl Iterator<Item = Generated> + Send {
+    let mut branches: Vec<_> =
+        (0..BRANCHES).map(|branch| OrderStream::new(SEED + branch)).collect();
+    (0..branches.len()).cycle().map_while(move |branch| {
+        let mut generated = branches[branch].next()?;
+        generated.stream = format!("{}{}", generated.stream, branch + 1);
+        Some(generated)
+    })
+}
+
+/// Returns the share of its full rate at which the shop works at a time.
+pub(super) fn busyness(time: Timestamp) -> f64 {
+    let share = |shares: &[u8], count: i64| {
+        let index = usize::try_from(count).unwrap_or_default() % shares.len();
+        f64::from(shares[index]) / 100.0
+    };
+    let (hour, within) = (time.millis() / HOUR_MS, time.millis() % HOUR_MS);
+    let late = f64::from(i32::try_from(within).unwrap_or_default()) / 3_600_000.0;
+    let of_hour = share(&HOURS, hour) * (1.0 - late) + share(&HOURS, hour + 1) * late;
+    of_hour * share(&DAYS, hour / 24)
+}
+
+/// Appends the events from the last one in the log up to now, from midnight so many days ago at the earliest.
+pub(super) async fn fill(node: &Node, rate: f64, days: u16) {
+    let last = node.views.run_on_latest(|engine| {
+        let log = engine.log();
+        // The audit of this start is no order.
+        let events = (log.base().get() + 1..=log.head().get()).rev();
+        let mut events = events.filter_map(|at| log.get(Position::new(at)));
+        events.find(|event| event.subject.starts_with("order-")).and_then(|event| event.time)
+    });
+    let today = clock::now().millis() / DAY_MS;
+    let earliest = Timestamp::from_millis((today - i64::from(days)) * DAY_MS);
+    let mut time = last.await.ok().flatten().map_or(earliest, |last| last.max(earliest));
+    let done = usize::try_from(placed(node).await).unwrap_or(usize::MAX);
+    let mut orders = orders().skip(done).map(|generated| generated.to_event());
+    loop {
+        let (mut events, now) = (Vec::new(), clock::now());
+        while events.len() < BATCH {
+            let gap = pause(rate * busyness(time)).as_millis().max(1);
+            let next = time.plus_millis(i64::try_from(gap).unwrap_or(HOUR_MS));
+            let Some(mut event) = (next <= now).then(|| orders.next()).flatten() else { break };
+            (time, event.time) = (next, Some(next));
+            events.extend(as_line(&event));
+        }
+        let is_last = events.len() < BATCH;
+        // A node that takes no writes leaves the shop to the leader.
+        if events.is_empty()
+            || node.writer.append(Append { events, expected: None }).await.is_err()
+            || is_last
+        {
+            return;
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! Lines over time, and the small curve of a number.
+
+use core::fmt::Write as _;
+
+use everview_protocol::board::{Line, Point};
+
+use super::{Chart, Look, float, round_step, round_values, time_names};
+
+/// The ranges of times and values that a chart covers.
+#[derive(Debug, Clone, Copy)]
+struct Frame {
+    times: (i64, i64),
+    values: (f64, f64),
+}
+
+impl Frame {
+    fn place(self, (time, value): Point) -> (f64, f64) {
+        let ((from, to), (least, most)) = (self.times, self.values);
+        let left = float(time.max(from).abs_diff(from)) / float(to.abs_diff(from).max(1));
+        let top = if least < most { (most - value) / (most - least) } else { 1.0 };
+        (left.min(1.0) * 100.0, top * 100.0)
+    }
+
+    fn path(self, points: &[Point]) -> String {
+        let mut path = String::new();
+        for (left, top) in points.iter().map(|point| self.place(*point)) {
+            // Writing to a String cannot fail.
+            let _ = write!(path, "{}{left:.2} {top:.1}", if path.is_empty() { 'M' } else { 'L' });
+        }
+        path
+    }
+
+    /// Returns the area between a line and a value.
+    fn area(self, points: &[Point], floor: f64) -> String {
+        let Some((first, _)) = points.first() else { return String::new() };
+        let (left, top) = self.place((*first, floor));
+        format!("{}V{top:.1}H{left:.2}z", self.path(points))
+    }
+}
+
+/// The end of a line, where its name stands.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct End {
+    /// The heights of the line and of its name, from the top.
+    pub(crate) top: f64,
+    pub(crate) name_top: f64,
+}
+
+impl Chart {
+    /// Lays out lines between two times, which end at `now`. Times are those of the wanted zone
+    /// once `ahead` is added.
+    pub(crate) fn of_lines(lines: &[Line], times: (i64, i64), now: i64, look: Look) -> Self {
+        let newest = |line: &Line| line.figure.value.unwrap_or_default();
+        let values = || {
+            let points = lines.iter().flat_map(|line| &line.points).map(|point| point.1);
+            points.chain(lines.iter().map(newest))
+        };
+        let (least, most) = (values().fold(0.0, f64::min), values().fold(0.0, f64::max));
+        // Half steps, so that the scale does not move with every event.
+        let half = round_step(least, most, look.unit) / 2.0;
+        let frame = Frame { times, values: (least, (most / half).ceil() * half) };
+        let top = |value: f64| frame.place((now, value)).1;
+        let mut ends: Vec<End> = lines
+            .iter()
+            .map(|line| End { top: top(newest(line)), name_top: top(newest(line)) })
+            .collect();
+        spread(&mut ends, look.line_height);
+        Self {
+            lines: lines.iter().map(|line| frame.path(&line.points)).collect(),
+            area: lines.first().map(|line| frame.area(&line.points, 0.0)).unwrap_or_default(),
+            ends,
+            values: round_values(frame.values, look.unit, top),
+            names: time_names((times.0 + look.ahead, times.1 + look.ahead), look.apart),
+            not_yet: Some(frame.place((now, 0.0)).0),
+            ..Self::default()
+        }
+    }
+}
+
+/// Moves names apart, and keeps them above the axis.
+fn spread(ends: &mut [End], apart: f64) {
+    let mut order: Vec<&mut End> = ends.iter_mut().collect();
+    order.sort_by(|one, other| one.top.total_cmp(&other.top));
+    let mut above = apart / 2.0;
+    for end in &mut order {
+        end.name_top = end.name_top.max(above);
+        above = end.name_top + apart;
+    }
+    let mut below = 100.0 - apart / 2.0;
+    for end in order.iter_mut().rev() {
+        end.name_top = end.name_top.min(below);
+        below = end.name_top - apart;
+    }
+}
+
+/// The small curve of a number.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Spark {
+    pub(crate) line: String,
+    pub(crate) area: String,
+    /// The line of the previous period.
+    pub(crate) before: String,
+    /// The height of the line's end, from the top.
+    pub(crate) end: f64,
+}
+
+impl Spark {
+    /// Lays out a curve, unless it covers no time. It shows a shape, so it need not begin at zero.
+    pub(crate) fn new(points: &[Point], before: &[Point]) -> Option<Self> {
+        let (first, newest) = (points.first()?, points.last()?);
+        let values = || points.iter().chain(before).map(|point| point.1);
+        let (least, most) = (values().fold(newest.1, f64::min), values().fold(newest.1, f64::max));
+        let from = before.first().map_or(first.0, |point| point.0.min(first.0));
+        let room = if least < most { (most - least) / 10.0 } else { 1.0 };
+        let frame = Frame { times: (from, newest.0), values: (least - room, most + room) };
+        (from < newest.0).then(|| Self {
+            line: frame.path(points),
+            area: frame.area(points, least - room),
+            before: frame.path(before),
+            end: frame.place(*newest).1,
+        })
+    }
+}
