@@ -12,7 +12,8 @@ test("the page outlives the node that served it, and tells the failover", { tag:
   try {
     const leader = await (await lab.open()).leader();
     await page.goto(`${leader.url}/#/chaos`);
-    await expect(page.locator("#members-said")).toHaveText(`${leader.name} leads. 3 of 3 nodes run.`);
+    await expect(page.locator("#health")).toHaveText("3 of 3 nodes run. Writes are accepted.");
+    await expect(page.locator("#nodes")).toContainText(`${leader.name} leads`);
     await page.getByRole("button", { name: "Kill the leader for 10 s" }).click();
 
     await expect(page.locator("#incident-story")).toHaveText(/^. was killed\. . led after .*\. Nothing was lost\.$/);
@@ -39,7 +40,7 @@ test("a conflict between real regions shows both versions and the rule", async (
     });
 
     await expect(page.locator("#conflicts")).toContainText(/Region 2 wrote Bern; region 1 wrote Basel later and won\.\s*last writer wins/);
-    await page.getByRole("link", { name: "Map", exact: true }).click();
+    await page.getByRole("link", { name: "Nodes", exact: true }).click();
     await expect(page.locator("#server-check")).toHaveText(/Views are right/);
   } finally {
     await regions.end();

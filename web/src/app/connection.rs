@@ -17,7 +17,18 @@ pub(super) fn ConnectionBar() -> impl IntoView {
     // The header shows the age, which changes every second. Here a screen reader would read each
     // change.
     let shown = Memo::new(move |_| {
-        store.connection().with(|connection| connection.as_ref().and_then(|now| message(now, zone)))
+        store.connection().with(|connection| {
+            let now = connection.as_ref()?;
+            // The node ends its followers then, but is not to blame.
+            if store.is_log_silent() && now.condition != Condition::Live {
+                let words = format!(
+                    "{} answers, but its shared log does not. You see the data as it last had it.",
+                    host(&now.url)
+                );
+                return Some((Tone::Warn, "waiting for the log", words));
+            }
+            message(now, zone)
+        })
     });
     let bar = move || {
         shown.get().map(|(tone, word, more)| {

@@ -137,6 +137,15 @@ fn hits(store: Store, text: &str) -> Vec<Hit> {
         hit(name, "view", address)
     });
     let pages = PAGES.into_iter().filter(|(name, others, _)| fits(name) || fits(others));
+    let pages = pages.filter(|(.., page)| match page {
+        Page::Chaos => store.has_faults(),
+        Page::Cluster(Section::Nodes | Section::Failovers | Section::Availability) => true,
+        Page::Cluster(Section::Conflicts) if store.is_server() => {
+            store.with_status(|status| status.region.is_some()) == Some(true)
+        }
+        Page::Cluster(_) => !store.is_server(),
+        _ => true,
+    });
     let pages = pages.map(|(name, _, page)| hit(name.to_owned(), "page", here.on(page)));
     let in_events = (!wanted.is_empty()).then(|| {
         let mut address = here.on(Page::Streams);

@@ -101,11 +101,14 @@ pub(crate) fn Header(
 fn Pages(address: Signal<Address>) -> impl IntoView {
     let is_open = RwSignal::new(false);
     let current = Memo::new(move |_| address.with(|address| area(&address.page)));
+    let store = expect_context::<crate::store::Store>();
     let link = move |(word, page): (&'static str, Page)| {
+        let is_faults = page == Page::Chaos;
         let href = move || address.with(|address| address.on(page.clone()).to_string());
         view! {
             <a
                 class="pages-link"
+                hidden=Signal::derive(move || is_faults && !store.has_faults())
                 href=Signal::derive(href)
                 aria-current=Signal::derive(move || (current.get() == word).then_some("page"))
                 on:click=move |_| is_open.set(false)

@@ -27,6 +27,10 @@ pub(crate) fn HealthFacts() -> impl IntoView {
         if problems.first().is_some_and(|it| it.subject == Some(Subject::Followers)) {
             state.push(problems.remove(0));
         }
+        for clause in state.iter_mut().chain(&mut problems) {
+            // They stand right below it.
+            clause.subject.take_if(|subject| *subject == Subject::Nodes);
+        }
         let facts = notes.iter().chain(&problems).map(|clause| fact(clause, store)).collect_view();
         view! {
             <h1 class="answer health-line" id="health">{sign}{sentence(&state, store)}</h1>
@@ -36,14 +40,17 @@ pub(crate) fn HealthFacts() -> impl IntoView {
     view! { <div>{part(all)}</div> }
 }
 
-/// Draws the shape of a level.
-pub(crate) fn sign(level: Level) -> AnyView {
-    let tone = match level {
+fn sign(level: Level) -> AnyView {
+    mark(match level {
         Level::Fine => Tone::Ok,
         Level::Unknown => Tone::Idle,
         Level::Warning => Tone::Warn,
         Level::Outage => Tone::Crit,
-    };
+    })
+}
+
+/// Draws the shape of a tone, for words that stand beside it.
+pub(crate) fn mark(tone: Tone) -> AnyView {
     view! { <span class=tone.class()>{tone.sign()}</span> }.into_any()
 }
 
@@ -57,17 +64,16 @@ fn sentence(clauses: &[Clause], store: Store) -> AnyView {
 }
 
 fn fact(clause: &Clause, store: Store) -> AnyView {
-    let subject = clause.subject.filter(|subject| *subject != Subject::Nodes);
-    view! { <li>{sign(clause.level)}{linked(clause.text().into_any(), subject, store)}</li> }
+    view! { <li>{sign(clause.level)}{linked(clause.text().into_any(), clause.subject, store)}</li> }
         .into_any()
 }
 
 fn linked(words: AnyView, subject: Option<Subject>, store: Store) -> AnyView {
     let Some(subject) = subject else { return words };
     let link = store.address.with(|address| match subject {
-        Subject::Nodes | Subject::Reactions | Subject::Followers => {
-            address.on(Page::Cluster(Section::Map))
-        }
+        Subject::Nodes => address.on(Page::Cluster(Section::Map)),
+        Subject::Followers => address.on(Page::Cluster(Section::Followers)),
+        Subject::Reactions => address.on(Page::Cluster(Section::Reactions)),
         Subject::Failovers => address.on(Page::Cluster(Section::Failovers)),
         Subject::Conflicts => address.on(Page::Cluster(Section::Conflicts)),
         Subject::Views => address.on(Page::Views),

@@ -193,11 +193,15 @@ pub(crate) enum Section {
     Balancer,
     /// The study, which compares designs.
     Study,
+    /// The clients of real nodes.
+    Followers,
+    /// The real nodes, scrolled to their reactions.
+    Reactions,
 }
 
 impl Section {
     /// All parts, in order.
-    pub(crate) const ALL: [Self; 8] = [
+    pub(crate) const ALL: [Self; 10] = [
         Self::Map,
         Self::Nodes,
         Self::Beliefs,
@@ -206,6 +210,8 @@ impl Section {
         Self::Availability,
         Self::Balancer,
         Self::Study,
+        Self::Followers,
+        Self::Reactions,
     ];
 
     /// Returns its name in addresses.
@@ -219,6 +225,8 @@ impl Section {
             Self::Availability => "sla",
             Self::Balancer => "balancer",
             Self::Study => "study",
+            Self::Followers => "followers",
+            Self::Reactions => "reactions",
         }
     }
 }

@@ -295,10 +295,9 @@ fn of_node(node: &NodeStatus, report: &StatusReport) -> Option<Clause> {
     let name = if report.store.is_some() { &node.node } else { "The server" };
     // Otherwise the sentence has said it already.
     let has_other_writer = || writes(report).level == Level::Fine;
-    let is_connected = report.store.as_ref().is_none_or(|store| store.silent_ms.is_none());
     let (before, key) = if node.state != Liveness::Running {
         return None;
-    } else if node.write_trouble.is_some() && is_connected && has_other_writer() {
+    } else if node.write_trouble.is_some() && !report.is_log_silent() && has_other_writer() {
         (format!("{name} "), "cannot write".into())
     } else if is_behind(node.lag) {
         let views = if report.store.is_some() { format!(" of {name}") } else { String::new() };

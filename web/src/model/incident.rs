@@ -108,6 +108,9 @@ pub(crate) struct Span {
 /// The bars of writes.
 const BARS: u64 = 48;
 
+/// The least age at the top of its lane, in milliseconds.
+const AGE_MS: u64 = 1_000;
+
 /// The lanes of an incident.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Lanes {
@@ -135,6 +138,8 @@ impl Lanes {
         let oldest_ms = moments.iter().map(|one| one.stale_ms).max()?;
         let mut lanes =
             Self { from_ms: from, to_ms: to, most_waiting, oldest_ms, ..Self::default() };
+        // The usual wait for a heartbeat must not look like an outage.
+        let top_ms = oldest_ms.max(AGE_MS);
         lanes.age.push_str("M0 100");
         for (one, next) in moments.iter().zip(moments.iter().skip(1)) {
             let (at, end) = (place(one.at_ms), place(next.at_ms));
@@ -142,7 +147,7 @@ impl Lanes {
                 Some(last) if last.words == one.leader => last.width = end - last.at,
                 _ => lanes.leaders.push(Span { at, width: end - at, words: one.leader.clone() }),
             }
-            let [low, high] = [one, next].map(|one| 100.0 - percent(one.stale_ms, oldest_ms));
+            let [low, high] = [one, next].map(|one| 100.0 - percent(one.stale_ms, top_ms));
             // Writing to a String cannot fail.
             let _ = write!(lanes.age, "L{at:.2} {low:.1}L{end:.2} {high:.1}");
         }
@@ -151,7 +156,7 @@ impl Lanes {
         Some(lanes)
     }
 
-    /// Draws how many writes were answered in each part of the time, or how many waited at its end.
+    /// Draws how many writes were answered in each part of the time, or how many began to wait.
     fn draw_writes(&mut self, moments: &[IncidentMoment]) {
         let at = |bar: u64| self.from_ms + (self.to_ms - self.from_ms) * bar / BARS;
         let until = |time: u64| {
@@ -161,7 +166,11 @@ impl Lanes {
         let bars: Vec<(u64, u64)> = (0..BARS)
             .filter_map(|bar| {
                 let (before, after) = (until(at(bar))?, until(at(bar + 1))?);
-                Some((after.committed.saturating_sub(before.committed), after.waiting))
+                // While a node leads, a write that is under way does not wait.
+                let waiting =
+                    |at: &IncidentMoment| if at.leader.is_none() { at.waiting } else { 0 };
+                let began = waiting(after).saturating_sub(waiting(before));
+                Some((after.committed.saturating_sub(before.committed), began))
             })
             .collect();
         let most = bars.iter().map(|(answered, waiting)| *answered.max(waiting)).max().unwrap_or(0);
@@ -176,6 +185,19 @@ impl Lanes {
             // Writing to a String cannot fail.
             let _ = write!(outline, "M{left:.2} 100V{top:.1}H{right:.2}V100z");
         }
+    }
+
+    /// Returns the places and labels of round times after a moment. They leave room for its label.
+    pub(crate) fn ticks(&self, at_ms: u64) -> Vec<(f64, String)> {
+        let least = (self.to_ms - self.from_ms) / 7;
+        let steps = [200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 30_000];
+        let step = steps.into_iter().find(|step| least <= *step);
+        let step = step.unwrap_or(least.next_multiple_of(60_000));
+        let tick = |after: u64| {
+            let place = self.place(at_ms + after).filter(|place| *place < 90.0)?;
+            Some((place, format!("+{}", duration(after))))
+        };
+        (1..).map_while(|count| tick(count * step)).collect()
     }
 
     /// Returns the place of a moment.

@@ -6,7 +6,6 @@ mod real;
 mod scenarios;
 
 use everview_protocol::session::{ClusterState, Leadership};
-use everview_protocol::wire::ClusterReport;
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
@@ -15,7 +14,7 @@ use crate::model::format::duration;
 use crate::model::quorum::sentence;
 use crate::model::regions::{accepting, agreement, conflicts};
 use crate::model::scenario::SCENARIOS;
-use crate::page::cluster::{OfSimulation, Violation, node_report};
+use crate::page::cluster::{OfSimulation, Violation};
 use crate::reactive::{When, part};
 use crate::store::Store;
 use done::Done;
@@ -46,7 +45,10 @@ impl Default for Lab {
 pub(crate) fn ChaosPage() -> impl IntoView {
     let store = expect_context::<Store>();
     let cluster = Memo::new(move |_| store.simulated().cluster.get());
-    let report = node_report::<ClusterReport>("/cluster");
+    let real = move || {
+        let none = || view! { <p class="empty">"This is a real server, and this page causes no faults in it."</p> };
+        view! { <When is_true=move || store.has_faults() otherwise=none><RealFaults /></When> }
+    };
     view! {
         <div class="page chaos">
             <div class="page-head">
@@ -55,17 +57,14 @@ pub(crate) fn ChaosPage() -> impl IntoView {
                     "Break something, and see what clients notice."
                 </p>
             </div>
-            <When
-                is_true=move || report.with(|report| report.faults.is_none())
-                otherwise=move || view! { <RealFaults report /> }
-            >
+            <When is_true=move || !store.is_server() otherwise=real>
                 <OfSimulation>
                     <Violation cluster />
                     <EffectCard cluster />
                     <Inject cluster />
                     <Done cluster />
+                    <Scenarios />
                 </OfSimulation>
-                <Scenarios />
             </When>
         </div>
     }

@@ -6,12 +6,11 @@ mod conflicts;
 mod failovers;
 mod incident;
 mod map;
-mod members;
 mod node;
 mod nodes;
 mod past;
+mod real;
 pub(crate) mod regions;
-mod report;
 mod server_conflicts;
 mod sla;
 mod study;
@@ -29,47 +28,53 @@ use balancer::BalancerPart;
 use beliefs::Beliefs;
 use conflicts::Conflicts;
 use map::ClusterMap;
-use members::ServerCluster;
 use nodes::NodeTable;
 use past::PastBanner;
+use real::RealCluster;
 use regions::{Knowledge, RegionMap, RegionTable};
-use server_conflicts::ServerConflicts;
 use sla::Sla;
 use study::StudyPart;
 
 pub(crate) use failovers::Failovers;
-pub(crate) use members::Members;
 pub(crate) use node::NodeCard;
-pub(crate) use report::node_report;
+pub(crate) use real::Members;
 
-/// The reason why a server has no faults to inject.
-const NOT_SIMULATED: &str = "This is a real server. Faults can be injected into the simulation, and into the nodes that “cargo xtask cluster” starts.";
-
-/// The tabs of the cluster page, and the chosen one.
+/// The real nodes of a server, or else the simulated ones.
 #[component]
 pub(crate) fn ClusterPage(
     /// The chosen tab.
     section: Section,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
-    let parts = move || {
-        let is_server = store.is_server();
-        let fits = |(part, _): &(Section, &str)| !is_server || part.fits_server();
-        PARTS.into_iter().filter(fits).map(|part| tab(part, section, store)).collect_view()
-    };
+    let simulated = move || view! { <OfSimulation><Simulated section /></OfSimulation> };
     view! {
         <div class="page cluster">
-            <h1 class="visually-hidden">"Cluster"</h1>
-            <div class="sections" role="group" aria-label="Parts of the cluster">
-                {part(parts)}
-            </div>
-            {match section {
-                // These need no open cluster.
-                Section::Conflicts => view! { <ServerConflicts><Conflicts /></ServerConflicts> }.into_any(),
-                Section::Study => view! { <StudyPart /> }.into_any(),
-                section => view! { <OfServer section><OfSimulation><Parts section /></OfSimulation></OfServer> }.into_any(),
-            }}
+            <When is_true=move || store.is_server() otherwise=move || view! {
+                <h1 class="visually-hidden">"Cluster"</h1>
+                {simulated()}
+            }>
+                <RealCluster section />
+            </When>
         </div>
+    }
+}
+
+/// The tabs of the simulated cluster, and the chosen one.
+#[component]
+fn Simulated(section: Section) -> impl IntoView {
+    let store = expect_context::<Store>();
+    let section =
+        if PARTS.iter().any(|(part, _)| *part == section) { section } else { Section::Map };
+    view! {
+        <div class="sections" role="group" aria-label="Parts of the cluster">
+            {PARTS.into_iter().map(|part| tab(part, section, store)).collect_view()}
+        </div>
+        {match section {
+            // These need no open cluster.
+            Section::Conflicts => view! { <Conflicts /> }.into_any(),
+            Section::Study => view! { <StudyPart /> }.into_any(),
+            section => view! { <Parts section /> }.into_any(),
+        }}
     }
 }
 
@@ -85,37 +90,6 @@ const PARTS: [(Section, &str); 8] = [
     (Section::Balancer, "Balancer"),
 ];
 
-impl Section {
-    /// Returns true if the part says something while a server is followed.
-    const fn fits_server(self) -> bool {
-        matches!(self, Self::Map | Self::Failovers | Self::Conflicts | Self::Study)
-    }
-}
-
-/// The state of the followed server. Without one, shows its children.
-#[component]
-fn OfServer(
-    section: Section,
-    /// The content without a server.
-    children: ChildrenFn,
-) -> impl IntoView {
-    let store = expect_context::<Store>();
-    let report = node_report("/cluster");
-    let children = StoredValue::new(children);
-    view! {
-        <When
-            is_true=move || store.is_server()
-            otherwise=move || children.with_value(|children| children())
-        >
-            {if section == Section::Failovers {
-                view! { <Failovers cluster=store.shown_cluster() report /> }.into_any()
-            } else {
-                view! { <ServerCluster report /> }.into_any()
-            }}
-        </When>
-    }
-}
-
 /// Content for a simulated cluster. Without one, shows a button that opens it.
 #[component]
 pub(crate) fn OfSimulation(children: ChildrenFn) -> impl IntoView {
@@ -123,7 +97,7 @@ pub(crate) fn OfSimulation(children: ChildrenFn) -> impl IntoView {
     let otherwise = move || {
         view! {
             <div class="empty">
-                <p>{Signal::derive(move || if store.is_server() { NOT_SIMULATED } else { "A file has no cluster, but the simulation has one." })}</p>
+                <p>"A file has no cluster, but the simulation has one."</p>
                 <button type="button" class="button" on:click=move |_| store.simulate(42)>
                     "Open the simulation"
                 </button>

@@ -31,6 +31,8 @@ pub(crate) struct Status {
     pub(crate) contact: RwSignal<Contact>,
     /// It is empty for the simulation.
     pub(crate) health: RwSignal<Health>,
+    /// It stays true while a fault silences the node.
+    has_faults: RwSignal<bool>,
 }
 
 impl Store {
@@ -58,14 +60,15 @@ impl Store {
         })
     }
 
-    /// Returns true if the node has said that this login may read the whole log.
-    pub(crate) fn reads_all(self) -> bool {
-        self.with_status(|status| !status.is_limited).unwrap_or_default()
+    /// Returns true if faults can be caused in the source: in the simulation, or in nodes that were
+    /// started for that.
+    pub(crate) fn has_faults(self) -> bool {
+        self.is_simulation() || self.status.has_faults.get()
     }
 
     /// Returns true if the node answers, and the shared log does not.
     pub(crate) fn is_log_silent(self) -> bool {
-        self.with_status(|status| status.store.as_ref()?.silent_ms).flatten().is_some()
+        self.with_status(StatusReport::is_log_silent) == Some(true)
     }
 
     fn poll(self, (path, pause_ms): (&'static str, u32), is_wanted: Signal<bool>, hear: Hear) {
@@ -105,7 +108,7 @@ impl Store {
 
     /// Keeps the health current, also in the title of the tab.
     pub(super) fn keep_health(self) {
-        let Status { contact, health } = self.status;
+        let Status { contact, health, has_faults } = self.status;
         let source = Memo::new(move |_| {
             self.session.with(|open| open.as_ref().map(|open| open.source.clone()))
         });
@@ -114,6 +117,14 @@ impl Store {
             source.track();
             answered.set_value(None);
             contact.set(Contact::Asking);
+            has_faults.set(false);
+        });
+        react(move || {
+            if self.with_status(|status| status.has_faults) == Some(true)
+                && !has_faults.get_untracked()
+            {
+                has_faults.set(true);
+            }
         });
         let hear = move |answer| contact.set(self.contact_after(answer, answered));
         self.poll(("/status", PAUSE_MS), Signal::derive(move || self.is_server()), Rc::new(hear));

@@ -44,6 +44,13 @@ pub struct StatusReport {
     pub has_faults: bool,
 }
 
+impl StatusReport {
+    /// Returns true if there is a shared log, and it does not answer the node.
+    pub fn is_log_silent(&self) -> bool {
+        self.store.as_ref().is_some_and(|store| store.silent_ms.is_some())
+    }
+}
+
 /// A node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

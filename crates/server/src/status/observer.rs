@@ -58,7 +58,10 @@ impl Judge {
         }
         let (end_ms, next) = match finding {
             Finding::Proof(node, age_ms) if self.settled_ms + age_ms < now_ms => {
-                (now_ms - age_ms, Some(node))
+                // The last heartbeat of a new leader may be from before its term.
+                let is_heir =
+                    self.writer.as_ref() != Some(&node) && millis(GAP) < now_ms - self.settled_ms;
+                (if is_heir { now_ms } else { now_ms - age_ms }, Some(node))
             }
             Finding::Trouble(trouble) => {
                 self.trouble.get_or_insert(trouble);
@@ -249,7 +252,7 @@ mod tests {
             ..=15_000 => Finding::Proof("A".into(), 0),
             15_001..=16_000 => Finding::Proof("A".into(), now_ms - 15_000),
             16_001..16_400 => Finding::Nobody,
-            _ => Finding::Proof("B".into(), 0),
+            _ => Finding::Proof("B".into(), if now_ms == 16_400 { 200 } else { 0 }),
         });
 
         assert_eq!(up, [(10_100, 15_000), (16_400, 20_000)]);

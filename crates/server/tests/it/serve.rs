@@ -23,6 +23,7 @@ mod rows;
 mod rules;
 mod scans;
 mod slow;
+mod status;
 mod times;
 mod views;
 mod views_file;

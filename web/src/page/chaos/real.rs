@@ -25,6 +25,8 @@ const FAULTS: [(&str, &str); 7] = [
 /// The longest time between a fault and the last heartbeat before it, in milliseconds.
 const CAUSE_MS: f64 = 1_500.0;
 
+const PAUSE_MS: u32 = 400;
+
 impl Lab {
     /// Returns the cause of an incident. Only this page knows why a node fell silent.
     pub(crate) fn cause(self, incident: &IncidentReport) -> String {
@@ -38,9 +40,11 @@ impl Lab {
 
 /// The nodes, a button for each fault, and the failovers that followed.
 #[component]
-pub(super) fn RealFaults(report: RwSignal<ClusterReport>) -> impl IntoView {
+pub(super) fn RealFaults() -> impl IntoView {
     let (store, lab) = (expect_context::<Store>(), expect_context::<Lab>());
+    let report = store.report::<ClusterReport>(("/cluster", PAUSE_MS), Signal::stored(true));
     let said = RwSignal::new(String::new());
+    let is_known = Signal::derive(move || report.with(|report| report.faults.is_some()));
     let inject = move |path: &'static str| {
         let address = format!("{}/{path}", report.get_untracked().faults.unwrap_or_default());
         spawn_local(async move {
@@ -53,15 +57,15 @@ pub(super) fn RealFaults(report: RwSignal<ClusterReport>) -> impl IntoView {
         });
     };
     let button = |&(words, path): &(&'static str, &'static str)| {
-        view! { <button type="button" class="button" on:click=move |_| inject(path)>{words}</button> }
+        view! { <button type="button" class="button" disabled=Signal::derive(move || !is_known.get()) on:click=move |_| inject(path)>{words}</button> }
     };
     view! {
-        <Members report />
         <section class="card inject" aria-label="Inject a fault">
             <h2>"Inject a fault into the real processes"</h2>
             <div class="row">{FAULTS.iter().map(button).collect_view()}</div>
             <p role="status" class="hint">{Signal::<String>::from(said)}</p>
         </section>
+        <Members />
         <Failovers cluster=store.shown_cluster() report />
     }
 }

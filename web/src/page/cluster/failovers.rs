@@ -58,6 +58,9 @@ pub(crate) fn Failovers(
     let none = move || match report {
         None => "No failover yet. Switch off the leader on the map, and watch.",
         Some(_) if store.is_slice() => "This login reads a slice, and cannot see the failovers.",
+        Some(_) if store.with_status(|status| status.store.is_none()) == Some(true) => {
+            "This server runs alone, so it has no failovers."
+        }
         Some(_) => "No failover yet.",
     };
     view! {
@@ -93,6 +96,9 @@ fn row(
     let noticed = failover.phases.first().map_or(0, |phase| phase.ms);
     let share = |ms: u64| format!("{:.1}%", float(ms) / float(longest) * 100.0);
     let total = failover.total_ms;
+    let date = zone.map(|zone| zone.date(at.cast_signed()));
+    let when =
+        date.map_or_else(|| duration(at), |date| format!("{}, {}", date.short(), date.clock));
     let choose = move |_| {
         store.address.update(|address| address.incident = Some(at));
     };
@@ -105,7 +111,7 @@ fn row(
                     <span style:width=format!("{:.1}%", float(noticed) / float(total.unwrap_or(longest).max(1)) * 100.0)></span>
                 </span>
                 <small>{cause.clone()}</small>
-                <small class=if zone.is_some() { "incident-date" } else { "number" }>{zone.map_or_else(|| duration(at), |zone| zone.moment(at.cast_signed()))}</small>
+                <small class="number">{when}</small>
             </button>
         </li>
     }

@@ -16,6 +16,7 @@ use crate::model::format::{duration, grouped};
 use crate::model::incident::{Lanes, Span, phase_words, story, waited};
 use crate::reactive::{part, react};
 use crate::store::Store;
+use crate::zone::Zone;
 
 #[component]
 pub(super) fn Incident(
@@ -93,10 +94,15 @@ pub(super) fn Incident(
             cluster.with(|now| now.as_ref().map(|now| now.now_ms)).filter(|_| store.is_past())?;
         lanes.with(|lanes| lanes.as_ref()?.place(now))
     });
+    let zone = Zone::of_page();
+    let start = move || match report {
+        Some(_) => zone.date(at_ms.cast_signed()).clock,
+        None => format!("at {}", duration(at_ms)),
+    };
     let picture = move || {
-        lanes
-            .get()
-            .map(|lanes| failover.with_value(|failover| draw(&lanes, failover, store, known, here)))
+        lanes.get().map(|lanes| {
+            failover.with_value(|failover| draw(&lanes, (failover, start()), store, known, here))
+        })
     };
     let stops =
         move || failover.with_value(|failover| known.with(|known| stops(failover, known, store)));
@@ -112,7 +118,7 @@ pub(super) fn Incident(
 
 fn draw(
     lanes: &Lanes,
-    failover: &FailoverState,
+    (failover, began): (&FailoverState, String),
     store: Store,
     known: RwSignal<IncidentState>,
     here: Memo<Option<f64>>,
@@ -162,7 +168,6 @@ fn draw(
         .collect();
     let oldest = (0 < lanes.oldest_ms)
         .then(|| format!("{} old at most; reading never stopped", duration(lanes.oldest_ms)));
-    let start = lanes.place(failover.at_ms).unwrap_or(0.0);
     view! {
         <div class="lanes">
             <span class="lane-name">"Who leads"</span>
@@ -185,9 +190,7 @@ fn draw(
                     <path d=lanes.age.clone() />
                 </svg>
                 <span class="age-words">{oldest}</span>
-                <span class="lane-start" style:--at=format!("{start}%")>
-                    {(!store.is_server()).then(|| format!("{} after the start", duration(failover.at_ms)))}
-                </span>
+                {axis(lanes, failover.at_ms, began)}
                 {part(move || here.get().map(|at| view! {
                     <span class="moment" style:--at=format!("{at}%")><span class="moment-flag">"You are here"</span></span>
                 }))}
@@ -195,6 +198,14 @@ fn draw(
         </div>
     }
     .into_any()
+}
+
+/// Draws the start of the failover with its time, and the seconds after it.
+fn axis(lanes: &Lanes, at_ms: u64, began: String) -> AnyView {
+    let ticks = [(lanes.place(at_ms).unwrap_or(0.0), began)].into_iter().chain(lanes.ticks(at_ms));
+    let tick =
+        |(at, words)| view! { <span class="lane-tick" style:--at=format!("{at}%")>{words}</span> };
+    ticks.map(tick).collect_view().into_any()
 }
 
 /// Returns the last event that the client had at a moment.

@@ -4,7 +4,6 @@ use everview_protocol::session::ConflictState;
 use everview_protocol::wire::RegionReport;
 use leptos::prelude::*;
 
-use super::node_report;
 use crate::component::sentence::sentence;
 use crate::model::format::counted;
 use crate::model::regions::told;
@@ -12,11 +11,13 @@ use crate::reactive::{When, part};
 use crate::store::Store;
 use crate::zone::Zone;
 
-/// The conflicts of the followed server's region. Without one, shows its children.
+const PAUSE_MS: u32 = 500;
+
+/// The conflicts of the followed server's region.
 #[component]
-pub(super) fn ServerConflicts(children: ChildrenFn) -> impl IntoView {
+pub(super) fn ServerConflicts(has_regions: Memo<bool>) -> impl IntoView {
     let (store, zone) = (expect_context::<Store>(), Zone::of_page());
-    let latest = node_report::<RegionReport>("/conflicts");
+    let latest = store.report::<RegionReport>(("/conflicts", PAUSE_MS), has_regions.into());
     let report = Memo::new(move |_| latest.get());
     let says = move || {
         let RegionReport { region, problem, conflicts, .. } = report.get();
@@ -28,16 +29,11 @@ pub(super) fn ServerConflicts(children: ChildrenFn) -> impl IntoView {
     };
     let rows =
         move || report.get().conflicts.iter().map(|conflict| row(conflict, zone)).collect_view();
-    let simulated = move || {
-        view! {
-            <When is_true=move || store.is_server()>
-                <p class="hint">"This server has no second region. The regions below are simulated."</p>
-            </When>
-            {children()}
-        }
+    let none = || {
+        view! { <p class="empty">"This server has no second region, so its writes cannot conflict."</p> }
     };
     view! {
-        <When is_true=move || report.with(|report| report.region.is_some()) otherwise=simulated>
+        <When is_true=has_regions otherwise=none>
             <p class="answer" role="status">{part(says)}</p>
             <div class="table-scroll" tabindex="0" role="region" aria-label="Conflicts as a table">
                 <table class="table" id="conflicts">

@@ -35,7 +35,7 @@ const SETTINGS: &str = "
 
 /// Only a role with `pg_monitor` is told the state of a replica. One that is down is not listed.
 const REPLICAS: &str = "
-    SELECT coalesce(application_name, ''), state = 'streaming'
+    SELECT coalesce(nullif(application_name, 'walreceiver'), 'replica'), state = 'streaming'
     FROM pg_stat_replication ORDER BY 1 LIMIT 16";
 
 const READ: &str = "

@@ -1,0 +1,116 @@
+// The status that nodes tell while nodes and stores fail.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { Cluster } from "./cluster.mjs";
+import { until } from "./machine.mjs";
+import { JetStream, Postgres } from "./stores.mjs";
+import { Shop, token } from "./users.mjs";
+
+const PASSIVE = ["--mode", "active-passive"];
+
+/** Returns the first answer of a node that meets a condition. */
+function once(node, path, holds) {
+  return until(`${path} of ${node.name} is as expected`, async () => {
+    const answer = await node.ask(path);
+    return holds(answer) ? answer : Promise.reject(answer.text);
+  });
+}
+
+const states = ({ nodes }) => nodes.map(({ state }) => state).join(" ");
+
+for (const [name, store] of Object.entries({ JetStream: new JetStream({ servers: 1 }), PostgreSQL: new Postgres() })) {
+  test(`${name}: uptime outlives a failover and a restart of all nodes`, async (context) => {
+    const cluster = new Cluster();
+    context.after(() => cluster.end());
+    await cluster.start(store, { count: 2, options: PASSIVE, rate: 10 });
+    const leader = await cluster.leader();
+    const standby = cluster.nodes.find((node) => node !== leader);
+    await once(standby, "/status", ({ store }) => store.servers[0]?.state === "leads");
+    // Only the leader answers writes.
+    await once(standby, "/status/history", ({ hour }) => hour.some(({ answer_us, written }) => answer_us && written));
+
+    await leader.kill();
+
+    const isFailover = ({ cause }) => cause === `${leader.name} fell silent, ${standby.name} took over`;
+    const outage = (await once(standby, "/status/history", ({ down }) => down.some(isFailover))).down.find(isFailover);
+    assert.ok(1_000 < outage.to_ms - outage.from_ms, JSON.stringify(outage));
+    await standby.kill("SIGTERM");
+    const stopped = Date.now();
+    await leader.start();
+    const { up, down } = await once(
+      leader,
+      "/status/history",
+      ({ up, down }) => down.some(isFailover) && stopped < up.at(-1).to_ms,
+    );
+    assert.deepEqual(down.find(isFailover), outage);
+    assert.ok([...up, ...down].every(({ from_ms, to_ms }) => to_ms <= stopped || stopped < from_ms));
+  });
+}
+
+test("no node is blamed for a store that is down, and a node that is cut off does not spoil the uptime", async (context) => {
+  const cluster = new Cluster();
+  context.after(() => cluster.end());
+  await cluster.start(new JetStream({ servers: 1 }), { count: 2, options: PASSIVE, hasLinks: true });
+  const leader = await cluster.leader();
+  const standby = cluster.nodes.find((node) => node !== leader);
+
+  standby.isolate();
+  await once(leader, "/status", (status) => states(status) === "running down");
+  const isCutOff = ({ cause }) => cause === "The log did not answer";
+  const lasts = (ms) => (period) => isCutOff(period) && ms < period.to_ms - period.from_ms;
+  await once(standby, "/status/history", ({ down }) => down.some(lasts(3_000)));
+  await cluster.mend();
+  await once(standby, "/status/history", ({ down }) => !down.some(lasts(3_000)));
+
+  await cluster.store.machines[0].kill();
+  await once(leader, "/status", (status) => {
+    assert.equal(states(status).includes("down"), false);
+    return 3_000 < status.store.silent_ms && states(status) === "running unknown";
+  });
+  await cluster.mend();
+  await once(leader, "/status/history", ({ down }) => down.some(lasts(3_000)));
+});
+
+test("a server of the store that is down is named", async (context) => {
+  const cluster = new Cluster();
+  context.after(() => cluster.end());
+  const [node] = (await cluster.start(new JetStream(), { count: 1 })).nodes;
+  const servers = ({ store }) =>
+    store.servers.map(({ name, state }) => `${name} ${state.replace("leads", "current")}`).join();
+  await once(node, "/status", (status) => servers(status) === "s0 current,s1 current,s2 current");
+
+  await cluster.store.machines[2].kill();
+
+  await once(node, "/status", (status) => servers(status) === "s0 current,s1 current,s2 down");
+});
+
+test("PostgreSQL: more followers than fit a notice are counted, and only operators see their names", async (context) => {
+  const [shop, ended] = [new Shop(), new AbortController()];
+  context.after(() => shop.end());
+  context.after(() => ended.abort());
+  const [a, b] = (await shop.open(new Postgres(), { isEncrypted: true, options: PASSIVE })).nodes;
+  const as = (name, claims) => ({ authorization: `Bearer ${token(name, claims)}` });
+  const names = Array.from({ length: 80 }, (_, index) => `${"ü".repeat(50)}-${index}`);
+  const follow = (node, name) =>
+    fetch(`${node.url}/slice`, {
+      headers: { ...as(name, { teams: ["north"] }), accept: "text/event-stream" },
+      signal: ended.signal,
+    });
+  const open = await Promise.all(names.map((name) => follow(b, name)));
+
+  const { followers } = await once(a, "/status/followers", ({ total }) => total === 80);
+
+  assert.ok(
+    10 < followers.length &&
+      followers.every(({ name, node, groups }) => names.includes(name) && node === "B" && groups[0] === "north"),
+  );
+  const viewed = await a.ask("/status/followers", { headers: as("vic", { role: "viewer" }) });
+  assert.deepEqual([viewed.total, /ü|north/.test(viewed.text)], [80, false]);
+  assert.equal((await a.ask("/status/followers", { headers: as("ann") })).status, 403);
+  await b.kill();
+  await once(a, "/status", ({ nodes }) => nodes[0].role === "leader" && nodes[1].state === "down");
+  open.push(...(await Promise.all(names.slice(0, 70).map((name) => follow(a, name)))));
+  await once(a, "/status", ({ nodes }) => nodes[1].followers === 80 && String(nodes[1].moved) === "A,70");
+});

@@ -1,0 +1,213 @@
+//! The real nodes of the followed server, for whoever is on call. Nothing here is simulated.
+
+mod followers;
+mod hour;
+mod map;
+mod reactions;
+mod uptime;
+
+use everview_protocol::wire::{AUDIT_STREAM, ClusterReport, HistoryReport, StatusReport};
+use leptos::prelude::*;
+
+use super::server_conflicts::ServerConflicts;
+use super::{Failovers, NodeCard, tab};
+use crate::component::health::HealthFacts;
+use crate::dom::show_later;
+use crate::model::address::{Page, Section};
+use crate::model::health::Contact;
+use crate::reactive::{When, part, react};
+use crate::store::Store;
+use crate::zone::Zone;
+use followers::Followers;
+use hour::LastHour;
+use map::NodeMap;
+use reactions::Reactions;
+use uptime::UptimePart;
+
+/// The milliseconds between two requests for a report that changes slowly, and for one that does not.
+const SLOWLY: u32 = 3_000;
+const QUICKLY: u32 = 500;
+
+/// The tabs, and the chosen one. The parts that only the simulation has lead to the nodes.
+#[component]
+pub(super) fn RealCluster(section: Section) -> impl IntoView {
+    let store = expect_context::<Store>();
+    let status = last_status(store);
+    let chosen = match section {
+        Section::Failovers | Section::Availability | Section::Conflicts => section,
+        _ => Section::Map,
+    };
+    let has_regions = Memo::new(move |_| status.with(|status| status.region.is_some()));
+    let tabs = move || {
+        let all = [
+            (Section::Map, "Nodes"),
+            (Section::Failovers, "Failovers"),
+            (Section::Availability, "Uptime"),
+        ];
+        let conflicts = has_regions.get().then_some((Section::Conflicts, "Conflicts"));
+        all.into_iter().chain(conflicts).map(|one| tab(one, chosen, store)).collect_view()
+    };
+    let closed = move |what: &'static str| {
+        move || {
+            let words = if status.with(|status| status.is_limited) {
+                format!("This login reads a slice, and cannot see {what}.")
+            } else {
+                "The server has not told it.".into()
+            };
+            view! { <p class="empty">{words}</p> }
+        }
+    };
+    let is_open = Signal::derive(move || reads_all(status));
+    let content = match section {
+        Section::Failovers => {
+            let report = store.report(("/cluster", QUICKLY), Signal::stored(true));
+            view! { <Failovers cluster=store.shown_cluster() report /> }.into_any()
+        }
+        Section::Conflicts => view! { <ServerConflicts has_regions /> }.into_any(),
+        Section::Availability => {
+            let (history, cluster) = slow_reports(store, status);
+            view! {
+                <When is_true=is_open otherwise=move || part(closed("the uptime"))>
+                    <Moment status />
+                    <UptimePart history cluster is_whole=true />
+                </When>
+            }
+            .into_any()
+        }
+        Section::Followers => view! {
+            <When is_true=is_open otherwise=move || part(closed("who is connected"))>
+                <Moment status />
+                <Followers status is_whole=true />
+            </When>
+        }
+        .into_any(),
+        _ => return view! { {sections(tabs)} <Nodes status section /> }.into_any(),
+    };
+    view! { <h1 class="visually-hidden">"Cluster"</h1> {sections(tabs)} {content} }.into_any()
+}
+
+fn sections<V: IntoView + 'static>(tabs: impl Fn() -> V + Send + 'static) -> AnyView {
+    view! { <div class="sections" role="group" aria-label="Parts of the cluster">{part(tabs)}</div> }.into_any()
+}
+
+/// The health and the map, for the page that causes faults.
+#[component]
+pub(crate) fn Members() -> impl IntoView {
+    let status = last_status(expect_context());
+    view! { <HealthFacts /> <Moment status /> <NodeMap status /> }
+}
+
+/// Returns the last status that the node has told. It stays while the node does not answer.
+fn last_status(store: Store) -> Memo<StatusReport> {
+    Memo::new(move |before: Option<&StatusReport>| match store.status.contact.get() {
+        Contact::Told(status) => *status,
+        Contact::Asking => StatusReport::default(),
+        Contact::Untold | Contact::Lost { .. } => before.cloned().unwrap_or_default(),
+    })
+}
+
+fn reads_all(status: Memo<StatusReport>) -> bool {
+    status.with(|status| !status.nodes.is_empty() && !status.is_limited)
+}
+
+fn slow_reports(
+    store: Store,
+    status: Memo<StatusReport>,
+) -> (RwSignal<HistoryReport>, RwSignal<ClusterReport>) {
+    let is_wanted = Signal::derive(move || reads_all(status));
+    (
+        store.report(("/status/history", SLOWLY), is_wanted),
+        store.report(("/cluster", SLOWLY), is_wanted),
+    )
+}
+
+/// Returns the link to a part of the cluster page.
+fn link(store: Store, section: Section) -> String {
+    store.address.with(|address| address.on(Page::Cluster(section)).to_string())
+}
+
+/// Says which moment is shown, unless that is now and the time bar is there too.
+#[component]
+fn Moment(status: Memo<StatusReport>) -> impl IntoView {
+    let (store, zone) = (expect_context::<Store>(), Zone::of_page());
+    let words = Memo::new(move |_| {
+        let (is_known, at_ms) = status.with(|it| (!it.nodes.is_empty(), it.now_ms.cast_signed()));
+        if is_known && store.with_status(|_| ()).is_none() {
+            let at =
+                (0 < at_ms).then(|| format!(", at {} {}", zone.date(at_ms).clock, zone.name()));
+            return Some(format!(
+                "Everything below is as it was last told{}.",
+                at.unwrap_or_default()
+            ));
+        }
+        (!store.is_following())
+            .then(|| "This page shows now, not the moment of the time bar.".into())
+    });
+    part(move || words.get().map(|words| view! { <p class="call-moment">{words}</p> }))
+}
+
+/// Everything on one screen.
+#[component]
+fn Nodes(status: Memo<StatusReport>, section: Section) -> impl IntoView {
+    let store = expect_context::<Store>();
+    let (history, cluster) = slow_reports(store, status);
+    let is_open = Memo::new(move |_| reads_all(status));
+    react(move || {
+        if is_open.get() && section == Section::Reactions {
+            show_later("reactions".into());
+        }
+    });
+    view! {
+        <HealthFacts />
+        <Moment status />
+        <div class="call-upper">
+            <NodeMap status />
+            <When is_true=is_open><LastHour status history /></When>
+        </div>
+        <When is_true=is_open>
+            <div class="call-lower">
+                <Followers status is_whole=false />
+                <Reactions status />
+                <UptimePart history cluster is_whole=false />
+            </div>
+        </When>
+        <Details status cluster />
+    }
+}
+
+/// The followed node with the terms that experts compare, and the promises of the log.
+#[component]
+fn Details(status: Memo<StatusReport>, cluster: RwSignal<ClusterReport>) -> impl IntoView {
+    let store = expect_context::<Store>();
+    let audit = move || store.address.with(|address| address.on_stream(AUDIT_STREAM).to_string());
+    let is_alone = Memo::new(move |_| status.with(|it| !it.nodes.is_empty() && it.store.is_none()));
+    let log = move || {
+        let alone =
+            "The log is on this node's disk. To survive its loss, start several nodes with --log";
+        let lines = is_alone.get().then(|| alone.into()).into_iter().chain(cluster.get().caveats);
+        lines.map(|line| view! { <p>{line}"."</p> }).collect_view()
+    };
+    let closed = || {
+        view! {
+            <p>"This login reads a slice. It cannot see the audit, where the log is kept, or the load of the nodes."</p>
+        }
+    };
+    view! {
+        <div class="stops server-parts">
+            <section class="stop node" aria-label="Node">
+                <h2>"This page follows"</h2>
+                <NodeCard connection=store.connection() has_facts=true />
+            </section>
+            <section class="stop" aria-label="Log">
+                <h2>"The log"</h2>
+                <When is_true=move || !store.is_slice() otherwise=closed>
+                    {part(log)}
+                    <p>
+                        <a href=Signal::derive(audit)>"Show the audit"</a>
+                        <span class="faint">": who changed what, and who was refused. A node with keys keeps one."</span>
+                    </p>
+                </When>
+            </section>
+        </div>
+    }
+}

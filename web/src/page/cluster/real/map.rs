@@ -1,0 +1,249 @@
+//! The log with its servers, and the nodes that write and read it.
+
+use everview_protocol::wire::{
+    Liveness, MemberRole, NodeStatus, ServerState, StatusReport, StoreServer,
+};
+use leptos::prelude::*;
+use wasm_bindgen_futures::spawn_local;
+
+use super::link;
+use crate::component::badge::Tone;
+use crate::component::dialog::Dialog;
+use crate::component::health::mark;
+use crate::model::address::Section;
+use crate::model::format::{counted, grouped, host};
+use crate::model::health::{age, is_behind, is_writer, lag_text};
+use crate::model::hour::{per_second, rate_text};
+use crate::model::nodes::{moved_text, store_text};
+use crate::reactive::{When, part};
+use crate::store::Store;
+use crate::zone::Zone;
+
+/// The most dots for followers.
+const DOTS: u64 = 28;
+
+/// The map, with a button for each standby that an operator may hand over to.
+#[component]
+pub(super) fn NodeMap(status: Memo<StatusReport>) -> impl IntoView {
+    let (store, zone) = (expect_context::<Store>(), Zone::of_page());
+    let heir = RwSignal::new(None::<String>);
+    let cards = move || {
+        status.with(|status| {
+            let mut nodes: Vec<_> = status.nodes.iter().collect();
+            // The others come by name, so only the first one has to be moved to its place.
+            let place = nodes.iter().filter(|node| node.node <= nodes[0].node).count();
+            nodes[..place].rotate_left(place.min(1));
+            nodes.into_iter().map(|node| card(node, status, (store, zone), heir)).collect_view()
+        })
+    };
+    view! {
+        <When is_true=move || status.with(|status| !status.nodes.is_empty())>
+            <section class="call-map" class:call-old=move || store.with_status(|_| ()).is_none() aria-label="Map">
+                {part(move || status.with(log))}
+                <ul class="call-nodes" id="nodes">{part(cards)}</ul>
+            </section>
+        </When>
+        <HandOver heir />
+    }
+}
+
+fn log(status: &StatusReport) -> AnyView {
+    let (name, about) = match &status.store {
+        Some(store) => ("Shared log", store_text(store)),
+        None => ("Log", "On this server's disk, without a replica".into()),
+    };
+    let is_silent = status.is_log_silent();
+    let server = |StoreServer { name, state }: &StoreServer| {
+        let (tone, does) = match state {
+            _ if is_silent => (Tone::Idle, "unknown"),
+            ServerState::Leads => (Tone::Info, "leads the log"),
+            ServerState::Current => (Tone::Ok, "keeps up"),
+            ServerState::Behind => (Tone::Warn, "is behind"),
+            ServerState::Down => (Tone::Crit, "is down"),
+            ServerState::Connected => (Tone::Ok, "is connected"),
+        };
+        view! { <li><b>{mark(tone)}<span title=name.clone()>{name.clone()}</span></b><small>{does}</small></li> }
+    };
+    let servers = status.store.iter().flat_map(|store| &store.servers).map(server).collect_view();
+    view! {
+        <div class="call-log" class:call-off=is_silent id="shared-log">
+            <div><h2>{name}</h2><small>{about}</small></div>
+            <ul>{servers}</ul>
+        </div>
+    }
+    .into_any()
+}
+
+/// Returns the sign of a node, what it does, and its class.
+fn state(node: &NodeStatus, status: &StatusReport) -> (Tone, &'static str, &'static str) {
+    let is_waiting = status.is_log_silent();
+    match (node.state, node.role) {
+        (Liveness::Down, _) => (Tone::Crit, "is down", "call-node call-off"),
+        (Liveness::Unknown, _) => (Tone::Idle, "is not heard", "call-node call-unheard"),
+        _ if is_waiting => (Tone::Ok, "runs", "call-node"),
+        _ if node.write_trouble.is_some() => (Tone::Warn, "cannot write", "call-node"),
+        _ if node.trouble.is_some() => (Tone::Warn, "is not ready", "call-node"),
+        _ if status.store.is_none() => (Tone::Ok, "runs", "call-node call-leader"),
+        (_, MemberRole::Leader) => (Tone::Info, "leads", "call-node call-leader"),
+        (_, MemberRole::Active) => (Tone::Ok, "takes writes", "call-node call-leader"),
+        (_, MemberRole::Standby) => (Tone::Ok, "stands by", "call-node"),
+        _ => (Tone::Ok, "only reads", "call-node"),
+    }
+}
+
+/// Draws the line from the log to a node.
+fn wire(node: &NodeStatus, status: &StatusReport) -> AnyView {
+    let is_waiting = status.is_log_silent();
+    let (class, words) = match node.state {
+        Liveness::Down => ("call-wire call-cut", "reads nothing".into()),
+        Liveness::Unknown => ("call-wire call-unheard", "unknown".into()),
+        Liveness::Running if is_waiting => ("call-wire call-cut", "waits for the log".into()),
+        Liveness::Running if !is_writer(node) => {
+            ("call-wire call-reads", "reads every event".into())
+        }
+        Liveness::Running if node.write_trouble.is_some() => {
+            ("call-wire call-cut", "writes nothing".into())
+        }
+        Liveness::Running if node.role == MemberRole::Active || status.is_limited => {
+            ("call-wire call-writes", "writes and reads".into())
+        }
+        Liveness::Running => {
+            let rate = rate_text(per_second(status.written, status.counted_ms));
+            let events = if rate == "1" { "event" } else { "events" };
+            ("call-wire call-writes", format!("writes {rate} {events} a second"))
+        }
+    };
+    view! { <p class=class>{class.ends_with("cut").then(|| mark(Tone::Crit))}{words}</p> }
+        .into_any()
+}
+
+fn figures(node: &NodeStatus, status: &StatusReport) -> AnyView {
+    let is_known = node.state != Liveness::Unknown && !status.is_log_silent();
+    let is_running = node.state == Liveness::Running;
+    let behind = match node.lag.ms {
+        _ if !is_known => "unknown".into(),
+        Some(ms) if is_behind(node.lag) => {
+            format!("{}, {}", age(ms), counted(node.lag.events, "event"))
+        }
+        _ => lag_text(node.lag),
+    };
+    let followers = match node.state {
+        Liveness::Running => grouped(node.followers),
+        Liveness::Down => format!("had {}", grouped(node.followers)),
+        Liveness::Unknown => "unknown".into(),
+    };
+    let dots = if is_running { node.followers.min(DOTS) } else { 0 };
+    view! {
+        <dl>
+            <div><dt>{if is_running { "At event" } else { "Last at event" }}</dt><dd>{grouped(node.position)}</dd></div>
+            <div><dt>"Behind by"</dt><dd class:call-urgent={ is_known && is_behind(node.lag) }>{behind}</dd></div>
+            <div>
+                <dt>"Followers"</dt>
+                <dd><span class="call-dots">{(0..dots).map(|_| view! { <i></i> }).collect_view()}</span>{followers}</dd>
+            </div>
+        </dl>
+    }
+    .into_any()
+}
+
+fn card(
+    node: &NodeStatus,
+    status: &StatusReport,
+    (store, zone): (Store, Zone),
+    heir: RwSignal<Option<String>>,
+) -> AnyView {
+    let (tone, does, class) = state(node, status);
+    let name = if status.store.is_some() { node.node.clone() } else { "The server".into() };
+    let is_own = status.nodes[0].node == node.node;
+    let followed =
+        || store.connection().with_untracked(|now| now.as_ref().map(|now| now.url.clone()));
+    let address = node.address.clone().or_else(followed).unwrap_or_default();
+    let about = match node.state {
+        Liveness::Running => host(address.trim_end_matches('/')).to_owned(),
+        _ if status.is_limited => format!("silent for {}", age(node.silent_ms)),
+        _ => format!(
+            "silent since {}",
+            zone.date(status.now_ms.saturating_sub(node.silent_ms).cast_signed()).clock
+        ),
+    };
+    let trouble = node.write_trouble.as_ref().or(node.trouble.as_ref());
+    let said = match (node.state, trouble) {
+        (Liveness::Down, _) if !status.is_limited => Some(
+            view! { <a href=link(store, Section::Followers)>{moved_text(node)}</a> }.into_any(),
+        ),
+        (Liveness::Running, Some(trouble)) => Some(format!("It says: {trouble}.").into_any()),
+        _ => is_own.then(|| "This page is connected to it.".into_any()),
+    };
+    let may_lead =
+        does == "stands by" && store.may_operate() && store.with_status(|_| ()).is_some();
+    let to = name.clone();
+    let button = may_lead.then(|| {
+        let words = format!("Hand over to {to}");
+        view! { <button type="button" class="button" on:click=move |_| heir.set(Some(to.clone()))>{words}</button> }
+    });
+    let letters: String = if status.store.is_some() { initials(&name) } else { "1".into() };
+    view! {
+        <li>
+            {wire(node, status)}
+            <div class=class>
+                <div class="call-who">
+                    <span class="call-disc" aria-hidden="true">{letters}{mark(tone)}</span>
+                    <div><h2>{format!("{name} {does}")}</h2><small>{about}</small></div>
+                </div>
+                {(!status.is_limited).then(|| figures(node, status))}
+                <div class="call-do">{said.map(|said| view! { <p>{said}</p> })}{button}</div>
+            </div>
+        </li>
+    }
+    .into_any()
+}
+
+/// Returns the end of a name, in which those of nodes mostly differ.
+fn initials(name: &str) -> String {
+    let last = name.rsplit(|letter: char| !letter.is_alphanumeric()).next().unwrap_or_default();
+    let skipped = last.chars().count().saturating_sub(2);
+    last.chars().skip(skipped).collect()
+}
+
+/// Asks before another node is made the leader.
+#[component]
+fn HandOver(heir: RwSignal<Option<String>>) -> impl IntoView {
+    let store = expect_context::<Store>();
+    let (problem, is_busy) = (RwSignal::new(String::new()), RwSignal::new(false));
+    let name = move || heir.get().unwrap_or_default();
+    let close = move || {
+        heir.try_set(None);
+        problem.try_set(String::new());
+    };
+    let confirm = move |_| {
+        let to = js_sys::encode_uri_component(&heir.get_untracked().unwrap_or_default());
+        is_busy.set(true);
+        spawn_local(async move {
+            match store
+                .call("POST", &format!("/cluster/leader?to={}", String::from(to)), &[], None)
+                .await
+            {
+                Ok(_) => close(),
+                Err(error) => {
+                    drop(problem.try_set(format!("The hand-over is not confirmed: {error}.")));
+                }
+            }
+            is_busy.try_set(false);
+        });
+    };
+    view! {
+        <Dialog title="Hand over" is_open=Signal::derive(move || heir.with(Option::is_some)) on_close=move |()| close()>
+            <p>
+                <b>{Signal::derive(move || format!("Make {} the leader? ", name()))}</b>
+                "The present leader then stands by. Writes that are under way go to the new one, and followers connect again."
+            </p>
+            <p role="alert" class="problem">{Signal::<String>::from(problem)}</p>
+            <div class="dialog-foot">
+                <button type="button" class="button" on:click=move |_| close()>"Cancel"</button>
+                <button type="button" class="button button-strong" disabled=Signal::derive(move || is_busy.get()) on:click=confirm>
+                    {Signal::derive(move || format!("Make {} the leader", name()))}
+                </button>
+            </div>
+        </Dialog>
+    }
+}
