@@ -7,6 +7,9 @@
 // A proxy may have several dashboards under one origin, and each deletes what it does not need.
 const KEPT = `everview-dashboard${new URL(self.registration.scope).pathname.slice(0, -1)}`;
 
+// The time after which a node counts as hung.
+const PATIENCE_MS = 4000;
+
 self.addEventListener("install", (event) => {
   self.skipWaiting();
   event.waitUntil(fetch(self.registration.scope, { cache: "no-cache" }).then(keep));
@@ -33,16 +36,14 @@ function isPart(url) {
 }
 
 async function newestPage(event) {
-  try {
-    // The HTTP cache may have an older page, so it is bypassed.
-    const page = await fetch(event.request, { cache: "no-cache" });
-    if (page.ok) event.waitUntil(keep(page.clone()));
-    return page;
-  } catch (error) {
-    const page = await caches.match(self.registration.scope);
-    if (page) return page;
-    throw error;
-  }
+  // The HTTP cache may have an older page, so it is bypassed.
+  const newest = fetch(event.request, { cache: "no-cache" });
+  event.waitUntil(newest.then((page) => page.ok && keep(page.clone()), () => {}));
+  const late = new Promise((resolve) => setTimeout(resolve, PATIENCE_MS));
+  const page = await Promise.race([newest.catch(() => {}), late]);
+  // A proxy answers with these for a node that is down. The kept page tries the other nodes.
+  if (page && ![502, 503, 504].includes(page.status)) return page;
+  return (await caches.match(self.registration.scope)) ?? newest;
 }
 
 /** Keeps a page and its files, and deletes files that neither it nor the page before it needs. */

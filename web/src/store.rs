@@ -9,6 +9,7 @@ mod line;
 mod markers;
 mod navigation;
 mod node;
+mod nodes;
 mod opening;
 mod past;
 mod range;
@@ -406,6 +407,7 @@ impl Store {
                 self.notice.set(Some(text));
             }
             Update::OpeningFailed { name, reason, .. } => self.hear_failure(&name, &reason),
+            Update::Notice(text) => self.notice.set(Some(text)),
             Update::Capsule(capsule) => self.hear_capsule(capsule),
             Update::Crashed { message } => self.crash.set(Some(message)),
         }
@@ -434,6 +436,7 @@ impl Store {
         let was_complete = self
             .connection()
             .with_untracked(|before| before.as_ref().is_some_and(|before| before.is_complete));
+        self.note_connection(&connection);
         self.connection().set(Some(connection));
         if is_complete && !was_complete {
             // Now the log has every event to which a link may lead.

@@ -38,14 +38,16 @@ pub use cluster::{
     Phase, ServerState, Standing, StepState, TermState,
 };
 pub use command::{CommandOutcome, CommandResult};
-pub use connection::{CaughtUp, Condition, ConnectionState, KnownCommand, KnownField, NodeReport};
+pub use connection::{
+    Absence, CaughtUp, Condition, ConnectionState, KnownCommand, KnownField, NodeReport,
+};
 pub use diff::{DiffCell, DiffPage, DiffQuery, DiffRow, RowChange};
 pub use event::{EventDetail, EventPage, EventRow, Exported, Filter, SearchState};
 pub use fields::{FieldFacts, TypeFields};
 pub use fork::{ForkState, WhatIf};
 pub use incident::{IncidentMoment, IncidentState};
 pub use opening::{
-    InputFormat, MappingQuestion, Noticed, OpeningState, RefusedRecord, SampleRecord,
+    InputFormat, MappingQuestion, Noticed, OpeningState, RefusedRecord, SampleRecord, Waiting,
 };
 pub use regions::{
     ConflictState, ConflictsState, LinkState, RegionRow, RegionState, RegionsRequest, RegionsState,
@@ -105,6 +107,13 @@ pub enum Request {
     Connect {
         /// The server's absolute address.
         url: String,
+    },
+    /// Does the same, and tries other nodes while the server does not answer.
+    ConnectAny {
+        /// The server's absolute address.
+        url: String,
+        /// The nodes that it had on an earlier visit.
+        others: Vec<String>,
     },
     /// Opens a session that the browser keeps.
     Reopen {
@@ -435,6 +444,8 @@ pub enum Update {
         /// True if the events so far are shown.
         is_shown: bool,
     },
+    /// A problem for the user, as a sentence.
+    Notice(String),
     /// A capsule was opened.
     Capsule(OpenedCapsule),
     /// The worker has panicked. It does not answer any more.

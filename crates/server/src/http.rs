@@ -14,6 +14,7 @@ mod forward;
 mod group_rows;
 mod guard;
 mod gzip;
+mod inquiry;
 mod intake;
 mod listener;
 mod openapi;
@@ -59,6 +60,7 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(changes::changes))
         .routes(routes!(boards::read, boards::save))
         .routes(routes!(boards::answer))
+        .routes(routes!(inquiry::inquire))
         .routes(routes!(definitions::definitions, definitions::define))
         .routes(routes!(definitions::replace_app))
         .routes(routes!(reactions::list))

@@ -33,7 +33,7 @@ pub(crate) use app::{check_keeps_rules, module_of};
 pub(crate) use audit::{Action, Audit, RefusedRequest};
 pub(crate) use definitions::{CHOSEN, DefinitionsText, ReplaceError, check_for_regions};
 pub(crate) use erasure::ErasureError;
-pub(crate) use readers::Readers;
+pub(crate) use readers::{BlockingReader, Readers};
 
 /// The parts of a running node, which all requests share.
 pub(crate) struct Node {

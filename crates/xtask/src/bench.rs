@@ -71,6 +71,8 @@ enum Bench {
     Rules,
     /// A page's scripts, second visit and clicks in Chromium, beside two other programs.
     Visit,
+    /// The time until the dashboard of a node with this many events shows right rows.
+    FirstRows,
     /// A node with a log of this many events and of ten times as many, beside the first release.
     Node,
     /// The download size of the npm package.
@@ -144,6 +146,9 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     }
     if options.wants(Bench::Visit) && options.wants_who("everview-chromium") {
         visit::run(size, &mut report)?;
+    }
+    if options.wants(Bench::FirstRows) && options.wants_who("everview-chromium") {
+        visit::first_rows(size, &mut report)?;
     }
     if options.wants(Bench::Node) && options.wants_who("everview-native") {
         growth::run(size, options.release.as_deref(), &mut report)?;

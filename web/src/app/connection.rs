@@ -1,9 +1,10 @@
 //! Messages about the connection to the server: its interruptions, and whose slice it brings.
 
-use everview_protocol::session::{CaughtUp, Condition, ConnectionState};
+use everview_protocol::session::{Absence, CaughtUp, Condition, ConnectionState};
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
+use crate::model::address::Page;
 use crate::model::format::{counted, duration, host, position};
 use crate::reactive::{When, part};
 use crate::store::{Login, Store};
@@ -41,8 +42,76 @@ pub(super) fn ConnectionBar() -> impl IntoView {
         })
     };
     view! {
+        <Awaited />
         <SliceBar />
+        <AbsentLog />
         <div role="status" id="connection-said">{part(bar)}</div>
+    }
+}
+
+/// Says for which server the page waits, and which other nodes it tries.
+#[component]
+fn Awaited() -> impl IntoView {
+    let store = expect_context::<Store>();
+    let awaited = Memo::new(move |_| {
+        store
+            .opening
+            .with(|it| it.as_ref().and_then(|it| Some((it.name.clone(), it.waiting.clone()?))))
+    });
+    let other = move |(node, is_locked): (String, bool)| {
+        let words =
+            if is_locked { " runs, and asks you to log in there." } else { " is tried too." };
+        view! { <p><a href=store.link_at(&node)>{host(&node).to_owned()}</a>{words}</p> }
+    };
+    let said = move || {
+        awaited.get().map(|(server, waiting)| {
+            view! {
+                <div class="server-awaited">
+                    <p class="answer"><b>{format!("Waiting for {}.", host(&server))}</b>" The page opens as soon as a node answers."</p>
+                    <p class="hint">{format!("{}.", waiting.problem)}</p>
+                    {waiting.others.into_iter().map(other).collect_view()}
+                    <button type="button" class="button" on:click=move |_| store.cancel_opening()>"Cancel"</button>
+                </div>
+            }
+        })
+    };
+    view! { <div role="status" id="server-awaited">{part(said)}</div> }
+}
+
+/// Shows the progress of the log, or says why the tab will not have it.
+#[component]
+fn AbsentLog() -> impl IntoView {
+    let store = expect_context::<Store>();
+    let absence = Memo::new(move |_| store.absence());
+    let percent = move || match absence.get() {
+        Some(Absence::Loading { percent }) => Some(percent),
+        _ => None,
+    };
+    let settings =
+        Signal::derive(move || store.address.with(|it| it.on(Page::Settings).to_string()));
+    let lasting = Memo::new(move |_| absence.get().filter(|_| percent().is_none()));
+    let said = move || {
+        let words = match lasting.get()? {
+            Absence::TooLarge => view! {
+                "The log is too large for this tab’s "<a href=settings>"memory budget"</a>", so the node answers."
+            }
+            .into_any(),
+            Absence::Closed => "This login opens only the rows of some views, and no events.".into_any(),
+            _ => "This tab could not load the log, so the node answers.".into_any(),
+        };
+        Some(view! { <p class="hint log-absent" id="log-absent">{words}</p> })
+    };
+    view! {
+        <When is_true=move || percent().is_some()>
+            <div
+                class="log-progress"
+                role="progressbar"
+                aria-label="Loading the log"
+                aria-valuenow=Signal::derive(move || percent().unwrap_or_default().to_string())
+                style:width=Signal::derive(move || format!("{}%", percent().unwrap_or_default()))
+            ></div>
+        </When>
+        {part(said)}
     }
 }
 

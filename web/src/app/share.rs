@@ -27,9 +27,7 @@ pub(super) fn SharePanel() -> impl IntoView {
             made.set(None);
             is_made.set(false);
             is_copied.set(false);
-            let page = location().href().unwrap_or_default();
-            let page = page.split('#').next().unwrap_or_default();
-            copy(&format!("{page}{}", store.address.get_untracked()), is_copied);
+            copy(&store.link(), is_copied);
         }
     };
     let pack = move |_| {

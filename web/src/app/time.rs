@@ -1,7 +1,7 @@
 //! The time bar, connected to the store.
 
 use everview_protocol::session::{
-    ClusterState, Condition, ConnectionState, EventDetail, Reply, Request, TermState,
+    Absence, ClusterState, Condition, ConnectionState, EventDetail, Reply, Request, TermState,
 };
 use leptos::prelude::*;
 
@@ -157,10 +157,16 @@ fn whereabouts(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Whereab
     let is_led = || terms.with(|terms| term_at(terms, at).is_none_or(|term| term.leader.is_some()));
     let event =
         || store.session.with(|open| open.as_ref().and_then(|open| open.event_type.clone()));
+    let is_awaited = store
+        .session
+        .with(|open| open.as_ref().is_some_and(|open| open.is_remote && open.position != at));
+    let is_current = is_live && fork.is_none() && age().is_none();
     let (tone, words) = if let Some(fork) = fork {
         (None, format!("What if {}", fork_name(Some(fork.number))))
     } else if let Some(age) = age() {
         (Some(Tone::Warn), age)
+    } else if is_awaited {
+        (None, "Asking the node…".to_owned())
     } else if !is_led() {
         (Some(Tone::Crit), "Nobody leads".to_owned())
     } else if is_live {
@@ -168,7 +174,8 @@ fn whereabouts(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Whereab
     } else if at == head && 0 < head {
         (None, "The last event".to_owned())
     } else {
-        (None, event().unwrap_or_else(|| "Before the first event".to_owned()))
+        let unknown = if at == store.base() { "Before the first event" } else { "The past" };
+        (None, event().unwrap_or_else(|| unknown.to_owned()))
     };
     let is_gap = store.address.with(|address| address.axis == AxisKind::Gap);
     let (time, since) = store.session.with(|open| {
@@ -177,12 +184,15 @@ fn whereabouts(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Whereab
     });
     let more = match (&since, at == head) {
         (Some(since), _) if is_gap => since.clone(),
-        (_, true) => counted(head, "event"),
+        (_, true) => match store.absence() {
+            Some(Absence::Loading { percent }) => format!("loading the log: {percent} %"),
+            _ => counted(head, "event"),
+        },
         (_, false) => format!("event {} of {}", grouped(at), grouped(head)),
     };
     let exact = [time.map(|time| zone.moment(time)), since.map(|since| format!("({since})"))];
     let exact = exact.into_iter().flatten().collect::<Vec<_>>().join(" ");
-    Whereabouts { tone, words, more, exact }
+    Whereabouts { tone, is_live: is_current, words, more, exact }
 }
 
 /// Returns the density of the events on a line. While it moves, known densities move along.

@@ -30,6 +30,12 @@ pub(crate) fn RowHistory(
                 let changes = if count == 1 { "change" } else { "changes" };
                 let back = match page.next {
                     Some(next) => format!("back to {}", position(next)),
+                    None if 0 < page.since => {
+                        format!(
+                            "back to {}, before which the node has not looked",
+                            position(page.since)
+                        )
+                    }
                     None => "back to the start".into(),
                 };
                 format!("{} {changes} {back}, as of {}", grouped(count), position(page.position))

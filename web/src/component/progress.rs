@@ -35,7 +35,7 @@ pub(crate) fn Progress(
     });
     let numbers = of(numbers);
     view! {
-        <When is_true=Signal::derive(move || opening.with(Option::is_some))>
+        <When is_true=Signal::derive(move || opening.with(|it| it.as_ref().is_some_and(|it| it.waiting.is_none())))>
             <div class="progress" role="group" aria-label="Opening a file">
                 <strong class="progress-name">{title}</strong>
                 <progress aria-label="Read so far" max="100" value=share></progress>

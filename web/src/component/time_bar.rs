@@ -59,6 +59,8 @@ pub(crate) struct TimeBarCalls {
 pub(crate) struct Whereabouts {
     /// A tone, if something is wrong there.
     pub(crate) tone: Option<Tone>,
+    /// True if the views are those of the present.
+    pub(crate) is_live: bool,
     pub(crate) words: String,
     pub(crate) more: String,
     /// The exact time, and the time since the event before.
@@ -117,6 +119,7 @@ pub(crate) fn TimeBar(
         session.with(|open| open.as_ref().map(|open| (open.is_following, open.source.goes_on())))
     });
     let tone = Memo::new(move |_| whereabouts.with(|place| place.tone));
+    let is_live = Memo::new(move |_| whereabouts.with(|place| place.is_live));
     view! {
         <footer class="time-bar" aria-label="Time">
             <div class="time-moves">
@@ -137,7 +140,7 @@ pub(crate) fn TimeBar(
             <div class="time-middle">
                 // Above the line, so that the line stays under the pointer when this appears.
                 <Whole line density=whole on_look=calls.look />
-                <LogLine session playhead head lines calls />
+                <LogLine session playhead head is_live lines calls />
             </div>
             <div class="time-place">
                 <p
@@ -177,6 +180,8 @@ fn LogLine(
     playhead: Signal<u64>,
     /// The last position of the log.
     head: Memo<u64>,
+    /// True if the views are those of the present.
+    is_live: Memo<bool>,
     lines: Lines,
     calls: TimeBarCalls,
 ) -> impl IntoView {
@@ -210,7 +215,9 @@ fn LogLine(
         )
     });
     let flag = Memo::new(move |_| {
-        session.with(|open| open.as_ref().map(|open| flag(open, zone)).unwrap_or_default())
+        session.with(|open| {
+            open.as_ref().map(|open| flag(open, is_live.get(), zone)).unwrap_or_default()
+        })
     });
     let is_away = move || !line.with(|line| line.shows(playhead.get()));
     let is_late = move || LATE < line.with(|line| line.percent(playhead.get()));
@@ -348,8 +355,7 @@ fn in_words(session: &SessionState, zone: Zone) -> String {
 
 /// Returns the date and the time of day on the flag of the playhead. Without times, it has the
 /// position.
-fn flag(session: &SessionState, zone: Zone) -> (String, String) {
-    let is_live = session.is_following && session.source.goes_on();
+fn flag(session: &SessionState, is_live: bool, zone: Zone) -> (String, String) {
     match session.time_ms.map(|time| zone.date(time)) {
         Some(date) if is_live => ("Live, ".to_owned(), date.clock),
         Some(date) => (format!("{}, ", date.long()), date.clock),

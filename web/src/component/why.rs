@@ -109,6 +109,12 @@ pub(crate) fn Why(
 /// Says how many events made the value, and what the last one did.
 fn summary(why: &WhyPage, zone: Zone) -> impl IntoView + use<> {
     let events = why.causes.len() as u64 + why.earlier;
+    if 0 < why.since {
+        let made =
+            format!("{} wrote to it after event {}.", counted(events, "event"), grouped(why.since));
+        let rest = " The node has not looked at earlier ones: move the playhead back to see them.";
+        return view! { <b>{made}</b>{rest.to_owned()} }.into_any();
+    }
     let Some(last) = why.causes.first() else {
         return view! { "No event has written to it: it shows the key, or follows from the definition." }
             .into_any();

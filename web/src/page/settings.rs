@@ -77,7 +77,7 @@ pub(crate) fn SettingsPage() -> impl IntoView {
             <section>
                 <h2>"Kept sessions"</h2>
                 <p class="hint">
-                    "A file that was opened is kept by this browser with the definitions of its views, and is there again after a reload. Records that were refused are not kept, nor is anything sent anywhere."
+                    "A file that was opened is kept by this browser with the definitions of its views, and is there again after a reload. The log of a server is kept too, so that a reload downloads only new events. Records that were refused are not kept, nor is anything sent anywhere."
                 </p>
                 {part(open)}
                 {part(listed)}
@@ -228,7 +228,8 @@ fn list(kept: &KeptSessions, forget: Callback<String>) -> impl IntoView + use<> 
 
 fn row(session: &KeptSession, zone: Zone, forget: Callback<String>) -> AnyView {
     let KeptSession { name, events, bytes: size, used_ms } = session.clone();
-    let source = Some(SourceLink::File(name.clone()));
+    let link = if name.contains("://") { SourceLink::Server } else { SourceLink::File };
+    let source = Some(link(name.clone()));
     let href = Address { source, ..Address::default() }.to_string();
     let label = format!("Delete {name}");
     let deleted = name.clone();

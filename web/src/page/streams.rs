@@ -125,6 +125,8 @@ fn Summary() -> impl IntoView {
                     counted(intake.gaps, "gap"),
                 );
                 match session.base {
+                    // The node does not count streams.
+                    _ if session.is_remote => counted(session.head, "event"),
                     0 => words,
                     base => format!("{words} · up to {} only as a snapshot", position(base)),
                 }

@@ -291,7 +291,13 @@ fn next_sort(sort: Option<Sort>, column: String) -> Option<Sort> {
 }
 
 fn shown_words(page: &Page) -> String {
-    if page.matching == page.total {
+    if page.is_cut {
+        format!(
+            "the node lists the first {} of {}",
+            grouped(page.matching),
+            counted(page.total, "row")
+        )
+    } else if page.matching == page.total {
         counted(page.total, "row")
     } else {
         format!("{} of {} match", grouped(page.matching), counted(page.total, "row"))

@@ -33,7 +33,7 @@ impl Store {
         self.notice.set(None);
         self.mapping.set(None);
         let url = url.trim_end_matches('/').to_owned();
-        self.send(Request::Connect { url });
+        self.send(Request::ConnectAny { others: super::nodes::known(&url), url });
     }
 
     /// Opens a session that the browser keeps.

@@ -43,6 +43,11 @@ impl Budget {
         self.most = bytes;
     }
 
+    /// Returns true if an engine of so many bytes fits without giving up anything.
+    pub(super) fn has_room(&self, bytes: u64) -> bool {
+        bytes <= self.bytes.min(self.most)
+    }
+
     /// Sets the file to which engines spill.
     pub(super) fn spill_to(&mut self, storage: ColdStorage) {
         self.storage = Some(storage);

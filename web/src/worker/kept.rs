@@ -1,7 +1,7 @@
 //! Sessions as bytes: for the browser to keep, and as capsules to share.
 //!
 //! A kept session has two parts: the events as the engine stores them, and their description, which
-//! is a capsule without events.
+//! is a capsule without events. That of a server's log has the cursor in place of definitions.
 
 use everview_core::{
     Capsule, CapsuleError, DefineError, Divergence, Engine, Position, StoredError,
@@ -48,6 +48,8 @@ pub(super) struct Parcel {
     pub(super) about: Vec<u8>,
     /// The events, unless they are kept already.
     pub(super) events: Option<Vec<u8>>,
+    /// True if it only replaces what is kept, which another tab may have deleted.
+    pub(super) is_renewal: bool,
 }
 
 /// The session is too large to be kept.
@@ -102,7 +104,7 @@ impl Parcel {
             ..Capsule::default()
         };
         let events = is_whole.then(|| engine.store(Position::START));
-        Self { name: name.into(), about: capsule.to_bytes(), events }
+        Self { name: name.into(), about: capsule.to_bytes(), events, is_renewal: false }
     }
 
     /// Reads the name and the number of events from a description.
@@ -111,6 +113,19 @@ impl Parcel {
         let events = capsule.head().get();
         Ok((capsule.name, events))
     }
+}
+
+/// Returns true for the name of a server's log, which is its address. No file has such a name.
+pub(super) fn is_log(name: &str) -> bool {
+    name.starts_with("http://") || name.starts_with("https://")
+}
+
+/// Reads the kept log of a server into an engine. Returns its cursor, unless a part is damaged.
+pub(super) fn log_in(about: &[u8], events: Vec<u8>, engine: &mut Engine) -> Option<String> {
+    let capsule = Capsule::from_bytes(about, ABOUT_BYTES).ok()?;
+    everview_heap::reserve_for_stored(events.len());
+    engine.take_stored(events.into()).ok()?;
+    Some(capsule.definitions)
 }
 
 /// Opens a kept session.

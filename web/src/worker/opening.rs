@@ -392,6 +392,7 @@ impl Opening {
             refused: intake.map_or(0, |intake| intake.refused),
             can_show: !self.is_shown && (0 < events || self.is_clear()),
             is_shown: self.is_shown,
+            waiting: None,
         }
     }
 }

@@ -8,14 +8,15 @@ mod followed;
 mod forks;
 mod noticed;
 mod playhead;
+mod remote;
 mod simulated;
 
-use everview_core::{ColdStorage, Command, Definitions, Position, Progress, ViewDefinition};
-use everview_protocol::definitions;
+use everview_core::{ColdStorage, Command, Position, Progress};
+use everview_protocol::inquiry::playhead::{playhead, types};
+use everview_protocol::inquiry::question::Playhead;
 use everview_protocol::session::{
-    BuildingState, EventDetail, Filter, HistoryQuery, IntakeState, Keeping, MemoryState,
-    RefusedRecord, Reply, SearchState, SessionState, SharedPlace, Source, Told, TypeCount, Update,
-    ViewPage, ViewQuery,
+    BuildingState, Filter, HistoryQuery, IntakeState, Keeping, MemoryState, RefusedRecord, Reply,
+    SearchState, SessionState, SharedPlace, Source, Told, Update, ViewPage, ViewQuery,
 };
 
 use super::budget::Budget;
@@ -23,19 +24,18 @@ use super::cluster::{Cluster, News};
 use super::diff::DiffCache;
 use super::futures::Futures;
 use super::kept::{Parcel, TooLarge, capsule};
-use super::list::{EventList, gap, row};
+use super::list::EventList;
 use super::opening::Opened;
 use super::row::history;
-use super::rows::{RowCache, summaries};
+use super::rows::{RowCache, definition};
 use super::shell;
 use super::study::StudyRun;
 use crate::model::playback::Playback;
 use answer::Job;
 use followed::Followed;
+use remote::Remote;
+pub(super) use remote::{Inquiry, InquiryError};
 use simulated::RegionsPage;
-
-/// The most event types that are sent to the page, since nobody chooses from a longer list.
-const TYPES: usize = 300;
 
 /// The reason why a capsule cannot be made.
 const TOO_MANY: &str = "there are too many events to put into it, and nobody else has them";
@@ -48,6 +48,10 @@ pub(super) struct Session {
     source: Source,
     cluster: Option<Cluster>,
     server: Option<Followed>,
+    /// The node's state, while it answers in place of the engine.
+    remote: Option<Remote>,
+    /// The number of inquiries so far, and those that the shell has yet to make.
+    inquiries: (u64, Vec<Inquiry>),
     futures: Futures,
     /// The text of the definitions.
     definitions: String,
@@ -98,6 +102,8 @@ impl Session {
             source: Source::Simulation { seed: 0 },
             cluster: None,
             server: None,
+            remote: None,
+            inquiries: (0, Vec::new()),
             futures: Futures::default(),
             definitions: String::new(),
             building: None,
@@ -126,6 +132,7 @@ impl Session {
 
     /// Replaces the open log.
     pub(super) fn open(&mut self, opened: Opened) {
+        self.leave_node();
         self.source = opened.source;
         self.futures = Futures::new(opened.engine);
         self.futures.restore(opened.forks);
@@ -168,6 +175,9 @@ impl Session {
         if self.is_arriving {
             return None;
         }
+        if self.server.is_some() {
+            return self.log_parcel();
+        }
         let unkept = std::mem::replace(&mut self.unkept, Unkept::Nothing);
         let Source::File { name, .. } = &self.source else { return None };
         if let Some(error) = self.futures.root().failure() {
@@ -188,7 +198,9 @@ impl Session {
 
     /// Records if the browser keeps a session, unless another is open by now.
     pub(super) fn note_keeping(&mut self, name: &str, keeping: Keeping) {
-        if matches!(&self.source, Source::File { name: open, url: None } if open == name) {
+        if let Source::File { name: open, url: None } | Source::Server { url: open } = &self.source
+            && open == name
+        {
             self.keeping = keeping;
         }
     }
@@ -222,8 +234,11 @@ impl Session {
             self.build();
         }
         let log = self.futures.engine().log();
-        self.list.work(log, is_due);
-        let is_busy = self.is_building() || self.list.is_busy(log);
+        let searches_here = self.remote.is_none();
+        if searches_here {
+            self.list.work(log, is_due);
+        }
+        let is_busy = self.is_building() || searches_here && self.list.is_busy(log);
         let is_busy = self.draw_curves(is_due) || is_busy;
         self.study_on(is_due) || is_busy
     }
@@ -246,10 +261,8 @@ impl Session {
     }
 
     fn view(&mut self, query: &ViewQuery) -> Option<ViewPage> {
-        let all = self.futures.engine().definitions();
-        let definition = all.views.iter().find(|(name, _)| *name == query.view);
-        let definition = definition.map(|view| definition_text(view, all));
-        self.rows.page(self.futures.engine(), query, definition.unwrap_or_default())
+        let engine = self.futures.engine();
+        self.rows.page(engine, query, definition(engine, &query.view))
     }
 
     fn history(&mut self, query: &HistoryQuery) -> Reply {
@@ -290,21 +303,6 @@ impl Session {
         }
     }
 
-    fn event(&self, position: u64) -> Option<EventDetail> {
-        let log = self.futures.engine().log();
-        let event = log.get(Position::new(position))?;
-        Some(EventDetail {
-            row: row(log, position)?,
-            id: (*event.id).into(),
-            source: event.source.into(),
-            version: event.version,
-            epoch: event.epoch.get(),
-            time: event.time.map(|time| time.to_string()),
-            data: (*event.data).into(),
-            json: event.to_json(),
-        })
-    }
-
     fn refused(&self) -> Vec<RefusedRecord> {
         let record = |refused: &everview_core::Refused| RefusedRecord {
             line: refused.line,
@@ -329,7 +327,8 @@ impl Session {
         if news != News::Nothing {
             // An engine at its head moves on with new events, but the user may have gone there to
             // look.
-            engine.seek(if self.is_following { engine.head() } else { position });
+            let follows = self.is_following || self.remote.is_some();
+            engine.seek(if follows { engine.head() } else { position });
         }
         if self.budget.keep_now_and_then(engine)? {
             self.previous = None;
@@ -360,7 +359,11 @@ impl Session {
             self.outbox.push(Told::Update(Update::Crashed { message }));
             self.has_failed = true;
         }
-        let now = (self.state(), self.list.state(self.futures.engine().log()));
+        let search = match &self.remote {
+            Some(remote) => self.list.state(&remote.end()),
+            None => self.list.state(self.futures.engine().log()),
+        };
+        let now = (self.state(), search);
         if self.told.as_ref().is_none_or(|told| told.1 != now.1) {
             self.outbox.push(Told::Update(Update::Search(now.1)));
         }
@@ -374,38 +377,37 @@ impl Session {
     pub(super) fn state(&self) -> SessionState {
         let engine = self.futures.engine();
         let log = engine.log();
-        let at = log.get(engine.position());
+        let remote = self.remote.as_ref();
+        let Playhead { position, event, latest_ms, epoch, digest, views } =
+            remote.map_or_else(|| playhead(engine), |remote| remote.playhead().clone());
+        let is_following = remote.map_or(self.is_following, Remote::is_following);
         // The views hold no event from after the time that is shown. Live, it is that of the news.
-        let time = if self.is_following && self.source.goes_on() {
-            at.as_ref().and_then(|event| event.time)
+        let time_ms = if is_following && self.source.goes_on() {
+            event.as_ref().and_then(|event| event.time_ms)
         } else {
-            log.latest_up_to(engine.position()).map(|(time, _)| time)
+            latest_ms
         };
         let intake = engine.intake();
-        let mut types: Vec<TypeCount> =
-            log.types().map(|(name, count)| TypeCount { name: name.into(), count }).collect();
-        types.sort_by(|left, right| right.count.cmp(&left.count).then(left.name.cmp(&right.name)));
-        types.truncate(TYPES);
         SessionState {
             source: self.source.clone(),
             base: log.base().get(),
-            head: log.head().get(),
-            position: engine.position().get(),
+            head: remote.map_or(log.head(), Remote::end).get(),
+            position,
             is_following: match self.futures.current() {
                 Some(_) => self.is_at_head(),
-                None => self.is_following,
+                None => is_following,
             },
-            is_remote: false,
-            event_type: at.as_ref().map(|event| event.event_type.into()),
-            time_ms: time.map(everview_core::Timestamp::millis),
-            gap_ms: gap(log, engine.position()),
-            epoch: at.as_ref().map_or(0, |event| event.epoch.get()),
-            digest: engine.digest().to_string(),
-            views: summaries(engine),
-            types,
-            streams: log.streams().count() as u64,
+            is_remote: remote.is_some(),
+            time_ms,
+            gap_ms: event.as_ref().and_then(|event| event.gap_ms),
+            event_type: event.map(|event| event.event_type),
+            epoch,
+            digest,
+            views,
+            types: remote.map_or_else(|| types(log), |remote| remote.head.types.clone()),
+            streams: if remote.is_some() { 0 } else { log.streams().count() as u64 },
             intake: IntakeState {
-                accepted: intake.accepted,
+                accepted: remote.map_or(intake.accepted, |remote| remote.end().get()),
                 duplicates: intake.duplicates,
                 refused: intake.refused,
                 gaps: intake.gap_count,
@@ -416,20 +418,12 @@ impl Session {
                 .futures
                 .root()
                 .building()
+                .filter(|_| remote.is_none())
                 .map(|Progress { done, total }| BuildingState { done, total }),
-            can_go_back: self.previous.is_some(),
+            can_go_back: self.previous.is_some() && remote.is_none(),
             keeping: self.keeping.clone(),
             fork: self.futures.current(),
             forks: self.futures.states(),
         }
     }
-}
-
-fn definition_text(view: &(String, ViewDefinition), all: &Definitions) -> String {
-    let indexes = all.indexes.iter().filter(|index| index.view == view.0).cloned().collect();
-    definitions::to_toml(&Definitions {
-        views: vec![view.clone()],
-        indexes,
-        ..Definitions::default()
-    })
 }

@@ -1,6 +1,7 @@
 //! The worker's connection to the browser: messages, time, files and the network.
 
 mod cipher;
+mod inquiry;
 mod port;
 mod scratch;
 mod server;
@@ -28,7 +29,7 @@ use port::Port;
 use server::Connection;
 use stream::{ByteStream, StreamError};
 
-pub(super) use server::{connect, dispatch, wake};
+pub(super) use server::{connect, dispatch, restore, wake};
 
 /// The time after which longer work is interrupted for messages, in milliseconds.
 const SLICE: f64 = 20.0;
@@ -100,12 +101,17 @@ pub(crate) fn start() {
 fn hear(shell: &Rc<Shell>, Asked { id, request }: Asked, file: Option<File>) {
     shell.posted.replace(file);
     with(shell, |session| session.answer(id, request));
+    do_jobs(shell);
+    flush(shell);
+    work(shell);
+}
+
+fn do_jobs(shell: &Rc<Shell>) {
     let jobs = shell.session.borrow_mut().take_jobs();
     for job in jobs {
         job(shell);
     }
-    flush(shell);
-    work(shell);
+    inquiry::send(shell);
 }
 
 fn with(shell: &Shell, act: impl FnOnce(&mut Session)) {
@@ -124,6 +130,7 @@ fn tick(shell: &Rc<Shell>) {
     #[expect(clippy::cast_possible_truncation, reason = "the time between two ticks fits")]
     with(shell, |session| session.advance(elapsed as i64));
     server::tick(shell);
+    do_jobs(shell);
     tell_progress(shell);
     flush(shell);
     work(shell);
@@ -170,10 +177,17 @@ fn keep(shell: &Rc<Shell>) {
     let shell = Rc::clone(shell);
     spawn_local(async move {
         loop {
+            let outdated = shell.session.borrow_mut().outdated_log();
+            if let Some(name) = outdated {
+                // A browser that refuses this keeps no files either.
+                let _ = shelf::forget(&name).await;
+                continue;
+            }
             let parcel = shell.session.borrow_mut().parcel();
             let Some(parcel) = parcel else { break };
             let keeping = match shelf::keep(&parcel).await {
                 Ok(()) => Keeping::Kept,
+                Err(shelf::ShelfError::Unknown) if parcel.is_renewal => Keeping::Deleted,
                 Err(error) => Keeping::Failed { reason: error.to_string() },
             };
             with(&shell, |session| session.note_keeping(&parcel.name, keeping));
@@ -197,6 +211,10 @@ pub(super) fn tell_kept(shell: &Rc<Shell>, id: u32) {
 pub(super) fn forget(shell: &Rc<Shell>, id: u32, name: String) {
     let shell = Rc::clone(shell);
     spawn_local(async move {
+        // A write that is under way would bring it back.
+        while *shell.is_keeping.borrow() {
+            TimeoutFuture::new(10).await;
+        }
         let reply = match shelf::forget(&name).await {
             Ok(()) => {
                 with(&shell, |session| session.note_keeping(&name, Keeping::Deleted));
@@ -211,6 +229,9 @@ pub(super) fn forget(shell: &Rc<Shell>, id: u32, name: String) {
 
 /// Opens a session that the browser keeps.
 pub(super) fn reopen(shell: &Rc<Shell>, name: String) {
+    if kept::is_log(&name) {
+        return connect(shell, name, Vec::new());
+    }
     let shell = Rc::clone(shell);
     spawn_local(async move {
         let number = begin(&shell);

@@ -25,6 +25,8 @@ pub(super) struct Feed {
     barred: Vec<i64>,
     /// The number of followers that the node has told.
     followers: Option<u64>,
+    /// True while the driver wants no events.
+    pub(super) is_held: bool,
 }
 
 const fn is_events(purpose: Purpose) -> bool {
@@ -32,6 +34,14 @@ const fn is_events(purpose: Purpose) -> bool {
 }
 
 impl Client {
+    /// Stops asking for events, or begins to. Meanwhile, commands are decided without their events.
+    pub fn hold_events(&mut self, is_held: bool) {
+        self.feed.is_held = is_held;
+        if is_held {
+            self.abort(&is_events);
+        }
+    }
+
     fn new_link(&mut self) -> Link {
         let (seed, now) = (self.line.rng.next_u64(), Timestamp::from_millis(self.now));
         let mut link = Link::new(self.nodes.clone(), seed, now);
@@ -64,7 +74,7 @@ impl Client {
 
     /// Makes the request that is due, and notices when the engine has caught up.
     pub(super) fn follow(&mut self) {
-        if self.awaits_snapshot() {
+        if self.feed.is_held || self.awaits_snapshot() {
             return;
         }
         self.step_link(LinkInput::Tick);

@@ -116,6 +116,23 @@ impl Client {
         Some(Kept { head, count: mirror.link().count(), unchanged })
     }
 
+    /// Returns [`Kept::head`] for a driver that keeps [`Engine::store`] instead of texts. Returns none
+    /// unless the engine has the whole log in the node's order.
+    pub fn cursor(&mut self) -> Option<String> {
+        let is_plain = !self.is_partial() && !self.mirror.as_ref()?.has_stamps();
+        self.kept().filter(|_| is_plain).map(|kept| kept.head)
+    }
+
+    /// Lets a client that has [held](Client::hold_events) its events so far go on from
+    /// [`Client::cursor`], with an engine that ends at `head`. Returns false if the cursor is of another
+    /// user or position. The node decides later whether these events are its own.
+    pub fn go_on_from(&mut self, cursor: &str, head: Position) -> bool {
+        let is_own = |cursor: &Json<'_>| text_at(*cursor, "user") == self.identity.name;
+        let cursor = Json::parse(cursor).ok().filter(is_own).filter(|_| !self.is_partial());
+        let (Some(cursor), Some(mirror)) = (cursor, &mut self.mirror) else { return false };
+        mirror.link_mut().go_on_from(cursor, head)
+    }
+
     /// Returns some of the events that [`Kept::count`] counts, from 0 and in the order of the node's
     /// log. Each is a line with its position there, a space and its JSON. Returns none if the engine
     /// lacks one.

@@ -179,7 +179,7 @@ impl Client {
         while let Some(Queued { ticket, accepted: Some((outcome, last, at)), .. }) =
             self.queue.all.front()
         {
-            if *last <= reached {
+            if *last <= reached || self.feed.is_held {
                 let decided =
                     ClientOutput::Decided { ticket: *ticket, outcome: Ok(outcome.clone()) };
                 self.outputs.push_back(decided);

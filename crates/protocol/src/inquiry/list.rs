@@ -1,6 +1,6 @@
 //! The list of events, optionally filtered.
 
-use alloc::string::String;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use everview_core::json::Json;
@@ -8,7 +8,7 @@ use everview_core::{Event, Log, Position};
 use memchr::memchr2_iter;
 
 use super::query::Query;
-use crate::session::{EventPage, EventRow, Filter, SearchState};
+use crate::session::{EventDetail, EventPage, EventRow, Filter, Onsets, SearchState};
 
 #[cfg(test)]
 mod tests;
@@ -18,6 +18,35 @@ const STRIDE: u64 = 256;
 
 /// The characters of the data in the list, at which it is cut.
 const BRIEF: usize = 160;
+
+/// The ends of a log. A list needs no more of one that is on a node.
+pub trait Ends {
+    /// Returns the position before the first event.
+    fn base(&self) -> Position;
+    /// Returns the position of the last event.
+    fn head(&self) -> Position;
+}
+
+impl Ends for Log {
+    fn base(&self) -> Position {
+        self.base()
+    }
+
+    fn head(&self) -> Position {
+        self.head()
+    }
+}
+
+/// All events up to a position.
+impl Ends for Position {
+    fn base(&self) -> Position {
+        Self::START
+    }
+
+    fn head(&self) -> Position {
+        *self
+    }
+}
 
 /// The events that pass a filter, which are found in stretches.
 #[derive(Debug, Default)]
@@ -59,7 +88,7 @@ impl EventList {
     }
 
     /// Returns true if there are events left to search.
-    pub fn is_busy(&self, log: &Log) -> bool {
+    pub fn is_busy(&self, log: &impl Ends) -> bool {
         !self.filter.is_empty() && !self.is_stopped && self.scanned < log.head().get()
     }
 
@@ -84,7 +113,7 @@ impl EventList {
     }
 
     /// Returns the progress of the search.
-    pub fn state(&self, log: &Log) -> SearchState {
+    pub fn state(&self, log: &impl Ends) -> SearchState {
         let (base, head) = (log.base().get(), log.head().get());
         let is_filtered = !self.filter.is_empty();
         SearchState {
@@ -98,13 +127,29 @@ impl EventList {
 
     /// Returns some rows.
     pub fn page(&self, log: &Log, first: u64, count: u32) -> EventPage {
+        let positions = self.positions(log, first, count).into_iter();
+        EventPage { first, rows: positions.filter_map(|position| row(log, position)).collect() }
+    }
+
+    /// Returns the positions of some rows.
+    pub fn positions(&self, log: &impl Ends, first: u64, count: u32) -> Vec<u64> {
         let last = first.saturating_add(u64::from(count)).min(self.state(log).found);
-        let rows = (first..last).filter_map(|place| row(log, self.position(log, place)?)).collect();
-        EventPage { first, rows }
+        (first..last).filter_map(|place| self.position(log, place)).collect()
+    }
+
+    /// Returns the filter, and the position after which the search goes on.
+    pub const fn rest(&self) -> (&Filter, u64) {
+        (&self.filter, self.scanned)
+    }
+
+    /// Takes the matches that a node has found for [`EventList::rest`], up to `head`.
+    pub fn take(&mut self, found: Onsets, head: u64) {
+        self.matches.extend(found.positions.into_iter().filter(|position| *position <= head));
+        self.scanned = found.reached.min(head);
     }
 
     /// Returns the index of the last row at or before a position.
-    pub fn place(&self, log: &Log, position: u64) -> Option<u64> {
+    pub fn place(&self, log: &impl Ends, position: u64) -> Option<u64> {
         let rows = if self.filter.is_empty() {
             position.min(log.head().get()).saturating_sub(log.base().get())
         } else {
@@ -114,7 +159,7 @@ impl EventList {
     }
 
     /// Returns the position of the next row after `position`, or of the last one before it.
-    pub fn step(&self, log: &Log, position: u64, is_forward: bool) -> Option<u64> {
+    pub fn step(&self, log: &impl Ends, position: u64, is_forward: bool) -> Option<u64> {
         if self.filter.is_empty() {
             return if is_forward {
                 Some(position + 1).filter(|&next| next <= log.head().get())
@@ -130,7 +175,7 @@ impl EventList {
         self.matches.get(place).copied()
     }
 
-    fn position(&self, log: &Log, place: u64) -> Option<u64> {
+    fn position(&self, log: &impl Ends, place: u64) -> Option<u64> {
         if self.filter.is_empty() {
             Some(log.base().get() + place + 1)
         } else {
@@ -146,6 +191,34 @@ impl EventList {
         let texts = [&*event.data, &event.id, event.event_type, event.subject];
         is_type && is_stream && (text.is_empty() || texts.iter().any(|part| contains(part, text)))
     }
+}
+
+/// Returns the events after a position that pass a filter, as far as the log has them up to about `until`.
+pub fn search(log: &Log, filter: Filter, after: u64, until: u64) -> Onsets {
+    let mut list = EventList::default();
+    list.narrow(filter);
+    list.scanned = after;
+    let mut strides = until.saturating_sub(after).div_ceil(STRIDE);
+    list.work(log, &mut || {
+        strides = strides.saturating_sub(1);
+        strides == 0
+    });
+    Onsets { positions: list.matches, reached: list.scanned }
+}
+
+/// Returns an event with its data.
+pub fn detail(log: &Log, position: u64) -> Option<EventDetail> {
+    let event = log.get(Position::new(position))?;
+    Some(EventDetail {
+        row: row(log, position)?,
+        id: (*event.id).into(),
+        source: event.source.into(),
+        version: event.version,
+        epoch: event.epoch.get(),
+        time: event.time.map(|time| time.to_string()),
+        data: (*event.data).into(),
+        json: event.to_json(),
+    })
 }
 
 /// Returns the row of an event.

@@ -3,7 +3,7 @@
 use alloc::collections::BinaryHeap;
 use alloc::vec::Vec;
 
-use everview_core::{Log, Position};
+use everview_core::{Log, Position, Timestamp};
 
 use crate::session::Moment;
 
@@ -21,10 +21,8 @@ const MOST: usize = 2_000;
 /// without a time are left out. With each comes the latest event up to it, so that the page knows the
 /// time of its position.
 pub fn moments(log: &Log, closer: Option<(u64, u64)>) -> Vec<Moment> {
-    let mut all = stretch(log, 1, u64::MAX);
-    if let Some((from, to)) = closer {
-        all.extend(stretch(log, from, to));
-    }
+    let mut time = |position| log.time(Position::new(position)).map(Timestamp::millis);
+    let mut all = moments_by(&mut time, (log.base().next().get(), log.head().get()), closer);
     let latest = |moment: &Moment| {
         let (time, position) = log.latest_up_to(Position::new(moment.position))?;
         Some(Moment { position: position.get(), time_ms: time.millis() })
@@ -36,16 +34,26 @@ pub fn moments(log: &Log, closer: Option<(u64, u64)>) -> Vec<Moment> {
     all
 }
 
-fn stretch(log: &Log, from: u64, to: u64) -> Vec<Moment> {
-    let first = log.base().next().get();
-    let (from, to) = (from.max(first), to.min(log.head().get()));
+/// Does the same without the latest events, given the time at each position from `first` to `last`.
+pub fn moments_by(
+    time: &mut dyn FnMut(u64) -> Option<i64>,
+    (first, last): (u64, u64),
+    closer: Option<(u64, u64)>,
+) -> Vec<Moment> {
+    let mut all = stretch(time, first, last);
+    if let Some((from, to)) = closer {
+        all.extend(stretch(time, from.max(first), to.min(last)));
+    }
+    all.sort_unstable();
+    all.dedup();
+    all
+}
+
+fn stretch(time: &mut dyn FnMut(u64) -> Option<i64>, from: u64, to: u64) -> Vec<Moment> {
     if to < from {
         return Vec::new();
     }
-    let moment = |position| {
-        let time = log.time(Position::new(position))?;
-        Some(Moment { position, time_ms: time.millis() })
-    };
+    let mut moment = |position| Some(Moment { position, time_ms: time(position)? });
     let steps = EVEN.min(to - from);
     let place = |step: u64| from + (to - from) * step / steps.max(1);
     let mut found: Vec<Moment> = (0..=steps).filter_map(|step| moment(place(step))).collect();

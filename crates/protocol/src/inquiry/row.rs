@@ -43,6 +43,7 @@ pub fn why(engine: &mut Engine, query: &WhyQuery) -> Result<WhyPage, WhyError> {
         position: engine.position().get(),
         causes: why.causes.iter().rev().take(CAUSES).map(|one| cause(engine, one)).collect(),
         earlier: earlier as u64,
+        since: since(engine),
         contributions: why.contributions.iter().map(contribution).collect(),
         rest: why.rest as u64,
     })
@@ -110,7 +111,12 @@ pub fn history(engine: &mut Engine, query: &HistoryQuery) -> Option<HistoryPage>
         position: engine.position().get(),
         versions: deltas.iter().map(version).collect(),
         next,
+        since: since(engine),
     })
+}
+
+fn since(engine: &Engine) -> u64 {
+    if engine.log().is_window() { engine.log().base().get() } else { 0 }
 }
 
 /// Changes to a row, the latest first, and the position from which to go on.

@@ -4,10 +4,11 @@ use alloc::string::{String, ToString as _};
 use alloc::vec;
 use alloc::vec::Vec;
 
-use everview_core::{Engine, Key, Row, Value, View};
+use everview_core::{Definitions, Engine, Key, Row, Value, View};
 
 use super::key::text_from_key;
 use super::list::contains;
+use crate::definitions::to_toml;
 use crate::session::{
     CellKind, Column, MissingRow, QuarantinedEvent, Sort, ViewPage, ViewQuery, ViewSummary,
 };
@@ -58,20 +59,8 @@ impl RowCache {
             self.arrange(view, query);
             self.rows.iter().skip(first).take(count).cloned().collect()
         };
-        let (keys, rows): (Vec<Key>, Vec<Row>) = rows.into_iter().unzip();
-        Some(ViewPage {
-            columns: columns(view, &rows),
-            first: query.first,
-            rows: rows.iter().map(|row| row.iter().map(text).collect()).collect(),
-            keys: keys.iter().map(|key| text_from_key(key)).collect(),
-            matching: if is_plain { view.len() } else { self.rows.len() } as u64,
-            total: view.len() as u64,
-            digest: view.digest().to_string(),
-            position: engine.position().get(),
-            definition,
-            quarantined: quarantined(engine, &query.view),
-            missing: missing(view),
-        })
+        let matching = if is_plain { view.len() } else { self.rows.len() };
+        page_of(engine, query, (rows, matching), definition)
     }
 
     /// Returns all rows that a query matches, in its order, or nothing if there is no such view.
@@ -90,8 +79,7 @@ impl RowCache {
         if self.made_for.as_ref() == Some(&wanted) {
             return;
         }
-        let is_wanted =
-            |(_, row): &Keyed| row.iter().any(|value| contains(&text(value), &wanted.filter));
+        let is_wanted = |(_, row): &Keyed| has_text(row, &wanted.filter);
         let mut rows: Vec<Keyed> = view.keyed(0, usize::MAX).filter(is_wanted).collect();
         if let Some(sort) = &wanted.sort
             && let Some(column) = view.columns().iter().position(|name| *name == sort.column)
@@ -104,6 +92,44 @@ impl RowCache {
         }
         (self.made_for, self.rows) = (Some(wanted), rows);
     }
+}
+
+/// Returns the page with some rows, out of `matching`, or nothing if there is no such view.
+pub fn page_of(
+    engine: &Engine,
+    query: &ViewQuery,
+    (rows, matching): (Vec<(Key, Row)>, usize),
+    definition: String,
+) -> Option<ViewPage> {
+    let view = engine.view(&query.view)?;
+    let (keys, rows): (Vec<Key>, Vec<Row>) = rows.into_iter().unzip();
+    Some(ViewPage {
+        columns: columns(view, &rows),
+        first: query.first,
+        rows: rows.iter().map(|row| row.iter().map(text).collect()).collect(),
+        keys: keys.iter().map(|key| text_from_key(key)).collect(),
+        matching: matching as u64,
+        is_cut: false,
+        total: view.len() as u64,
+        digest: view.digest().to_string(),
+        position: engine.position().get(),
+        definition,
+        quarantined: quarantined(engine, &query.view),
+        missing: missing(view),
+    })
+}
+
+/// Returns true if a cell of a row contains a text, which is in lower case.
+pub fn has_text(row: &[Value], lower: &str) -> bool {
+    row.iter().any(|value| contains(&text(value), lower))
+}
+
+/// Returns the definition of a view with its indexes; empty for a view that is written in a program.
+pub fn definition(engine: &Engine, view: &str) -> String {
+    let all = engine.definitions();
+    let Some(own) = all.views.iter().find(|(name, _)| name == view) else { return String::new() };
+    let indexes = all.indexes.iter().filter(|index| index.view == view).cloned().collect();
+    to_toml(&Definitions { views: vec![own.clone()], indexes, ..Definitions::default() })
 }
 
 /// Returns a summary of each view.

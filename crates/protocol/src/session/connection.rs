@@ -1,11 +1,12 @@
 //! The connection to the server that is followed.
 
-use alloc::string::String;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
 use super::DigestCheck;
+use crate::wire::Pulse;
 
 /// The state of the connection to a server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,6 +37,26 @@ pub struct ConnectionState {
     /// A comparison of the page's views with those of the server; none while their definitions
     /// differ.
     pub check: Option<DigestCheck>,
+    /// The addresses of all known nodes.
+    pub nodes: Vec<String>,
+    /// The reason why the tab lacks the log, while the node answers in its place.
+    pub absence: Option<Absence>,
+}
+
+/// The reason why a tab lacks the log of its server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Absence {
+    /// The log is being loaded.
+    Loading {
+        /// The share that has arrived.
+        percent: u64,
+    },
+    /// The log does not fit into the memory budget.
+    TooLarge,
+    /// The key or token opens only some views.
+    Closed,
+    /// The log was refused, or the engine has refused one of its events.
+    Failed,
 }
 
 impl ConnectionState {
@@ -108,4 +129,19 @@ pub struct NodeReport {
     pub position: u64,
     /// The digest of its views. It is empty for a follower of a slice, who is told nothing of them.
     pub digest: String,
+}
+
+impl NodeReport {
+    /// Returns the report in a heartbeat.
+    pub fn of(pulse: &Pulse) -> Self {
+        Self {
+            name: pulse.node.clone(),
+            role: pulse.role.to_string(),
+            epoch: pulse.epoch.get(),
+            lineage: pulse.lineage.to_string(),
+            head: pulse.head.get(),
+            position: pulse.position.get(),
+            digest: pulse.digest.to_string(),
+        }
+    }
 }

@@ -25,6 +25,17 @@ pub struct OpeningState {
     pub can_show: bool,
     /// True if the events so far are shown while the rest is read.
     pub is_shown: bool,
+    /// The wait for a server that does not answer.
+    pub waiting: Option<Waiting>,
+}
+
+/// The wait for a server that does not answer.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Waiting {
+    /// The reason.
+    pub problem: String,
+    /// The other nodes that are tried, each with true if it runs but asks for a login of its own.
+    pub others: Vec<(String, bool)>,
 }
 
 /// The format of a file's records.

@@ -33,6 +33,8 @@ pub struct WhyPage {
     pub causes: Vec<CauseRow>,
     /// The number of earlier events that are not listed.
     pub earlier: u64,
+    /// The position after which events were looked at, if a node has forgotten earlier ones; or 0.
+    pub since: u64,
     /// In a derived view, the rows that the cell is computed from. The largest contributions come
     /// first.
     pub contributions: Vec<ContributionRow>,
@@ -107,6 +109,8 @@ pub struct HistoryPage {
     pub versions: Vec<Version>,
     /// The position from which to search for earlier changes; none if there are none.
     pub next: Option<u64>,
+    /// The position after which events were looked at, if a node has forgotten earlier ones; or 0.
+    pub since: u64,
 }
 
 /// The change of a row by one event.

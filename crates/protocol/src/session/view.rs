@@ -55,6 +55,8 @@ pub struct ViewPage {
     pub keys: Vec<String>,
     /// The number of rows that the filter matches.
     pub matching: u64,
+    /// True if more rows match, which a node does not list.
+    pub is_cut: bool,
     /// The number of all rows.
     pub total: u64,
     /// Its digest.

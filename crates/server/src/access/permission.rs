@@ -73,6 +73,8 @@ pub(crate) enum Target {
     /// A command for this stream.
     Command(String),
     View(String),
+    /// Everything, or for a key without a slice the rows of its views.
+    Views,
 }
 
 /// The permission that a request needs.
@@ -105,6 +107,7 @@ impl Need {
             ("GET", "/streams/{stream}/events") => (Read, Target::Stream(name())),
             ("POST", "/streams/{stream}/events") => (Write, Target::Stream(name())),
             ("GET", "/views/{view}" | "/views/{view}/changes") => (Read, Target::View(name())),
+            ("GET", "/inquiry") => (Read, Target::Views),
             (
                 "GET",
                 "/slice" | "/views" | "/definitions" | "/commands" | "/cluster" | "/status",

@@ -294,8 +294,14 @@ impl Identity {
         let Some([streams, views]) = self.grant.limits() else { return Ok(None) };
         match target {
             Target::View(view) if matches(views, view) => return Ok(None),
-            Target::Everything if is_user => return Err(Refusal::OnlySlice { name }),
+            Target::Everything | Target::Views if is_user => {
+                return Err(Refusal::OnlySlice { name });
+            }
             _ if is_user => return Ok(self.reach()),
+            Target::Views if streams.is_empty() && !views.is_empty() => {
+                let (groups, streams, views) = (Vec::new(), Vec::new(), views.to_vec());
+                return Ok(Some(Reach { user: None, groups, streams, views }));
+            }
             Target::Slice if !streams.is_empty() => return Ok(self.reach()),
             Target::Stream(stream) | Target::Command(stream) if matches(streams, stream) => {
                 return Ok(None);

@@ -169,7 +169,7 @@ impl Readers {
 
 /// A reader for a thread that may block. It borrows one of the shared readers for each call.
 #[derive(Debug)]
-pub(super) struct BlockingReader(pub(super) Readers, pub(super) Handle);
+pub(crate) struct BlockingReader(pub(crate) Readers, pub(crate) Handle);
 
 impl LogReader for BlockingReader {
     fn read(&mut self, after: Position, most: usize) -> Result<Vec<Record>, LogError> {

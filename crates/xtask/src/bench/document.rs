@@ -23,7 +23,7 @@ const RULES: &str = "Rules in TypeScript";
 const VISIT: &str = "A page in Chromium";
 
 /// The sections, in order.
-const SECTIONS: [(&str, Body); 9] = [
+const SECTIONS: [(&str, Body); 10] = [
     ("Order events into the four order views", folding),
     ("The same views declared and written in Rust", declared),
     ("Keeping derived views up, nanoseconds a changed row", derived),
@@ -31,6 +31,7 @@ const SECTIONS: [(&str, Body); 9] = [
     ("Simulated clusters", simulator),
     (RULES, rules),
     (VISIT, visit),
+    ("The dashboard of a long log", first_rows),
     ("A node as its log grows", growth),
     ("Sizes", sizes),
 ];
@@ -174,6 +175,19 @@ fn simulator(report: &Report) -> String {
     }
     if !out.is_empty() {
         out.insert_str(0, "| what | in | natively |\n|---|---|---|\n");
+    }
+    out
+}
+
+fn first_rows(report: &Report) -> String {
+    let mut out = String::new();
+    for (bench, unit, goal, words) in visit::FIRST_ROWS {
+        if let Some(row) = report.get(bench, visit::PROGRAMS[0]) {
+            let _ = writeln!(out, "| {words} | {unit} | {goal} | {} |", number(row));
+        }
+    }
+    if !out.is_empty() {
+        out.insert_str(0, "| what | in | goal | Everview |\n|---|---|---|---|\n");
     }
     out
 }

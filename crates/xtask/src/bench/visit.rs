@@ -1,4 +1,5 @@
-//! A page in Chromium: its scripts, its second visit and its clicks, beside two other programs.
+//! A page in Chromium: its scripts, its second visit and its clicks, beside two other programs. And
+//! the dashboard of a node with a long log.
 
 use std::path::Path;
 use std::process::Command;
@@ -8,7 +9,7 @@ use anyhow::{Context as _, Result, ensure};
 use super::Size;
 use super::contender::measured;
 use super::report::Report;
-use crate::{chromium, node, npm, project, shell};
+use crate::{chromium, demo, node, npm, project, shell};
 
 /// The folder with the pages and the script that measures them.
 pub(crate) const FOLDER: &str = "crates/xtask/bench/visit";
@@ -33,6 +34,33 @@ pub(super) const FIGURES: [(&str, &str, &str, &str); 7] = [
     ("click", "ms", "–", "from a click to its predicted row, median"),
     ("click-p99", "ms", "16.7", "the same, p99"),
 ];
+
+/// The figures of the dashboard, in the same form. Those of the log are missing if it is too large for a tab.
+pub(super) const FIRST_ROWS: [(&str, &str, &str, &str); 8] = [
+    ("first-rows", "ms", "1,500", "first visit: right rows of a view of sums"),
+    ("first-rows-data", "bytes", "–", "downloaded until then, with the page"),
+    ("first-log", "ms", "–", "first visit: the tab has the log"),
+    ("first-data", "bytes", "–", "first visit: downloaded in all"),
+    ("reload-rows", "ms", "1,500", "reload: right rows"),
+    ("reload-log", "ms", "–", "reload: the tab has the log"),
+    ("reload-data", "bytes", "–", "reload: downloaded in all"),
+    ("table-rows", "ms", "1,500", "reload: right rows of a table with a row for every fifth event"),
+];
+
+/// Builds the server with its dashboard, fills its log, and measures the dashboard's visits.
+pub(super) fn first_rows(size: Size, report: &mut Report) -> Result<()> {
+    let mut script = node::command(FOLDER, "npm")?;
+    script.args(["run", "--silent", "dashboard", "--"]).arg(demo::build(true)?);
+    script.arg(project::path("crates/core/src/orders/views.toml"));
+    script.args([size.events.to_string(), size.rounds.to_string()]);
+    let visits = measured("first rows", script.env("CHROMIUM", chromium::require()?.browser))?;
+    for (name, unit, ..) in
+        FIRST_ROWS.into_iter().filter(|(name, ..)| !visits.figure(name).is_nan())
+    {
+        report.add(name, PROGRAMS[0], visits.figure(name), unit);
+    }
+    Ok(())
+}
 
 /// Builds the package and the server, and measures the visits.
 pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {

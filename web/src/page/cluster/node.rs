@@ -56,6 +56,7 @@ fn lines(connection: &ConnectionState, node: &NodeReport) -> AnyView {
             (Tone::Ok, "Views are right", "the same as on the server")
         }
         Some(_) => (Tone::Crit, "Views differ", "the server has other rows"),
+        None if connection.absence.is_some() => (Tone::Idle, "Rows come from the node", ""),
         None => (Tone::Idle, "Views are not compared yet", ""),
     };
     let whose = if connection.is_slice() { "whole log: " } else { "" };

@@ -45,7 +45,9 @@ pub(super) fn changes(store: Store, name: StoredValue<String>) -> RwSignal<Chang
         let from = Some(to.saturating_sub(1));
         let query = DiffQuery { view: name.get_value(), from, to, first: 0, count: ROWS };
         let answer = move |reply| {
-            let Reply::Diff(Some(page)) = reply else { return };
+            let Reply::Diff(Some(page)) = reply else {
+                return drop(known.try_set(ChangedCells::default()));
+            };
             let cells = |row: &DiffRow| {
                 let is_new = row.change == RowChange::Added;
                 let cells = page.columns.iter().zip(&row.cells);

@@ -32,6 +32,7 @@ pub(super) fn DiffPane(name: StoredValue<String>) -> impl IntoView {
         store.session.with(|session| session.as_ref().map_or(0, |session| session.position))
     });
     let fork = Memo::new(move |_| store.fork());
+    let problem = RwSignal::new(None::<String>);
     let is_past = Memo::new(move |_| stands.get() < store.head());
     let ends = Memo::new(move |_| {
         let (marks, here) = (marks.get(), stands.get());
@@ -54,7 +55,15 @@ pub(super) fn DiffPane(name: StoredValue<String>) -> impl IntoView {
         let count = u32::try_from(count).unwrap_or(u32::MAX);
         let query = DiffQuery { view: name.get_value(), from, to, first, count };
         store.ask(Request::Diff(query), move |reply| {
-            let Reply::Diff(page) = reply else { return };
+            let (page, reason) = match reply {
+                Reply::Diff(page) => (page, None),
+                Reply::Impossible(reason) => (None, Some(format!("Nothing to show: {reason}."))),
+                _ => return,
+            };
+            // The node may answer after the pane is closed.
+            if problem.try_set(reason).is_some() {
+                return;
+            }
             if let Some(page) = &page {
                 widths.update(|widths| widen(widths, &page.columns, |index| widest(page, index)));
             }
@@ -74,7 +83,7 @@ pub(super) fn DiffPane(name: StoredValue<String>) -> impl IntoView {
     let words = move || {
         let sides = fork.get().filter(|_| marks.get().a.is_none());
         let sides = sides.map(|fork| (fork_name(fork.parent), fork_name(Some(fork.number))));
-        known.with(|page| page.as_ref().map(|page| words(page, sides)))
+        known.with(|page| page.as_ref().map(|page| words(page, sides))).or_else(|| problem.get())
     };
     let visible = Memo::new(move |_| {
         known.with(|page| page.as_ref().map_or_else(VisibleRows::default, visible))

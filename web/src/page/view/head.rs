@@ -104,6 +104,9 @@ fn SaveRows(name: StoredValue<String>) -> impl IntoView {
             store.address.with_untracked(|address| (address.sort.clone(), address.rows.clone()));
         let rows = ViewQuery { view: name.get_value(), sort, filter, first: 0, count: u32::MAX };
         store.ask(Request::Rows(RowsQuery { rows, format }), move |reply| {
+            if let Reply::Impossible(reason) = &reply {
+                store.notice.set(Some(format!("The rows cannot be saved: {reason}.")));
+            }
             let Reply::Rows(Some(text)) = reply else { return };
             let file = |kind: &str| save(&format!("{}.{kind}", name.get_value()), text.as_bytes());
             match format {

@@ -13,6 +13,7 @@ use crate::worker::cluster::Cluster;
 use crate::worker::density::density;
 use crate::worker::export::export;
 use crate::worker::find::{find, onsets, set_aside};
+use crate::worker::list::detail;
 use crate::worker::moments::moments;
 use crate::worker::row::why;
 use crate::worker::saved::saved;
@@ -28,6 +29,7 @@ impl Session {
     /// Answers a request. Some replies follow later: those to a command or to definitions, and those
     /// that need the browser's files or the network.
     pub(in crate::worker) fn answer(&mut self, id: u32, request: Request) {
+        let Some(request) = self.answer_remotely(id, request) else { return };
         let log = self.futures.engine().log();
         let reply = match request {
             Request::Simulate { seed } => self.simulate(seed),
@@ -36,7 +38,8 @@ impl Session {
             Request::OpenFile { name } => self.begin(|shell| open_file(shell, name)),
             Request::OpenUrl { url } => self.begin(|shell| open_url(shell, url)),
             Request::OpenExample => self.begin(open_example),
-            Request::Connect { url } => self.begin(|shell| connect(shell, url)),
+            Request::Connect { url } => self.begin(|shell| connect(shell, url, Vec::new())),
+            Request::ConnectAny { url, others } => self.begin(|shell| connect(shell, url, others)),
             Request::Reopen { name } => self.begin(|shell| reopen(shell, name)),
             Request::OpenCapsule { bytes } => {
                 self.begin(|shell| open_capsule(shell, "the capsule", bytes))
@@ -67,7 +70,7 @@ impl Session {
             Request::StopFilter => self.stop_filter(),
             Request::Events { first, count } => Reply::Events(self.list.page(log, first, count)),
             Request::RowOf { position } => Reply::Place(self.list.place(log, position)),
-            Request::Event { position } => Reply::Event(self.event(position)),
+            Request::Event { position } => Reply::Event(detail(log, position)),
             Request::Density { edges } => Reply::Density(density(log, &edges)),
             Request::Moments { closer } => Reply::Moments(moments(log, closer)),
             Request::Export { from, to } => Reply::Exported(export(log, from, to)),

@@ -1,11 +1,14 @@
 //! The server that is followed.
 
+mod copy;
+
 use std::collections::BTreeMap;
 
 use everview_core::json::Json;
 use everview_core::{DefineError, Engine, Limits, Outcome, Position, Timestamp};
 use everview_protocol::client::{Client, ClientError, ClientInput, ClientOutput, Phase, Status};
 use everview_protocol::definitions::{self, DefinitionsError};
+use everview_protocol::inquiry::question::LogHead;
 use everview_protocol::session::{
     CaughtUp, CommandOutcome, CommandResult, Condition, ConnectionState, DigestCheck, KnownCommand,
     KnownField, NodeReport, Reply, Source, Told, Update,
@@ -13,8 +16,10 @@ use everview_protocol::session::{
 use everview_protocol::wire::{Link, Pulse};
 
 use super::Session;
+use super::remote::Remote;
 use crate::worker::cluster::News;
 use crate::worker::opening::{LIMITS, Opened, OpeningError};
+use copy::LogCopy;
 
 /// The shortest interruption that is reported, in milliseconds.
 const NOTICEABLE: i64 = 1_000;
@@ -42,6 +47,11 @@ pub(super) struct Followed {
     position: u64,
     /// For each command that waits, that position when it was sent.
     sent: BTreeMap<u32, u64>,
+    /// The text of the server's definitions.
+    definitions: String,
+    /// True if the node answers in place of the engine when it is asked to.
+    can_inquire: bool,
+    copy: LogCopy,
 }
 
 /// An interruption.
@@ -67,7 +77,8 @@ pub(in crate::worker) enum FollowError {
 
 impl Session {
     /// Opens the log of a server, given the definitions of its views and its list of commands.
-    /// [`Session::hear_server`] adds the events.
+    /// [`Session::hear_server`] adds the events. With the address of a node and its head, that node
+    /// answers until they are there.
     ///
     /// # Errors
     ///
@@ -77,18 +88,20 @@ impl Session {
         url: &str,
         definitions: String,
         (commands, opening): (&str, u32),
+        (head, now): (Option<(String, LogHead)>, Timestamp),
     ) -> Result<(), FollowError> {
-        let mut engine = Engine::new(Limits { input_bytes: u64::MAX, ..LIMITS });
+        let mut engine = blank_engine();
         engine.define(&definitions::parse(&definitions)?)?;
         let source = Source::Server { url: url.into() };
         self.open(Opened {
             source,
             engine,
-            definitions,
+            definitions: definitions.clone(),
             boards: String::new(),
             forks: Vec::new(),
             is_stored: false,
         });
+        self.remote = head.map(|(node, head)| Remote::new(node, head, now));
         let state = ConnectionState {
             url: url.into(),
             moved_from: None,
@@ -102,10 +115,22 @@ impl Session {
             node: None,
             commands: known_commands(commands),
             check: None,
+            nodes: Vec::new(),
+            absence: None,
         };
-        let (told, moved, lost, caught_up, sent) = (None, None, None, None, BTreeMap::new());
-        self.server =
-            Some(Followed { opening, state, told, moved, lost, caught_up, position: 0, sent });
+        self.server = Some(Followed {
+            opening,
+            state,
+            told: None,
+            moved: None,
+            lost: None,
+            caught_up: None,
+            position: 0,
+            sent: BTreeMap::new(),
+            definitions,
+            can_inquire: self.remote.is_some(),
+            copy: LogCopy::new(self.remote.as_ref().map(|remote| remote.end().get()), now),
+        });
         Ok(())
     }
 
@@ -133,7 +158,12 @@ impl Session {
                     // Streams enter and leave before the playhead, which has stayed at its event.
                     let has_moved = mirrored.rewound.is_some() && client.identity().has_slice;
                     let before = if has_moved { (before.0, engine.position()) } else { before };
+                    self.hand_back(client, now);
                     let kept = self.follow_log(before, news);
+                    if kept.is_err() && self.remote.is_some() {
+                        self.overflow(client);
+                        break;
+                    }
                     kept.err().map(|bytes| OpeningError::Full { events, bytes }.to_string())
                 }
                 Err(error) => Some(error.to_string()),
@@ -143,18 +173,37 @@ impl Session {
             }
         }
         client.compare(self.futures.root());
-        if let Some(server) = &mut self.server {
-            server.note_rewind(rewound);
+        self.hand_back(client, now);
+        self.tend_copy(client, rewound, now);
+        self.poll_node(now);
+        let absence = self.absence();
+        let Some(server) = &mut self.server else { return };
+        server.state.absence = absence;
+        if let Some(link) = client.link().filter(|link| link.addresses() != server.state.nodes) {
+            server.state.nodes = link.addresses().to_vec();
+        }
+        server.note_rewind(rewound);
+        if let Some(remote) = &self.remote {
+            server.note_remote(remote, now, date);
+        } else {
             server.note_state(client, now, date);
             server.note_interruption(client, self.futures.root().head(), now);
         }
+        let is_old = |at: Option<Timestamp>| at.is_none_or(|at| TOLD < now.millis_since(at));
+        server.state.caught_up.take_if(|_| is_old(server.caught_up));
+        server.state.moved_from.take_if(|_| is_old(server.moved));
     }
 
     /// Carries out an output of the client that needs no network.
     pub(in crate::worker) fn hear_output(&mut self, output: ClientOutput) {
         match output {
             // If they cannot be built here, the client notices that the views differ.
-            ClientOutput::Redefined(text) => drop(self.define(text)),
+            ClientOutput::Redefined(text) => {
+                if let Some(server) = &mut self.server {
+                    server.definitions.clone_from(&text);
+                }
+                self.define(text);
+            }
             ClientOutput::Decided { ticket, outcome } => {
                 let Ok(id) = u32::try_from(ticket) else { return };
                 let head = self.server.as_mut().and_then(|server| server.sent.remove(&id));
@@ -201,27 +250,51 @@ impl Followed {
         }
     }
 
-    fn note_state(&mut self, client: &Client, now: Timestamp, date: Timestamp) {
+    /// Returns the addresses of all known nodes.
+    pub(super) fn nodes(&self) -> &[String] {
+        &self.state.nodes
+    }
+
+    /// Records which node is followed, and since when it was not heard.
+    fn note_health(
+        &mut self,
+        node: Option<&str>,
+        (condition, heard, problem): (Condition, Timestamp, Option<String>),
+        (now, date): (Timestamp, Timestamp),
+    ) {
         let state = &mut self.state;
-        if let Some(node) = client.node().filter(|node| *node != state.url.trim_end_matches('/')) {
+        if let Some(node) = node.filter(|node| *node != state.url.trim_end_matches('/')) {
             state.moved_from = Some(std::mem::replace(&mut state.url, node.into()));
             self.moved = state.is_complete.then_some(now);
         }
-        state.condition = match client.status() {
+        // While the server is heard, the time is left out, since it would change the state with
+        // every message.
+        let is_waiting = matches!(condition, Condition::Silent | Condition::Reconnecting);
+        let age = if is_waiting { now.millis_since(heard) } else { 0 };
+        let silent_s = age.unsigned_abs() / 1_000;
+        if !is_waiting || state.heard_ms == 0 || silent_s < state.silent_s {
+            state.heard_ms = if is_waiting { date.millis() - age } else { 0 };
+        }
+        (state.condition, state.silent_s, state.problem) = (condition, silent_s, problem);
+    }
+
+    fn note_remote(&mut self, remote: &Remote, now: Timestamp, date: Timestamp) {
+        let state = &mut self.state;
+        (state.is_complete, state.progress, state.check) = (true, None, None);
+        state.node.clone_from(&remote.head.node);
+        self.position = remote.end().get();
+        self.note_health(Some(remote.node()), remote.health(now), (now, date));
+    }
+
+    fn note_state(&mut self, client: &Client, now: Timestamp, date: Timestamp) {
+        let condition = match client.status() {
             Status::Live => Condition::Live,
             Status::Stale => Condition::Silent,
             Status::Reconnecting => Condition::Reconnecting,
             Status::Closed => Condition::Stopped,
         };
-        // While the server is heard, the time is left out, since it would change the state with
-        // every message.
-        let is_waiting = matches!(state.condition, Condition::Silent | Condition::Reconnecting);
-        let age = if is_waiting { now.millis_since(client.heard()) } else { 0 };
-        let silent_s = age.unsigned_abs() / 1_000;
-        if !is_waiting || state.heard_ms == 0 || silent_s < state.silent_s {
-            state.heard_ms = if is_waiting { date.millis() - age } else { 0 };
-        }
-        (state.silent_s, state.problem) = (silent_s, client.problem());
+        self.note_health(client.node(), (condition, client.heard(), client.problem()), (now, date));
+        let state = &mut self.state;
         state.is_complete |= client.phase() == Phase::Following;
         state.progress = client.progress().map(|it| (it.loaded.get(), it.total.get()));
         let pulse = client.link().and_then(Link::pulse);
@@ -258,9 +331,6 @@ impl Followed {
                 self.lost = Some(Lost { since, head: position, rewound: None, back: None });
             }
         }
-        let is_old = |at: Option<Timestamp>| at.is_none_or(|at| TOLD < now.millis_since(at));
-        self.state.caught_up.take_if(|_| is_old(self.caught_up));
-        self.state.moved_from.take_if(|_| is_old(self.moved));
     }
 }
 
@@ -313,13 +383,10 @@ fn known_fields(schema: Option<Json<'_>>) -> Vec<KnownField> {
 }
 
 fn report(pulse: &Pulse, is_slice: bool) -> NodeReport {
-    NodeReport {
-        name: pulse.node.clone(),
-        role: pulse.role.to_string(),
-        epoch: pulse.epoch.get(),
-        lineage: pulse.lineage.to_string(),
-        head: pulse.head.get(),
-        position: pulse.position.get(),
-        digest: if is_slice { String::new() } else { pulse.digest.to_string() },
-    }
+    let report = NodeReport::of(pulse);
+    if is_slice { NodeReport { digest: String::new(), ..report } } else { report }
+}
+
+fn blank_engine() -> Engine {
+    Engine::new(Limits { input_bytes: u64::MAX, ..LIMITS })
 }

@@ -8,7 +8,8 @@ use everview_core::{Command, Timestamp};
 use everview_protocol::client::{
     AnswerHead, Client, ClientInput, ClientOutput, Fetch, Phase, Target,
 };
-use everview_protocol::session::{OpeningState, Told, Update};
+use everview_protocol::inquiry::question::{Finding, Question};
+use everview_protocol::session::{OpeningState, Told, Update, Waiting};
 use everview_protocol::wire::{SLICE_HEADER, USER_HEADER};
 use gloo::timers::future::TimeoutFuture;
 use js_sys::{Date, Math, Reflect};
@@ -19,18 +20,27 @@ use web_sys::{
     RequestRedirect,
 };
 
+use super::inquiry::inquire;
 use super::stream::{self, ByteStream, StreamError};
-use super::{SLICE, Shell, begin, fail, flush, with, work};
+use super::{SLICE, Shell, begin, fail, flush, shelf, with};
+use crate::worker::session::InquiryError;
+
+/// The pause before a node is asked again for its head, in milliseconds.
+const RETRY_MS: u32 = 1_000;
 
 /// A client with its requests.
 pub(super) struct Connection {
     url: String,
+    /// The other nodes of an earlier visit, each with true if it asks for a login of its own.
+    others: RefCell<Vec<(String, bool)>>,
     client: RefCell<Client>,
     requests: RefCell<BTreeMap<u64, AbortController>>,
     /// The number of the opening that it belongs to.
     opening: u32,
     /// True once the session has its log.
     is_open: Cell<bool>,
+    /// True once the other nodes are asked.
+    is_probing: Cell<bool>,
 }
 
 /// The server cannot be followed.
@@ -39,18 +49,107 @@ pub(super) struct Connection {
 struct Refused(String);
 
 /// Opens the log of a server, and follows it. If nothing is open yet, this waits until the server
-/// answers, however long that takes.
-pub(in crate::worker) fn connect(shell: &Rc<Shell>, url: String) {
-    let mut target = Target::nodes(vec![url.clone()]);
+/// or one of its other nodes answers, however long that takes.
+pub(in crate::worker) fn connect(shell: &Rc<Shell>, url: String, others: Vec<String>) {
+    connect_at(shell, url.clone(), url, others);
+}
+
+fn connect_at(shell: &Rc<Shell>, node: String, url: String, others: Vec<String>) {
+    let mut target = Target::nodes(vec![node]);
     target.lists_commands = true;
     let mut client = Client::new(target, Math::random().to_bits(), now());
+    client.hold_events(true);
     if !shell.session.borrow().is_open() {
         client.be_patient();
     }
-    let (client, requests, is_open) = (client.into(), RefCell::default(), Cell::new(false));
-    let connection = Connection { url, client, requests, opening: begin(shell), is_open };
+    let others = others.into_iter().filter(|other| *other != url);
+    let others = RefCell::new(others.map(|other| (other, false)).collect());
+    let (client, requests, opening) = (client.into(), RefCell::default(), begin(shell));
+    let (is_open, is_probing) = Default::default();
+    let connection = Connection { url, others, client, requests, opening, is_open, is_probing };
     shell.connections.borrow_mut().push(Rc::new(connection));
     tick(shell);
+}
+
+impl Connection {
+    fn is_opening(&self, shell: &Shell) -> bool {
+        !self.is_open.get() && self.opening == *shell.opening.borrow()
+    }
+
+    /// Begins anew at a node.
+    fn start_again(&self, shell: &Rc<Shell>, node: String) {
+        let others = self.others.borrow().iter().map(|(other, _)| other.clone()).collect();
+        connect_at(shell, node, self.url.clone(), others);
+    }
+}
+
+/// Asks one of the other nodes until it answers or the wait is over, and goes on there.
+async fn probe(shell: Rc<Shell>, connection: Rc<Connection>, index: usize) {
+    let node = connection.others.borrow()[index].0.clone();
+    loop {
+        let found = inquire(&node, &Question::Head { after: None }, None).await;
+        if !connection.is_opening(&shell) || connection.client.borrow().phase() != Phase::Finding {
+            return;
+        }
+        if found.is_ok() {
+            return connection.start_again(&shell, node);
+        }
+        connection.others.borrow_mut()[index].1 = matches!(found, Err(InquiryError::Locked(_)));
+        TimeoutFuture::new(RETRY_MS).await;
+    }
+}
+
+/// Asks the node for its head, and opens the session. `opened` has the definitions and the commands,
+/// or the refusal that a key for some views gets.
+async fn open(
+    shell: Rc<Shell>,
+    connection: Rc<Connection>,
+    opened: Result<(String, String), Refused>,
+) {
+    let url = &connection.url;
+    let node = connection.client.borrow().node().unwrap_or(url).to_owned();
+    let found = inquire(&node, &Question::Head { after: None }, None).await;
+    let is_lost = matches!(found, Err(InquiryError::Lost(_)));
+    if is_lost {
+        TimeoutFuture::new(RETRY_MS).await;
+    }
+    if !connection.is_opening(&shell) {
+        return;
+    }
+    // A slice has no head, nor has a node of the first release.
+    let head = if let Ok(Finding::Head(head)) = found { Some(*head) } else { None };
+    let (definitions, commands) = match opened {
+        _ if is_lost => return connection.start_again(&shell, url.clone()),
+        Ok(opened) => opened,
+        Err(_) if head.is_some() => Default::default(),
+        Err(refused) => return fail(&shell, url, &refused),
+    };
+    let facts = (&*commands, connection.opening);
+    let head = head.map(|head| (node, head));
+    let followed = shell.session.borrow_mut().follow_server(url, definitions, facts, (head, now()));
+    let mut connections = shell.connections.borrow_mut();
+    connections.retain(|other| !Rc::ptr_eq(other, &connection));
+    if let Err(error) = followed {
+        return fail(&shell, url, &error);
+    }
+    connections.push(Rc::clone(&connection));
+    drop(connections);
+    connection.is_open.set(true);
+    connection.client.borrow_mut().be_patient();
+    super::tick(&shell);
+}
+
+/// Gives the session the log that the browser keeps of its server, if there is one.
+pub(in crate::worker) fn restore(shell: &Rc<Shell>, opening: u32) {
+    let found = shell.connections.borrow().iter().find(|it| it.opening == opening).cloned();
+    let (shell, Some(connection)) = (Rc::clone(shell), found) else { return };
+    spawn_local(async move {
+        let kept = shelf::read_log(&connection.url).await.ok();
+        if shell.session.borrow().is_following_server(opening) {
+            with(&shell, |session| session.restore_log(&mut connection.client.borrow_mut(), kept));
+            super::tick(&shell);
+        }
+    });
 }
 
 /// Lets time pass for all clients.
@@ -82,14 +181,21 @@ fn step_all(shell: &Rc<Shell>, input: ClientInput<'_>) {
 fn step(shell: &Rc<Shell>, connection: &Rc<Connection>, input: ClientInput<'_>) {
     let Connection { url, opening, is_open, requests, .. } = &**connection;
     let client = &mut *connection.client.borrow_mut();
-    let is_wanted = shell.session.borrow().is_following_server(*opening)
-        || !is_open.get() && *opening == *shell.opening.borrow();
+    let is_wanted =
+        shell.session.borrow().is_following_server(*opening) || connection.is_opening(shell);
     client.step(now(), if is_wanted { input } else { ClientInput::Close { problem: None } });
     if is_wanted && is_open.get() {
         with(shell, |session| session.hear_server(client, now(), millis(Date::now())));
     } else if is_wanted {
-        let name = client.problem().map_or(url.clone(), |problem| format!("{url} ({problem})"));
-        let state = OpeningState { name, ..OpeningState::default() };
+        let others = connection.others.borrow().clone();
+        let problem = client.problem().filter(|_| client.phase() != Phase::Closed);
+        if problem.is_some() && !connection.is_probing.replace(true) {
+            for index in 0..others.len() {
+                spawn_local(probe(Rc::clone(shell), Rc::clone(connection), index));
+            }
+        }
+        let waiting = problem.map(|it| Waiting { problem: format!("{it}{}", hint(url)), others });
+        let state = OpeningState { name: url.clone(), waiting, ..OpeningState::default() };
         shell.port.tell(&Told::Update(Update::Opening(Some(state))));
     }
     while let Some(output) = client.next_output() {
@@ -109,22 +215,16 @@ fn step(shell: &Rc<Shell>, connection: &Rc<Connection>, input: ClientInput<'_>) 
                 requests.borrow().get(&request).inspect(|controller| controller.abort());
             }
             ClientOutput::Opened { definitions, commands } => {
-                let opened = shell.session.borrow_mut().follow_server(
-                    url,
-                    definitions,
-                    (&commands, *opening),
-                );
-                client.be_patient();
-                is_open.set(opened.is_ok());
-                if let Err(error) = opened {
-                    client.step(now(), ClientInput::Close { problem: None });
-                    fail(shell, url, &error);
-                }
-                flush(shell);
-                work(shell);
+                let opened = Ok((definitions, commands));
+                spawn_local(open(Rc::clone(shell), Rc::clone(connection), opened));
             }
             ClientOutput::Failed(error) if !is_open.get() => {
-                fail(shell, url, &Refused(format!("{error}{}", hint(url))));
+                let refused = Refused(format!("{error}{}", hint(url)));
+                if error.code == "not-allowed" {
+                    spawn_local(open(Rc::clone(shell), Rc::clone(connection), Err(refused)));
+                } else {
+                    fail(shell, url, &refused);
+                }
             }
             output => with(shell, |session| session.hear_output(output)),
         }
@@ -149,13 +249,13 @@ fn hint(url: &str) -> String {
 }
 
 /// Returns the time of a clock that is never set.
-fn now() -> Timestamp {
+pub(super) fn now() -> Timestamp {
     let scope: DedicatedWorkerGlobalScope = js_sys::global().unchecked_into();
     millis(scope.performance().map_or_else(Date::now, |clock| clock.now()))
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "times fit")]
-fn millis(time: f64) -> Timestamp {
+pub(super) fn millis(time: f64) -> Timestamp {
     Timestamp::from_millis(time as i64)
 }
 

@@ -16,7 +16,7 @@ use web_sys::{
 
 use super::cipher::Cipher;
 use super::stream::message;
-use crate::worker::kept::{MOST_KEPT, Parcel, TooLarge};
+use crate::worker::kept::{MOST_KEPT, Parcel, TooLarge, is_log};
 
 /// The folder of all sessions.
 const FOLDER: &str = "sessions";
@@ -48,6 +48,9 @@ pub(super) enum ShelfError {
     /// The session is too large.
     #[error(transparent)]
     TooLarge(#[from] TooLarge),
+    /// Files would have to be deleted for the log of a server.
+    #[error("the kept files leave no room for it")]
+    Crowded,
     /// The kept data is damaged.
     #[error(transparent)]
     Damaged(#[from] CapsuleError),
@@ -82,6 +85,12 @@ pub(super) async fn keep(parcel: &Parcel) -> Result<(), ShelfError> {
 
 /// Returns the description of a session's events, and the events.
 pub(super) async fn read(name: &str) -> Result<(Vec<u8>, Vec<u8>), ShelfError> {
+    // The log of a server is only for the user whom its node names.
+    if is_log(name) { Err(ShelfError::Unknown) } else { read_log(name).await }
+}
+
+/// Does the same for the log of a server.
+pub(super) async fn read_log(name: &str) -> Result<(Vec<u8>, Vec<u8>), ShelfError> {
     Shelf::open().await?.read(name).await
 }
 
@@ -128,6 +137,9 @@ impl Shelf {
             let folder = folder(&self.folder, &name, false).await?;
             return self.write(&folder, ABOUT, &parcel.about).await;
         };
+        if parcel.is_renewal {
+            folder(&self.folder, &name, false).await?;
+        }
         self.make_room(&parcel.name, (events.len() + parcel.about.len()) as u64).await?;
         // From here on, the previous session of that name is incomplete.
         self.remove(&name).await?;
@@ -141,6 +153,8 @@ impl Shelf {
         self.clear_away().await?;
         let mut others = self.list().await?.sessions;
         others.retain(|other| other.name != name);
+        // Logs can be loaded again, so they go first, and no file goes for them.
+        others.sort_by_key(|other| is_log(&other.name));
         let is_crowded = |others: &[KeptSession]| {
             MOST as usize <= others.len()
                 || MOST_KEPT < bytes + others.iter().map(|other| other.bytes).sum::<u64>()
@@ -148,6 +162,9 @@ impl Shelf {
         while is_crowded(&others)
             && let Some(oldest) = others.pop()
         {
+            if is_log(name) && !is_log(&oldest.name) {
+                return Err(ShelfError::Crowded);
+            }
             self.remove(&folder_name(&oldest.name)).await?;
         }
         Ok(())

@@ -31,18 +31,19 @@ impl Link {
         }
     }
 
+    /// Gives a new link a cursor. Returns false unless that is at `position`.
+    pub(crate) fn go_on_from(&mut self, head: Json<'_>, position: Position) -> bool {
+        let cursor = cursor_in(head).filter(|cursor| cursor.position == position);
+        cursor.map(|cursor| self.follower.resume_from(cursor)).is_some()
+    }
+
     /// Gives a new link a cursor and its events. Returns their changes, or none if they do not fit.
     pub(in crate::wire) fn resume(
         &mut self,
         head: Json<'_>,
         texts: &[String],
     ) -> Option<Vec<Action>> {
-        let cursor = Cursor {
-            history: history(head)?,
-            position: Position::new(number(head, "position")?),
-            event_id: head.get("event_id").and_then(Json::as_str).map(Into::into),
-            base: Position::START,
-        };
+        let cursor = cursor_in(head)?;
         let (mut changes, mut last) = (Vec::new(), Position::START);
         for text in texts {
             for line in text.lines() {
@@ -63,4 +64,13 @@ impl Link {
         self.follower.resume_from(cursor);
         (self.count() == changes.len() as u64).then_some(changes)
     }
+}
+
+fn cursor_in(head: Json<'_>) -> Option<Cursor> {
+    Some(Cursor {
+        history: history(head)?,
+        position: Position::new(number(head, "position")?),
+        event_id: head.get("event_id").and_then(Json::as_str).map(Into::into),
+        base: Position::START,
+    })
 }

@@ -1,0 +1,213 @@
+//! The tab's copy of a server's log: when it is loaded, when it answers, and when the browser keeps it.
+
+use everview_core::{Capsule, Digest, Position, Timestamp};
+use everview_protocol::client::{Client, Phase, Status};
+use everview_protocol::session::{Absence, Keeping, Source};
+
+use super::{Session, blank_engine};
+use crate::worker::futures::Futures;
+use crate::worker::kept::{Parcel, TooLarge, log_in};
+use crate::worker::session::remote::Remote;
+use crate::worker::shell;
+
+/// The most events that are loaded at once. With more, the first rows go first; and a tab that is
+/// so many behind lets the node answer again.
+const FEW_EVENTS: u64 = 20_000;
+
+/// The time that the first rows have for themselves, in milliseconds.
+const HEAD_START_MS: i64 = 1_000;
+
+/// The log is kept anew when one in so many events is new, but not within so many milliseconds.
+const KEPT_ANEW: (u64, i64) = (50, 5_000);
+
+/// The state of the copy.
+pub(super) struct LogCopy {
+    stage: CopyStage,
+    /// The number of events that the browser keeps, and the time at which they were taken.
+    kept: (u64, Option<Timestamp>),
+    /// The events that the browser has yet to keep.
+    parcel: Option<Parcel>,
+    /// True if the browser has yet to delete what it keeps.
+    is_outdated: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum CopyStage {
+    /// Nothing is loaded before this time, nor while the log is too large.
+    Waiting(Timestamp),
+    /// The browser's files are read.
+    Reading,
+    /// Their events are folded.
+    Folding,
+    Loading,
+    /// The events took more memory than a tab has.
+    Overflowed,
+    /// The client has ended before all events were there.
+    Failed,
+}
+
+impl LogCopy {
+    /// Creates the state for a log with so many events, if the node has told that.
+    pub(super) fn new(events: Option<u64>, now: Timestamp) -> Self {
+        let pause = |events| if events <= FEW_EVENTS { 0 } else { HEAD_START_MS };
+        let waiting = |events| CopyStage::Waiting(now.plus_millis(pause(events)));
+        let stage = events.map_or(CopyStage::Loading, waiting);
+        // Without the node's head, there is a slice or another release, and no use for a kept log.
+        Self { stage, kept: (0, None), parcel: None, is_outdated: events.is_none() }
+    }
+
+    fn discard(&mut self) {
+        (self.kept, self.parcel, self.is_outdated) = ((0, None), None, true);
+    }
+}
+
+impl Session {
+    /// Returns the reason why the tab lacks the log, if it does.
+    pub(in crate::worker::session) fn absence(&self) -> Option<Absence> {
+        let (remote, server) = (self.remote.as_ref()?, self.server.as_ref()?);
+        let engine = self.futures.root();
+        let loaded = engine.building().map_or(engine.head().get(), |built| built.done);
+        Some(match server.copy.stage {
+            _ if remote.is_limited() => Absence::Closed,
+            CopyStage::Waiting(_) if !self.budget.has_room(remote.head.bytes) => Absence::TooLarge,
+            CopyStage::Overflowed => Absence::TooLarge,
+            CopyStage::Failed => Absence::Failed,
+            _ => Absence::Loading { percent: (loaded * 100 / remote.end().get().max(1)).min(99) },
+        })
+    }
+
+    /// Takes the next step of the copy. `rewound` is the position to which the log has just gone back.
+    pub(super) fn tend_copy(
+        &mut self,
+        client: &mut Client,
+        rewound: Option<Position>,
+        now: Timestamp,
+    ) {
+        let (absence, is_building) = (self.absence(), self.is_building());
+        let Some(server) = &mut self.server else { return };
+        let (copy, opening) = (&mut server.copy, server.opening);
+        if rewound.is_some_and(|to| to.get() < copy.kept.0) {
+            copy.discard();
+        }
+        match (copy.stage, absence) {
+            (_, Some(Absence::TooLarge | Absence::Closed | Absence::Failed)) => {
+                // An erasure would never reach a kept log that is not followed.
+                if server.state.absence != absence {
+                    copy.discard();
+                }
+                self.end_deferring();
+            }
+            (CopyStage::Waiting(until), _) if until <= now => {
+                copy.stage = CopyStage::Reading;
+                self.leave(move |shell| shell::restore(shell, opening));
+            }
+            (CopyStage::Folding, _) if !is_building => copy.stage = CopyStage::Loading,
+            (CopyStage::Loading, Some(_)) if client.phase() == Phase::Closed => {
+                copy.stage = CopyStage::Failed;
+            }
+            (CopyStage::Loading, Some(_)) if self.has_log(client) => self.take_over(),
+            (CopyStage::Loading, None) => self.keep_log(client, now),
+            _ => {}
+        }
+        let stage = self.server.as_ref().map(|server| server.copy.stage);
+        client.hold_events(stage != Some(CopyStage::Loading));
+    }
+
+    /// Returns true if the engine would show what the node does.
+    fn has_log(&self, client: &Client) -> bool {
+        let Some(remote) = &self.remote else { return true };
+        let own = Digest::of(self.definitions.as_bytes()).to_string();
+        (client.phase(), client.status()) == (Phase::Following, Status::Live)
+            && client.progress().is_none()
+            && remote.end() <= self.futures.root().head()
+            && !self.is_building()
+            && remote.head.definitions.as_ref().is_none_or(|theirs| *theirs == own)
+    }
+
+    /// Lets the node answer again if the tab has fallen far behind, as after an erasure. Forks and
+    /// the user's own views exist only here, so they stay.
+    pub(super) fn hand_back(&mut self, client: &Client, now: Timestamp) {
+        let (Some(server), Some((shown, _))) = (&self.server, &self.told) else { return };
+        let missing = client.progress().map_or(0, |it| it.total.get() - it.loaded.get());
+        if self.remote.is_none()
+            && FEW_EVENTS < missing
+            && server.can_inquire
+            && !client.is_partial()
+            && server.definitions == self.definitions()
+            && shown.forks.is_empty()
+        {
+            self.remote = Some(Remote::after(shown, &server.state, now));
+        }
+    }
+
+    /// Drops a log that has outgrown the tab while it was loaded.
+    pub(super) fn overflow(&mut self, client: &mut Client) {
+        if let Some(server) = &mut self.server {
+            server.copy.stage = CopyStage::Overflowed;
+        }
+        client.hold_events(true);
+        self.futures = Futures::new(blank_engine());
+    }
+
+    /// Goes on from the log that the browser keeps, if that is this user's, or else from nothing.
+    pub(in crate::worker) fn restore_log(
+        &mut self,
+        client: &mut Client,
+        kept: Option<(Vec<u8>, Vec<u8>)>,
+    ) {
+        let Some(server) = &mut self.server else { return };
+        server.copy.stage = CopyStage::Folding;
+        let Some((about, events)) = kept else { return };
+        let mut engine = blank_engine();
+        let cursor = log_in(&about, events, &mut engine);
+        if !cursor.is_some_and(|cursor| client.go_on_from(&cursor, engine.head())) {
+            return server.copy.discard();
+        }
+        (server.copy.kept.0, self.keeping) = (engine.head().get(), Keeping::Kept);
+        self.budget.begin(&engine);
+        self.futures = Futures::new(engine);
+        // The views are built in slices, so the page is answered meanwhile.
+        self.define(self.definitions.clone());
+    }
+
+    fn keep_log(&mut self, client: &mut Client, now: Timestamp) {
+        let (Some(server), Source::Server { url }) = (&mut self.server, &self.source) else {
+            return;
+        };
+        let (engine, (count, since)) = (self.futures.root(), server.copy.kept);
+        let new = engine.head().get().saturating_sub(count);
+        let is_due = 0 < new
+            && count / KEPT_ANEW.0 <= new
+            && since.is_none_or(|since| KEPT_ANEW.1 <= now.millis_since(since))
+            && matches!(self.keeping, Keeping::Never | Keeping::Kept)
+            && server.can_inquire
+            && (client.phase(), client.status()) == (Phase::Following, Status::Live)
+            && engine.failure().is_none();
+        let Some(cursor) = is_due.then(|| client.cursor()).flatten() else { return };
+        if let Err(error) = TooLarge::check(engine.log().stored_bytes() as u64) {
+            self.keeping = Keeping::Failed { reason: error.to_string() };
+            return server.copy.discard();
+        }
+        let proof = vec![(engine.head(), Digest::default())];
+        let about = Capsule { name: url.clone(), definitions: cursor, proof, ..Capsule::default() };
+        let events = Some(engine.store(Position::START));
+        let (name, is_renewal) = (url.clone(), 0 < count);
+        server.copy.parcel = Some(Parcel { name, about: about.to_bytes(), events, is_renewal });
+        (server.copy.kept, self.keeping) = ((engine.head().get(), Some(now)), Keeping::Writing);
+    }
+
+    /// Returns the name of a kept log that the browser has to delete.
+    pub(in crate::worker) fn outdated_log(&mut self) -> Option<String> {
+        let Source::Server { url } = &self.source else { return None };
+        let is_outdated = std::mem::take(&mut self.server.as_mut()?.copy.is_outdated);
+        if is_outdated && matches!(self.keeping, Keeping::Writing | Keeping::Kept) {
+            self.keeping = Keeping::Never;
+        }
+        is_outdated.then(|| url.clone())
+    }
+
+    /// Returns the log that the browser has yet to keep.
+    pub(in crate::worker::session) fn log_parcel(&mut self) -> Option<Parcel> {
+        self.server.as_mut()?.copy.parcel.take()
+    }
+}

@@ -1,0 +1,308 @@
+//! The node answers the page while the tab lacks the log.
+//!
+//! This has no network: the shell makes the [`Inquiry`]s, and passes on what becomes of them.
+
+mod requests;
+
+use std::collections::BTreeMap;
+
+use everview_core::{Position, Timestamp};
+use everview_protocol::inquiry::question::{Finding, LogHead, Playhead, Question};
+use everview_protocol::session::{Condition, ConnectionState, Reply, Request, SessionState};
+
+use super::Session;
+
+/// The shortest and the longest pause between two questions for the head, in milliseconds.
+const PAUSE_MS: (i64, i64) = (200, 3_000);
+
+/// The pause after such a question has failed.
+const RETRY_MS: i64 = 400;
+
+/// The time after which a node that has not told its head counts as silent. It answers within one second.
+const SILENT_MS: i64 = 3_000;
+
+/// The pause is this many times the slowest answer, since each new head makes the page ask again.
+const REST: i64 = 4;
+
+/// A question on its way to a node.
+pub(in crate::worker) struct Inquiry {
+    pub(in crate::worker) number: u64,
+    pub(in crate::worker) node: String,
+    pub(in crate::worker) question: Question,
+    /// The position of the views; none for the latest.
+    pub(in crate::worker) at: Option<u64>,
+}
+
+/// The reason why a question has no answer.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::worker) enum InquiryError {
+    /// It may have one later, or from another node.
+    #[error("{0}")]
+    Lost(String),
+    /// The node wants a login, or another one.
+    #[error("{0}")]
+    Locked(String),
+    #[error("{0}")]
+    Refused(String),
+}
+
+/// The tab's knowledge of a log that it lacks.
+pub(super) struct Remote {
+    pub(super) head: LogHead,
+    /// The playhead, unless it is at the head.
+    past: Option<Playhead>,
+    /// The position to which the playhead moves or has moved; none if it follows the head.
+    pub(super) wanted: Option<u64>,
+    /// The node that answers, and the one that is asked for its head next.
+    node: String,
+    next: String,
+    heard: Timestamp,
+    problem: Option<String>,
+    /// The question for the head that is under way, with its time.
+    polling: Option<(u64, Timestamp)>,
+    due: Timestamp,
+    slowest_ms: i64,
+    pending: BTreeMap<u64, Pending>,
+    /// The requests that wait for the log.
+    deferred: Vec<(u32, Request)>,
+    /// The position of the first of some times for playing, and these times.
+    times: (u64, Vec<Option<i64>>),
+}
+
+/// A question without an answer yet.
+struct Pending {
+    question: Question,
+    at: Option<u64>,
+    asker: Asker,
+    is_lost: bool,
+}
+
+/// The use of an answer.
+enum Asker {
+    Page(u32, Request),
+    /// A move of the playhead, and the reply once it is there.
+    Move(Option<(u32, Reply)>),
+    Search,
+}
+
+impl Remote {
+    pub(super) fn new(node: String, mut head: LogHead, now: Timestamp) -> Self {
+        Self {
+            problem: head.problem.take(),
+            head,
+            past: None,
+            wanted: None,
+            next: node.clone(),
+            node,
+            heard: now,
+            polling: None,
+            due: now,
+            slowest_ms: 0,
+            pending: BTreeMap::new(),
+            deferred: Vec::new(),
+            times: (0, Vec::new()),
+        }
+    }
+
+    /// Goes on from what the page shows, until the node has answered.
+    pub(super) fn after(shown: &SessionState, state: &ConnectionState, now: Timestamp) -> Self {
+        let (digest, views) = (shown.digest.clone(), shown.views.clone());
+        let playhead = Playhead { position: shown.head, digest, views, ..Playhead::default() };
+        let past = Playhead { position: shown.position, ..playhead.clone() };
+        let (types, node) = (shown.types.clone(), state.node.clone());
+        let head = LogHead { playhead, types, node, ..LogHead::default() };
+        let past = (!shown.is_following).then_some(past);
+        let wanted = past.as_ref().map(|past| past.position);
+        Self { past, wanted, ..Self::new(state.url.clone(), head, now) }
+    }
+
+    pub(super) const fn end(&self) -> Position {
+        Position::new(self.head.playhead.position)
+    }
+
+    pub(super) fn playhead(&self) -> &Playhead {
+        self.past.as_ref().unwrap_or(&self.head.playhead)
+    }
+
+    pub(super) const fn is_following(&self) -> bool {
+        self.past.is_none()
+    }
+
+    /// Returns true if the key or token opens only some views.
+    pub(super) const fn is_limited(&self) -> bool {
+        self.head.node.is_none()
+    }
+
+    pub(super) fn node(&self) -> &str {
+        &self.node
+    }
+
+    /// Returns the condition, the time at which the node was last heard, and the problem.
+    pub(super) fn health(&self, now: Timestamp) -> (Condition, Timestamp, Option<String>) {
+        let is_silent = self.polling.is_some_and(|(_, since)| SILENT_MS < now.millis_since(since));
+        let condition = match &self.problem {
+            Some(_) => Condition::Reconnecting,
+            None if is_silent => Condition::Silent,
+            None => Condition::Live,
+        };
+        (condition, self.heard, self.problem.clone())
+    }
+
+    fn lineage(&self) -> Option<&str> {
+        self.head.node.as_ref().map(|node| &*node.lineage)
+    }
+}
+
+impl Session {
+    /// Returns the questions for the shell since the last call.
+    pub(in crate::worker) fn take_inquiries(&mut self) -> Vec<Inquiry> {
+        std::mem::take(&mut self.inquiries.1)
+    }
+
+    fn inquire(&mut self, node: String, question: Question, at: Option<u64>) -> u64 {
+        self.inquiries.0 += 1;
+        let number = self.inquiries.0;
+        self.inquiries.1.push(Inquiry { number, node, question, at });
+        number
+    }
+
+    fn ask(&mut self, question: Question, at: Option<u64>, asker: Asker) {
+        let Some(node) = self.remote.as_ref().map(|remote| remote.node.clone()) else { return };
+        let number = self.inquire(node, question.clone(), at);
+        if let Some(remote) = &mut self.remote {
+            remote.pending.insert(number, Pending { question, at, asker, is_lost: false });
+        }
+    }
+
+    /// Asks for the head when its time has come, and goes on with the search of the list.
+    pub(super) fn poll_node(&mut self, now: Timestamp) {
+        self.search_remotely();
+        let Some(remote) = self.remote.as_ref().filter(|it| it.polling.is_none() && it.due <= now)
+        else {
+            return;
+        };
+        let after = remote.problem.is_none().then(|| remote.end().get());
+        let number = self.inquire(remote.next.clone(), Question::Head { after }, None);
+        if let Some(remote) = &mut self.remote {
+            remote.polling = Some((number, now));
+        }
+    }
+
+    /// Handles the end of an inquiry, which took some milliseconds.
+    pub(in crate::worker) fn hear_finding(
+        &mut self,
+        number: u64,
+        found: Result<Finding, InquiryError>,
+        (now, took_ms): (Timestamp, i64),
+    ) {
+        let Some(remote) = &mut self.remote else { return };
+        if remote.polling.take_if(|(polled, _)| *polled == number).is_some() {
+            return match found {
+                Ok(Finding::Head(head)) => self.hear_head(*head, now),
+                Ok(_) => self.lose_node("its answer is not understood".into(), now),
+                Err(error) => self.lose_node(error.to_string(), now),
+            };
+        }
+        if let Err(InquiryError::Lost(_) | InquiryError::Locked(_)) = found {
+            remote.pending.entry(number).and_modify(|pending| pending.is_lost = true);
+        } else if let Some(Pending { question, at, asker, .. }) = remote.pending.remove(&number) {
+            if at.is_none() && matches!(asker, Asker::Page(..)) {
+                remote.slowest_ms = remote.slowest_ms.max(took_ms);
+            }
+            self.use_finding((question, at), asker, found.map_err(|error| error.to_string()));
+        }
+    }
+
+    fn hear_head(&mut self, mut head: LogHead, now: Timestamp) {
+        let Some(remote) = &mut self.remote else { return };
+        if let Some(problem) = head.problem.take() {
+            return self.lose_node(problem, now);
+        }
+        let is_back = remote.problem.take().is_some();
+        let pause = (REST * std::mem::take(&mut remote.slowest_ms)).clamp(PAUSE_MS.0, PAUSE_MS.1);
+        (remote.heard, remote.due) = (now, now.plus_millis(pause));
+        remote.node.clone_from(&remote.next);
+        head.definitions = head.definitions.or_else(|| remote.head.definitions.clone());
+        let lineage = remote.lineage().map(str::to_owned);
+        let before = std::mem::replace(&mut remote.head, head);
+        let (old, new) = (&before.playhead, &remote.head.playhead);
+        let is_rewound = lineage.as_deref() != remote.lineage() || new.position < old.position;
+        let has_other_views = before.definitions != remote.head.definitions
+            || new.position == old.position && new.views != old.views;
+        let (wanted, end) = (remote.wanted, remote.end().get());
+        // A node that hangs never ends its answers.
+        let lost: Vec<_> = remote.pending.extract_if(.., |_, it| is_back || it.is_lost).collect();
+        for (_, Pending { question, at, asker, .. }) in lost {
+            self.ask(question, at, asker);
+        }
+        if is_rewound {
+            self.rewinds += 1;
+            self.list.restart();
+        }
+        if is_rewound || has_other_views {
+            self.generation += 1;
+            if let Some(position) = wanted {
+                self.move_remotely(position.min(end), None);
+            }
+        }
+    }
+
+    /// Notes that the node that was asked has no current head, and turns to the next one.
+    fn lose_node(&mut self, problem: String, now: Timestamp) {
+        let (Some(remote), Some(server)) = (&mut self.remote, &self.server) else { return };
+        if remote.next == remote.node || remote.problem.is_none() {
+            remote.problem = Some(problem);
+        }
+        remote.due = now.plus_millis(RETRY_MS);
+        let nodes = server.nodes();
+        let after = nodes.iter().position(|node| *node == remote.next).map_or(0, |at| at + 1);
+        if let Some(next) = nodes.get(after).or(nodes.first()) {
+            remote.next.clone_from(next);
+        }
+    }
+
+    /// Lets the engine answer from now on, at the same position, and gives it the open requests.
+    pub(super) fn take_over(&mut self) {
+        let Some(Remote { wanted, pending, deferred, .. }) = self.remote.take() else { return };
+        let engine = self.futures.root_mut();
+        engine.seek(wanted.map_or(engine.head(), Position::new));
+        (self.is_following, self.previous) = (wanted.is_none(), None);
+        // Some answers of the node were bounded.
+        self.generation += 1;
+        self.rows.clear();
+        self.diff.clear();
+        self.answer_open(pending, deferred);
+    }
+
+    /// Ends the open requests, since another log was opened.
+    pub(super) fn leave_node(&mut self) {
+        if let Some(Remote { pending, deferred, .. }) = self.remote.take() {
+            let asked = pending.into_values().filter_map(|pending| match pending.asker {
+                Asker::Page(id, _) | Asker::Move(Some((id, _))) => Some(id),
+                Asker::Move(None) | Asker::Search => None,
+            });
+            for id in asked.chain(deferred.into_iter().map(|(id, _)| id)) {
+                self.reply(id, Reply::Impossible("another log was opened".into()));
+            }
+        }
+    }
+
+    /// Handles the requests again that wait for the log, since it will not come.
+    pub(super) fn end_deferring(&mut self) {
+        let deferred = self.remote.as_mut().map(|remote| std::mem::take(&mut remote.deferred));
+        self.answer_open(BTreeMap::new(), deferred.unwrap_or_default());
+    }
+
+    fn answer_open(&mut self, pending: BTreeMap<u64, Pending>, deferred: Vec<(u32, Request)>) {
+        for Pending { asker, .. } in pending.into_values() {
+            match asker {
+                Asker::Page(id, request) => self.answer(id, request),
+                Asker::Move(Some((id, reply))) => self.reply(id, reply),
+                Asker::Move(None) | Asker::Search => {}
+            }
+        }
+        for (id, request) in deferred {
+            self.answer(id, request);
+        }
+    }
+}

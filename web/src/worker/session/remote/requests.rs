@@ -1,0 +1,251 @@
+//! The question for each request of the page, and the reply for each answer.
+
+use everview_protocol::inquiry::question::{Finding, MOST_ASKED, Question, SHORT_VIEW};
+use everview_protocol::session::{
+    Absence, DiffQuery, EventPage, Noticed, Onsets, Pace, Reply, Request, Told, Update,
+};
+
+use super::{Asker, Remote, Session};
+use crate::worker::density::density_by;
+use crate::worker::list::EventList;
+
+/// The number of times that are fetched at once for playing.
+const PLAYED: u64 = 256;
+
+const TOO_LARGE: &str = "this needs the log in the tab, and it is too large for the memory budget";
+const FAILED: &str = "this needs the log in the tab, which could not load it";
+const CLOSED: &str = "this needs the log, and the login opens only the rows of some views";
+
+impl Remote {
+    /// Returns the position from which the playhead moves on.
+    fn origin(&self) -> u64 {
+        self.wanted.unwrap_or(self.end().get())
+    }
+
+    fn is_short(&self, view: &str) -> bool {
+        self.playhead().views.iter().all(|known| known.name != view || known.rows <= SHORT_VIEW)
+    }
+}
+
+impl Session {
+    /// Handles a request while the tab lacks the log. Returns it if it needs no log.
+    pub(in crate::worker::session) fn answer_remotely(
+        &mut self,
+        id: u32,
+        request: Request,
+    ) -> Option<Request> {
+        let Some(remote) = &mut self.remote else { return Some(request) };
+        let (end, at) = (remote.end(), remote.past.as_ref().map(|past| past.position));
+        // JSON has no exact numbers of 64 bits.
+        let within = |position: u64| position.min(end.get());
+        let question = match &request {
+            Request::View(query) => Question::View(query.clone()),
+            Request::Chart(query) => Question::Chart(query.clone()),
+            Request::Rows(query) if remote.is_short(&query.rows.view) => {
+                Question::Rows(query.clone())
+            }
+            Request::Why(query) => Question::Why(query.clone()),
+            Request::History(query) => Question::History(query.clone()),
+            Request::Diff(query) => {
+                let (from, to) = (query.from.map(within), within(query.to));
+                Question::Diff(DiffQuery { from, to, ..query.clone() })
+            }
+            Request::Definitions => Question::Definitions,
+            Request::Fields => Question::Fields,
+            &Request::SetAside { after } => Question::SetAside { after },
+            &Request::Events { first, count } => {
+                let count = count.min(MOST_ASKED.try_into().unwrap_or(u32::MAX));
+                Question::Events(self.list.positions(&end, first, count))
+            }
+            &Request::Event { position } => Question::Event(position.min(end.get() + 1)),
+            Request::Density { edges } => Question::Times(
+                edges.iter().take(MOST_ASKED).map(|it| within(*it).max(1)).collect(),
+            ),
+            Request::Moments { closer } => {
+                Question::Moments { closer: closer.map(|(from, to)| (within(from), within(to))) }
+            }
+            &Request::Export { from, to } => Question::Export { from, to: within(to) },
+            &Request::StepTime { milliseconds } => {
+                Question::Later { from: remote.origin(), milliseconds }
+            }
+            Request::Play { pace: Pace::Time(_) | Pace::RealTime(_), .. }
+                if !remote.is_limited()
+                    && !(remote.times.0..remote.times.0 + remote.times.1.len() as u64 / 2)
+                        .contains(&remote.origin()) =>
+            {
+                Question::Times((remote.origin()..remote.origin() + PLAYED).collect())
+            }
+            _ => return self.answer_here(id, request),
+        };
+        let is_of_rows =
+            matches!(question, Question::View(_) | Question::Chart(_) | Question::Rows(_));
+        if remote.is_limited() && !is_of_rows {
+            self.lack_log(id, request);
+        } else {
+            self.ask(question, at, Asker::Page(id, request));
+        }
+        None
+    }
+
+    /// Handles a request for which the node has no question of its own.
+    fn answer_here(&mut self, id: u32, request: Request) -> Option<Request> {
+        let Some(remote) = &mut self.remote else { return Some(request) };
+        let (end, origin) = (remote.end(), remote.origin());
+        match request {
+            Request::Seek { position } => {
+                self.move_remotely(position.min(end.get()), Some((id, Reply::Done)));
+            }
+            Request::Follow => {
+                (remote.past, remote.wanted) = (None, None);
+                self.reply(id, Reply::Done);
+            }
+            Request::Step { forward } => {
+                self.step_remotely(id, self.list.step(&end, origin, forward));
+            }
+            Request::StepUnfiltered { forward } => {
+                self.step_remotely(id, EventList::default().step(&end, origin, forward));
+            }
+            Request::Play { elapsed_ms, pace, limit } => {
+                let (first, times) = &remote.times;
+                let time = |at: u64| *times.get(usize::try_from(at.checked_sub(*first)?).ok()?)?;
+                let gap = |at: u64| if at <= 1 { Some(0) } else { Some(time(at)? - time(at - 1)?) };
+                let events = self.playback.advance(elapsed_ms, (origin, pace), gap);
+                let last = limit.map_or(end.get(), |limit| limit.min(end.get()).max(origin));
+                self.step_remotely(id, Some((origin + events).min(last)));
+            }
+            Request::RowOf { position } => {
+                self.reply(id, Reply::Place(self.list.place(&end, position)));
+            }
+            Request::Conflicts { .. } => {
+                self.reply(id, Reply::Onsets(Onsets { positions: Vec::new(), reached: end.get() }));
+            }
+            Request::Rows(_)
+            | Request::Find(_)
+            | Request::Onsets(_)
+            | Request::Fork(_)
+            | Request::Define { .. }
+            | Request::UndoDefine
+            | Request::CancelDefine
+            | Request::Noticed
+            | Request::Misspelt
+            | Request::Capsule(_) => self.lack_log(id, request),
+            other => return Some(other),
+        }
+        None
+    }
+
+    /// Lets a request wait for the log, or says why that will not come.
+    fn lack_log(&mut self, id: u32, request: Request) {
+        let reason = match (self.absence(), &mut self.remote) {
+            (Some(Absence::Loading { .. }), Some(remote)) => {
+                return remote.deferred.push((id, request));
+            }
+            (Some(Absence::Closed), _) => CLOSED,
+            (Some(Absence::Failed), _) => FAILED,
+            _ => TOO_LARGE,
+        };
+        let reply = match request {
+            Request::Define { .. } => Reply::Invalid(reason.into()),
+            Request::Noticed => Reply::Noticed(Noticed::default()),
+            Request::Misspelt => Reply::Misspelt(Vec::new()),
+            _ => Reply::Impossible(reason.into()),
+        };
+        self.reply(id, reply);
+    }
+
+    fn step_remotely(&mut self, id: u32, place: Option<u64>) {
+        let shown = self.remote.as_ref().map(|it| (it.wanted, it.playhead().position));
+        match place {
+            Some(position) if shown != Some((place, position)) => {
+                self.move_remotely(position, Some((id, Reply::Place(place))));
+            }
+            _ => self.reply(id, Reply::Place(place)),
+        }
+    }
+
+    /// Moves the playhead once the node has the views there. So the page asks for one position at a time.
+    pub(super) fn move_remotely(&mut self, position: u64, then: Option<(u32, Reply)>) {
+        if let Some(remote) = &mut self.remote {
+            remote.wanted = Some(position);
+        }
+        self.ask(Question::Playhead, Some(position), Asker::Move(then));
+    }
+
+    pub(super) fn search_remotely(&mut self) {
+        let Some(remote) = self.remote.as_ref().filter(|it| !it.is_limited()) else { return };
+        let is_searching = remote.pending.values().any(|it| matches!(it.asker, Asker::Search));
+        if !is_searching && self.list.is_busy(&remote.end()) {
+            let (filter, after) = self.list.rest();
+            self.ask(Question::Search { filter: filter.clone(), after }, None, Asker::Search);
+        }
+    }
+
+    pub(super) fn use_finding(
+        &mut self,
+        (question, at): (Question, Option<u64>),
+        asker: Asker,
+        found: Result<Finding, String>,
+    ) {
+        let Some(remote) = &mut self.remote else { return };
+        match (asker, found) {
+            (Asker::Page(id, request), Ok(found)) => self.reply_with(id, request, &question, found),
+            (Asker::Page(id, _), Err(reason)) => self.reply(id, Reply::Impossible(reason)),
+            (Asker::Move(then), found) => {
+                match found {
+                    _ if remote.wanted != at => {}
+                    Ok(Finding::Playhead(playhead)) => remote.past = Some(playhead),
+                    other => {
+                        remote.wanted = remote.past.as_ref().map(|past| past.position);
+                        let reason = other.err().unwrap_or_default();
+                        let text = format!("The node cannot go there: {reason}.");
+                        self.outbox.push(Told::Update(Update::Notice(text)));
+                    }
+                }
+                if let Some((id, reply)) = then {
+                    self.reply(id, reply);
+                }
+            }
+            (Asker::Search, Ok(Finding::Positions(found))) => {
+                let (filter, after) = self.list.rest();
+                if question == (Question::Search { filter: filter.clone(), after }) {
+                    self.list.take(found, remote.end().get());
+                }
+                self.search_remotely();
+            }
+            (Asker::Search, _) => self.list.stop(),
+        }
+    }
+
+    fn reply_with(&mut self, id: u32, request: Request, question: &Question, found: Finding) {
+        let reply = match (found, request, question) {
+            (Finding::View(page), ..) => Reply::View(page),
+            (Finding::Chart(chart), ..) => Reply::Chart(chart),
+            (Finding::Rows(text), ..) => Reply::Rows(text),
+            (Finding::Why(page), ..) => Reply::Why(page),
+            (Finding::History(page), ..) => Reply::History(page),
+            (Finding::Diff(page), ..) => Reply::Diff(page),
+            (Finding::Definitions(text), ..) => Reply::Definitions(text),
+            (Finding::Fields(fields), ..) => Reply::Fields(fields),
+            (Finding::Positions(found), ..) => Reply::Onsets(found),
+            (Finding::Event(event), ..) => Reply::Event(event),
+            (Finding::Moments(moments), ..) => Reply::Moments(moments),
+            (Finding::Export(part), ..) => Reply::Exported(part),
+            (Finding::Later(place), ..) => return self.step_remotely(id, place),
+            (Finding::Events(rows), Request::Events { first, .. }, _) => {
+                Reply::Events(EventPage { first, rows })
+            }
+            (Finding::Times(times), Request::Density { edges }, Question::Times(asked)) => {
+                let time = |at: u64| *times.get(asked.binary_search(&at.max(1)).ok()?)?;
+                Reply::Density(density_by(&time, &edges))
+            }
+            (Finding::Times(times), request, Question::Times(asked)) => {
+                if let Some(remote) = &mut self.remote {
+                    remote.times = (asked.first().copied().unwrap_or_default(), times);
+                }
+                return drop(self.answer_here(id, request));
+            }
+            _ => Reply::Impossible("the node's answer is not understood".into()),
+        };
+        self.reply(id, reply);
+    }
+}
