@@ -1,6 +1,6 @@
 //! Boards: tiles that show views as numbers, charts and tables.
 //!
-//! A [`Board`] is plain data, which a node or a browser stores. A [`Reader`] computes what its
+//! A [`Board`] is plain data, which a node or a browser stores. A [`BoardReader`] computes what its
 //! tiles show at the playhead of an engine.
 
 mod alert;
@@ -24,12 +24,12 @@ use serde::{Deserialize, Serialize};
 
 pub use alert::Alert;
 pub use answer::{
-    BoardAnswer, BoardQuery, BoardReply, BoardRequest, Explanation, Figure, Line, Part, Point,
-    Question, Reading, Shown, Table, TableRow,
+    BoardAnswer, BoardQuery, BoardReply, BoardRequest, Contributor, Explanation, Figure, Point,
+    Question, Reading, Series, TableRow, TileContent, TileTable,
 };
 pub use outline::{ColumnFacts, ColumnKind, Outline, ViewFacts};
 pub use period::Period;
-pub use reader::{Effort, Reader};
+pub use reader::{BoardReader, Effort};
 pub use unit::Unit;
 
 /// The most boards of a log.

@@ -12,7 +12,8 @@ use crate::store::Store;
 #[component]
 pub(crate) fn HealthLine() -> impl IntoView {
     let store = expect_context::<Store>();
-    let says = move || store.status.health.with(|health| sentence(&health.sentence(), store));
+    let says =
+        move || store.status.health.with(|it| (sign(it.level()), sentence(&it.sentence(), store)));
     view! { <h1 class="answer health-line" id="health">{part(says)}</h1> }
 }
 

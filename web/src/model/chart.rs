@@ -56,7 +56,7 @@ pub(crate) struct Chart {
 
 /// The way in which the texts of a chart are written and placed.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Look {
+pub(crate) struct Lettering {
     pub(crate) unit: Unit,
     /// The least distance between two texts below the chart.
     pub(crate) apart: f64,
@@ -122,7 +122,12 @@ impl Chart {
     /// point out; without it, this is the one with the largest value.
     pub(crate) fn new(page: &ChartPage, end_ms: Option<i64>, key: Option<&str>) -> Self {
         let unit = Unit::of_column(&page.column);
-        Self::with_look(page, end_ms, key, Look { unit, apart: APART, line_height: 0.0, ahead: 0 })
+        Self::with_look(
+            page,
+            end_ms,
+            key,
+            Lettering { unit, apart: APART, line_height: 0.0, ahead: 0 },
+        )
     }
 
     /// Does the same with another unit, or for another size.
@@ -130,7 +135,7 @@ impl Chart {
         page: &ChartPage,
         end_ms: Option<i64>,
         key: Option<&str>,
-        look: Look,
+        look: Lettering,
     ) -> Self {
         let places = BarPlaces::of(page, end_ms);
         let values = page.bars.iter().map(|bar| bar.value);

@@ -21,7 +21,7 @@ use crate::zone::Zone;
 use bar::{BoardBar, Remarks};
 use reading::Contents;
 use tile::TileSlot;
-use why::Asked;
+use why::Explained;
 
 /// The state of the page, which all its parts share.
 #[derive(Clone, Copy)]
@@ -51,7 +51,7 @@ struct Desk {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Floating {
     Menu,
-    Why(Asked),
+    Why(Explained),
 }
 
 impl Desk {

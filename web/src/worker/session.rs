@@ -70,7 +70,7 @@ pub(super) struct Session {
     list: EventList,
     rows: RowCache,
     diff: DiffCache,
-    boards: boards::Boards,
+    boards: boards::SessionBoards,
     budget: Budget,
     /// True if the page knows that spilled data cannot be read back.
     has_failed: bool,
@@ -117,7 +117,7 @@ impl Session {
             list: EventList::default(),
             rows: RowCache::default(),
             diff: DiffCache::default(),
-            boards: boards::Boards::default(),
+            boards: boards::SessionBoards::default(),
             budget: Budget::default(),
             has_failed: false,
             keeping: Keeping::Never,

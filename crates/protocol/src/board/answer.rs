@@ -98,7 +98,7 @@ pub struct Reading {
     /// False if a tile or a curve is still missing.
     pub is_complete: bool,
     /// The content of each tile.
-    pub tiles: Vec<Shown>,
+    pub tiles: Vec<TileContent>,
 }
 
 /// A time in milliseconds since 1970, and the value then.
@@ -107,7 +107,7 @@ pub type Point = (i64, f64);
 /// The content of a tile.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Shown {
+pub enum TileContent {
     /// It takes more effort than was allowed.
     Later,
     /// The reason why nothing can be shown, as a sentence.
@@ -115,7 +115,7 @@ pub enum Shown {
     /// A number.
     Number {
         /// The number and its curve.
-        line: Line,
+        line: Series,
         /// The number a period earlier.
         earlier: Option<f64>,
         /// The curve of the previous period, moved to the times of this one.
@@ -128,7 +128,7 @@ pub enum Shown {
         /// The time over which each value has grown, in milliseconds; none for totals.
         window_ms: Option<i64>,
         /// The lines of the largest groups.
-        lines: Vec<Line>,
+        lines: Vec<Series>,
         /// The number of other groups.
         rest: u64,
     },
@@ -144,7 +144,7 @@ pub enum Shown {
         whole: Option<f64>,
     },
     /// Rows.
-    Table(Table),
+    Table(TileTable),
 }
 
 /// A value of a measure.
@@ -162,7 +162,7 @@ pub struct Figure {
 
 /// A value and the way to it.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct Line {
+pub struct Series {
     /// The value at the playhead.
     pub figure: Figure,
     /// The values up to it; empty while they are computed.
@@ -171,7 +171,7 @@ pub struct Line {
 
 /// The first rows of a view or query.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Table {
+pub struct TileTable {
     /// The names of the columns, each with true if it has numbers.
     pub columns: Vec<(String, bool)>,
     /// The rows.
@@ -180,7 +180,7 @@ pub struct Table {
     pub total: u64,
 }
 
-/// A row of a [`Table`].
+/// A row of a [`TileTable`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TableRow {
     /// The text of its key.
@@ -195,7 +195,7 @@ pub struct TableRow {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Explanation {
     /// The latest events, or the rows that contribute most.
-    pub parts: Vec<Part>,
+    pub parts: Vec<Contributor>,
     /// The number of rows that are not listed.
     pub rest: u64,
     /// The sum to which the events add up, if it is known.
@@ -206,7 +206,7 @@ pub struct Explanation {
 
 /// An event or a row that contributes to a value.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct Part {
+pub struct Contributor {
     /// The stream of the event, or the text of the row's key.
     pub name: String,
     /// The position of the event.

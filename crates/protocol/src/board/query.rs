@@ -16,7 +16,7 @@ use everview_core::{
 
 use super::levels::{Allowance, Miss, float, view};
 use super::table::{room, table};
-use super::{Explanation, Part, Size, Table, quoted, why};
+use super::{Contributor, Explanation, Size, TileTable, quoted, why};
 use crate::inquiry::key::text_from_key;
 
 /// The name of the query's view.
@@ -33,7 +33,7 @@ const MOST_BYTES: usize = 8_000;
 
 /// A query with its result at one position.
 #[derive(Debug)]
-pub(super) struct Query {
+pub(super) struct TileQuery {
     pub(super) sql: String,
     /// The views that it names.
     sources: Vec<String>,
@@ -46,7 +46,7 @@ fn problem(error: impl core::fmt::Display) -> Miss {
     Miss::Problem(format!("The query fails: {error}."))
 }
 
-impl Query {
+impl TileQuery {
     /// Returns a query at the playhead, from among the known ones if it is there.
     pub(super) fn at_playhead<'a>(
         known: &'a mut Vec<Self>,
@@ -157,7 +157,7 @@ impl Query {
     }
 
     /// Returns the first rows. The text of the query takes the room of two.
-    pub(super) fn table(&self, size: Size) -> Result<Table, Miss> {
+    pub(super) fn table(&self, size: Size) -> Result<TileTable, Miss> {
         let result = self.result()?;
         Ok(table(result, &result.keyed(0, room(size).max(3) - 2).collect::<Vec<_>>()))
     }
@@ -174,11 +174,11 @@ impl Query {
                 [Value::Text(text)] if row.is_some() => text.get(1..).unwrap_or_default().into(),
                 key => text_from_key(key),
             };
-            Part {
+            Contributor {
                 name,
                 cell: row.map(|row| (row.view.clone(), row.columns.first().cloned())),
                 amount: contribution.amount.as_decimal().and_then(float),
-                ..Part::default()
+                ..Contributor::default()
             }
         };
         let parts = found.contributions.iter().map(part).collect();

@@ -1,7 +1,7 @@
 //! Computes what tiles show.
 //!
 //! Values are computed when they are asked for. The points of curves are only noted as wanted, and
-//! [`Reader::work`] computes each of them once.
+//! [`BoardReader::work`] computes each of them once.
 
 mod chart;
 
@@ -13,10 +13,10 @@ use alloc::vec::Vec;
 use everview_core::{Engine, Log, Position, Timestamp};
 
 use super::levels::{Allowance, Level, Levels, MOST_GROUPS, Miss};
-use super::query::Query;
+use super::query::TileQuery;
 use super::{
     BoardAnswer, BoardQuery, BoardsError, Kind, MOST_TILES, Measure, Outline, Period, Question,
-    Reading, Shown, Tile, table, why,
+    Reading, Tile, TileContent, table, why,
 };
 
 /// The rows that are read for an answer that is wanted at once.
@@ -48,7 +48,7 @@ pub enum Effort {
 /// It belongs to one log with one set of views. Events may be appended; after any other change, a
 /// new reader is needed.
 #[derive(Debug, Default)]
-pub struct Reader {
+pub struct BoardReader {
     levels: Levels,
     /// The position before each time that was asked for.
     places: BTreeMap<i64, Option<u64>>,
@@ -58,7 +58,7 @@ pub struct Reader {
     spare: BTreeSet<(u64, Measure)>,
     /// The measures for which these were noted, each with the time between two levels.
     prepared: BTreeSet<(Measure, i64)>,
-    queries: Vec<Query>,
+    queries: Vec<TileQuery>,
 }
 
 /// The times of a reading, in milliseconds since 1970.
@@ -113,7 +113,7 @@ fn first_time(log: &Log) -> Option<i64> {
 
 /// One reading, while it is made.
 struct Pass<'a> {
-    reader: &'a mut Reader,
+    reader: &'a mut BoardReader,
     engine: &'a mut Engine,
     allowance: Allowance,
     playhead: u64,
@@ -176,7 +176,7 @@ impl Pass<'_> {
         }
     }
 
-    fn tile(&mut self, tile: &Tile, times: Option<Times>) -> Result<Shown, Miss> {
+    fn tile(&mut self, tile: &Tile, times: Option<Times>) -> Result<TileContent, Miss> {
         let (measure, reach) = (&measure_of(tile), tile.reach);
         let known = times.ok_or_else(|| Miss::Problem("No event so far has a time.".into()));
         match tile.kind {
@@ -186,13 +186,14 @@ impl Pass<'_> {
             Kind::Bars => self.bars(measure, reach, times),
             Kind::Table => {
                 let levels = &mut self.reader.levels;
-                table::of_view(self.engine, tile, levels, &mut self.allowance).map(Shown::Table)
+                table::of_view(self.engine, tile, levels, &mut self.allowance)
+                    .map(TileContent::Table)
             }
             Kind::Query => {
                 let queries = &mut self.reader.queries;
                 let query =
-                    Query::at_playhead(queries, self.engine, &tile.sql, &mut self.allowance);
-                query?.table(tile.size).map(Shown::Table)
+                    TileQuery::at_playhead(queries, self.engine, &tile.sql, &mut self.allowance);
+                query?.table(tile.size).map(TileContent::Table)
             }
         }
     }
@@ -204,7 +205,7 @@ fn measure_of(tile: &Tile) -> Measure {
     Measure { by, ..tile.measure.clone() }
 }
 
-impl Reader {
+impl BoardReader {
     /// Answers a question at the playhead, which stays where it is.
     pub fn answer(
         &mut self,
@@ -230,7 +231,7 @@ impl Reader {
                     .map(BoardAnswer::Explanation)
             }
             Question::Sources { sql, row, column } => {
-                let query = Query::at_playhead(&mut self.queries, engine, sql, &mut allowance);
+                let query = TileQuery::at_playhead(&mut self.queries, engine, sql, &mut allowance);
                 query.and_then(|query| query.sources(*row, column)).map(BoardAnswer::Explanation)
             }
         };
@@ -257,19 +258,19 @@ impl Reader {
             Pass { reader: self, engine, allowance, playhead: position, points: QUICK_POINTS };
         let mut read = |tile: &Tile| match pass.tile(tile, times) {
             Ok(shown) => shown,
-            Err(Miss::Later) => Shown::Later,
-            Err(Miss::Problem(problem)) => Shown::Problem(problem),
-            Err(Miss::Many) => Shown::Problem(format!(
+            Err(Miss::Later) => TileContent::Later,
+            Err(Miss::Problem(problem)) => TileContent::Problem(problem),
+            Err(Miss::Many) => TileContent::Problem(format!(
                 "`{}` has more than {MOST_GROUPS} values, too many for lines. Bars show the largest.",
                 tile.measure.by.as_deref().unwrap_or_default()
             )),
         };
-        let shown: Vec<Shown> = query.tiles.iter().map(&mut read).collect();
+        let shown: Vec<TileContent> = query.tiles.iter().map(&mut read).collect();
         Reading {
             position,
             time_ms: times.map(|times| times.now),
             period: times.map(|times| times.period).or(query.period).unwrap_or_default(),
-            is_complete: self.wanted.is_empty() && !shown.contains(&Shown::Later),
+            is_complete: self.wanted.is_empty() && !shown.contains(&TileContent::Later),
             tiles: shown,
         }
     }

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use everview_core::{Engine, Key, Row, Value, View};
 
 use super::levels::{Allowance, Levels, Miss, column, view};
-use super::{Size, Table, TableRow, Tile};
+use super::{Size, TableRow, Tile, TileTable};
 use crate::inquiry::key::text_from_key;
 use crate::inquiry::rows::text;
 
@@ -19,7 +19,7 @@ pub(super) const fn room(size: Size) -> usize {
 }
 
 /// Returns rows of a view as a table.
-pub(super) fn table(view: View<'_>, rows: &[(Key, Row)]) -> Table {
+pub(super) fn table(view: View<'_>, rows: &[(Key, Row)]) -> TileTable {
     let column = |(index, name): (usize, &alloc::string::String)| {
         let mut cells = rows.iter().filter_map(|(_, row)| row.get(index));
         let first = cells.find(|cell| !cell.is_null());
@@ -30,7 +30,7 @@ pub(super) fn table(view: View<'_>, rows: &[(Key, Row)]) -> Table {
         cells: row.iter().map(text).collect(),
         before: Vec::new(),
     };
-    Table {
+    TileTable {
         columns: view.columns().iter().enumerate().map(column).collect(),
         rows: rows.iter().map(row).collect(),
         total: view.len() as u64,
@@ -43,7 +43,7 @@ pub(super) fn of_view(
     tile: &Tile,
     levels: &mut Levels,
     allowance: &mut Allowance,
-) -> Result<Table, Miss> {
+) -> Result<TileTable, Miss> {
     let (view, most) = (view(engine, &tile.measure.view)?, room(tile.size));
     let sorted = tile.measure.column.as_ref().map(|name| column(view, name)).transpose()?;
     allowance.spend(view.len() as u64)?;

@@ -28,7 +28,12 @@ fn sql(text: &str) -> Tile {
     Tile { kind: Kind::Query, sql: text.into(), size: Size::Large, ..Tile::default() }
 }
 
-fn read_once(reader: &mut Reader, engine: &mut Engine, tiles: &[Tile], effort: Effort) -> Reading {
+fn read_once(
+    reader: &mut BoardReader,
+    engine: &mut Engine,
+    tiles: &[Tile],
+    effort: Effort,
+) -> Reading {
     let query = BoardQuery { tiles: tiles.into(), is_thorough: true, ..BoardQuery::default() };
     match reader.answer(engine, &Question::Read(query), effort) {
         BoardAnswer::Reading(reading) => reading,
@@ -36,7 +41,7 @@ fn read_once(reader: &mut Reader, engine: &mut Engine, tiles: &[Tile], effort: E
     }
 }
 
-fn read(reader: &mut Reader, engine: &mut Engine, tiles: &[Tile]) -> Reading {
+fn read(reader: &mut BoardReader, engine: &mut Engine, tiles: &[Tile]) -> Reading {
     read_once(reader, engine, tiles, Effort::Unbounded);
     assert!(!reader.work(engine, &mut || false));
     let reading = read_once(reader, engine, tiles, Effort::Unbounded);
@@ -44,12 +49,12 @@ fn read(reader: &mut Reader, engine: &mut Engine, tiles: &[Tile]) -> Reading {
     reading
 }
 
-fn shown(engine: &mut Engine, tile: Tile) -> Shown {
-    read(&mut Reader::default(), engine, &[tile]).tiles.remove(0)
+fn shown(engine: &mut Engine, tile: Tile) -> TileContent {
+    read(&mut BoardReader::default(), engine, &[tile]).tiles.remove(0)
 }
 
 fn proposed(engine: &mut Engine, is_live: bool) -> Vec<Tile> {
-    match Reader::default().answer(engine, &Question::Outline { is_live }, Effort::Unbounded) {
+    match BoardReader::default().answer(engine, &Question::Outline { is_live }, Effort::Unbounded) {
         BoardAnswer::Outline(outline) => outline.proposed.tiles,
         other => panic!("{other:?}"),
     }
@@ -77,7 +82,9 @@ fn a_number_is_the_growth_since_midnight_and_is_compared_with_a_day_earlier() {
     let expected = (grown(midnight, now), grown(midnight - 24 * HOUR, now - 24 * HOUR));
 
     let number = tile(Kind::Number, "orders", Some("total_cents"), None, Reach::Period);
-    let Shown::Number { line, earlier, before } = shown(&mut engine, number) else { panic!() };
+    let TileContent::Number { line, earlier, before } = shown(&mut engine, number) else {
+        panic!()
+    };
 
     assert_eq!((line.figure.value, earlier), expected);
     assert_eq!((line.points[0], before[0]), ((midnight, 0.0), (midnight, 0.0)));
@@ -89,9 +96,9 @@ fn a_number_is_the_growth_since_midnight_and_is_compared_with_a_day_earlier() {
 fn each_point_of_a_line_is_the_growth_of_its_group_in_the_hour_before() {
     let mut engine = shop(VIEWS);
     let chart = tile(Kind::Lines, "orders", Some("total_cents"), Some("region"), Reach::Period);
-    let Shown::Lines { lines, window_ms, .. } = shown(&mut engine, chart) else { panic!() };
+    let TileContent::Lines { lines, window_ms, .. } = shown(&mut engine, chart) else { panic!() };
     assert_eq!((lines.len(), window_ms), (4, Some(HOUR)));
-    for Line { figure, points } in &lines {
+    for Series { figure, points } in &lines {
         let condition = format!("region = '{}'", figure.group.as_ref().unwrap());
         for (time, value) in points.iter().step_by(5).take(5) {
             let mut at = |time: i64| total_at(&mut engine, time - 1, &condition);
@@ -106,16 +113,16 @@ fn a_reader_that_has_been_elsewhere_answers_like_a_new_one() {
     let mut tiles = proposed(&mut engine, true);
     tiles.extend(proposed(&mut engine, false));
     tiles.push(tile(Kind::Bars, "orders", Some("items"), Some("customer"), Reach::Period));
-    let mut reader = Reader::default();
+    let mut reader = BoardReader::default();
     for position in [3_000, 2_990, 0, 1, 1_500, 1_501, 1_420, 2_700] {
         engine.seek(Position::new(position));
         let reading = read(&mut reader, &mut engine, &tiles);
-        let new = read(&mut Reader::default(), &mut engine, &tiles);
+        let new = read(&mut BoardReader::default(), &mut engine, &tiles);
         // Once too many groups were seen, the last tile shows totals everywhere.
         let compared = if position < 1_500 { tiles.len() - 1 } else { tiles.len() };
         assert_eq!(reading.tiles[..compared], new.tiles[..compared], "at {position}");
         assert!(
-            !reading.tiles.iter().any(|shown| matches!(shown, Shown::Problem(_))),
+            !reading.tiles.iter().any(|shown| matches!(shown, TileContent::Problem(_))),
             "{reading:?}"
         );
         reader.work_ahead(&mut engine, &mut || false);
@@ -124,10 +131,13 @@ fn a_reader_that_has_been_elsewhere_answers_like_a_new_one() {
 
 #[test]
 fn after_the_first_reading_a_seek_reads_only_the_rows_that_differ() {
-    let (mut engine, mut reader) = (shop(VIEWS), Reader::default());
+    let (mut engine, mut reader) = (shop(VIEWS), BoardReader::default());
     let tiles = [tile(Kind::Bars, "orders", None, Some("status"), Reach::Total)];
     assert!(500 < engine.view("orders").unwrap().len());
-    assert_eq!(read_once(&mut reader, &mut engine, &tiles, Effort::Rows(50)).tiles, [Shown::Later]);
+    assert_eq!(
+        read_once(&mut reader, &mut engine, &tiles, Effort::Rows(50)).tiles,
+        [TileContent::Later]
+    );
     read(&mut reader, &mut engine, &tiles);
     engine.seek(Position::new(2_960));
     assert!(read_once(&mut reader, &mut engine, &tiles, Effort::Rows(50)).is_complete);
@@ -157,10 +167,10 @@ fn any_views_get_a_board_whose_tiles_show_something() {
     for views in [definitions::ANY_STREAM, plain] {
         let mut engine = shop(views);
         let tiles = proposed(&mut engine, false);
-        let reading = read(&mut Reader::default(), &mut engine, &tiles);
+        let reading = read(&mut BoardReader::default(), &mut engine, &tiles);
         assert!(3 <= tiles.len());
         assert!(
-            !reading.tiles.iter().any(|shown| matches!(shown, Shown::Problem(_))),
+            !reading.tiles.iter().any(|shown| matches!(shown, TileContent::Problem(_))),
             "{reading:?}"
         );
     }
@@ -183,7 +193,10 @@ fn a_tile_says_what_it_lacks() {
         (sql(" "), "Write a SELECT"),
     ] {
         let shown = shown(&mut engine, tile);
-        assert!(matches!(&shown, Shown::Problem(problem) if problem.contains(told)), "{shown:?}");
+        assert!(
+            matches!(&shown, TileContent::Problem(problem) if problem.contains(told)),
+            "{shown:?}"
+        );
     }
 }
 
@@ -197,11 +210,13 @@ fn a_query_has_the_rows_of_a_view_with_its_text_at_every_position() {
         sql(text),
         Tile { size: Size::Large, ..tile(Kind::Table, "same", None, None, Reach::Total) },
     ];
-    let mut reader = Reader::default();
+    let mut reader = BoardReader::default();
     for position in [3_000, 2_900, 1_400, 1_401, 0] {
         engine.seek(Position::new(position));
-        let cells = |shown: Shown| match shown {
-            Shown::Table(table) => table.rows.into_iter().map(|row| row.cells).collect::<Vec<_>>(),
+        let cells = |shown: TileContent| match shown {
+            TileContent::Table(table) => {
+                table.rows.into_iter().map(|row| row.cells).collect::<Vec<_>>()
+            }
             other => panic!("{other:?}"),
         };
         let both: Vec<_> =
@@ -216,10 +231,10 @@ fn a_figure_is_explained_by_its_last_events_and_a_query_by_its_rows() {
     let bars =
         tile(Kind::Bars, "revenue_by_region", Some("revenue_cents"), Some("region"), Reach::Period);
     let measure = bars.measure.clone();
-    let Shown::Bars { mut bars, .. } = shown(&mut engine, bars) else { panic!() };
+    let TileContent::Bars { mut bars, .. } = shown(&mut engine, bars) else { panic!() };
     let Figure { group, positions, value, .. } = bars.remove(0);
     let mut explained =
-        |question| match Reader::default().answer(&mut engine, &question, Effort::Unbounded) {
+        |question| match BoardReader::default().answer(&mut engine, &question, Effort::Unbounded) {
             BoardAnswer::Explanation(explanation) => explanation,
             other => panic!("{other:?}"),
         };

@@ -5,7 +5,7 @@ use alloc::string::String;
 use everview_core::{Engine, Position};
 
 use super::levels::{Allowance, Columns, Level, Levels, Miss, Sums, float, view};
-use super::{Divisor, Explanation, Measure, Part};
+use super::{Contributor, Divisor, Explanation, Measure};
 use crate::inquiry::rows::text;
 
 /// The most events or rows that are listed.
@@ -56,7 +56,7 @@ pub(super) fn changes(
         let amount = float(of_group(&change).sum).filter(|amount| *amount != 0.0);
         if let (Some(event), Some(_)) = (engine.log().get(position), amount) {
             let name = if event.subject.is_empty() { event.event_type } else { event.subject };
-            explanation.parts.push(Part {
+            explanation.parts.push(Contributor {
                 name: String::from(name),
                 position: Some(position.get()),
                 time_ms: event.time.map(everview_core::Timestamp::millis),

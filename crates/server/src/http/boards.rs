@@ -11,7 +11,7 @@ use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use bytes::Bytes;
 use everview_core::{Engine, Position};
-use everview_protocol::board::{BoardAnswer, Effort, Question, Reader, SavedBoards, check};
+use everview_protocol::board::{BoardAnswer, BoardReader, Effort, Question, SavedBoards, check};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
@@ -160,7 +160,7 @@ pub(super) async fn answer(
 }
 
 fn compute(engine: &mut Engine, question: &Question) -> BoardAnswer {
-    let (mut reader, begun) = (Reader::default(), Instant::now());
+    let (mut reader, begun) = (BoardReader::default(), Instant::now());
     let answer = reader.answer(engine, question, Effort::Rows(ROWS));
     if !matches!(question, Question::Read(query) if query.is_thorough) {
         return answer;

@@ -2,9 +2,9 @@
 
 use core::fmt::Write as _;
 
-use everview_protocol::board::{Line, Point};
+use everview_protocol::board::{Point, Series};
 
-use super::{Chart, Look, float, round_step, round_values, time_names};
+use super::{Chart, Lettering, float, round_step, round_values, time_names};
 
 /// The ranges of times and values that a chart covers.
 #[derive(Debug, Clone, Copy)]
@@ -49,8 +49,8 @@ pub(crate) struct End {
 impl Chart {
     /// Lays out lines between two times, which end at `now`. Times are those of the wanted zone
     /// once `ahead` is added.
-    pub(crate) fn of_lines(lines: &[Line], times: (i64, i64), now: i64, look: Look) -> Self {
-        let newest = |line: &Line| line.figure.value.unwrap_or_default();
+    pub(crate) fn of_lines(lines: &[Series], times: (i64, i64), now: i64, look: Lettering) -> Self {
+        let newest = |line: &Series| line.figure.value.unwrap_or_default();
         let values = || {
             let points = lines.iter().flat_map(|line| &line.points).map(|point| point.1);
             points.chain(lines.iter().map(newest))

@@ -1,7 +1,7 @@
-use everview_protocol::board::{Figure, Line, Unit};
+use everview_protocol::board::{Figure, Series, Unit};
 use everview_protocol::session::{Bar, ChartPage};
 
-use super::{Chart, Look, curve, sentence};
+use super::{Chart, Lettering, curve, sentence};
 use crate::model::date::DAY_MS;
 
 const OCTOBER: i64 = 1_569_888_000_000;
@@ -74,11 +74,11 @@ fn nothing_gives_an_empty_chart() {
 
 #[test]
 fn lines_end_at_the_playhead_with_their_names_apart() {
-    let line = |value: f64| Line {
+    let line = |value: f64| Series {
         figure: Figure { value: Some(value), ..Figure::default() },
         points: vec![(OCTOBER, 0.0), (OCTOBER + DAY_MS / 2, value)],
     };
-    let look = Look { unit: Unit::Plain, apart: 9.0, line_height: 10.0, ahead: 0 };
+    let look = Lettering { unit: Unit::Plain, apart: 9.0, line_height: 10.0, ahead: 0 };
     let (day, noon) = ((OCTOBER, OCTOBER + DAY_MS), OCTOBER + DAY_MS / 2);
     let chart = Chart::of_lines(&[line(4.0), line(0.0), line(0.0)], day, noon, look);
     assert_eq!((chart.lines[0].as_str(), chart.not_yet), ("M0.00 100.0L50.00 0.0", Some(50.0)));

@@ -1,7 +1,7 @@
 //! Draws the content of a tile.
 
 use everview_protocol::board::{
-    Figure, Kind, Line, Period, Point, Reach, Shown, Size, Table, TableRow, Tile, Unit,
+    Figure, Kind, Period, Point, Reach, Series, Size, TableRow, Tile, TileContent, TileTable, Unit,
 };
 use everview_protocol::session::{Bar, ChartPage};
 use leptos::prelude::*;
@@ -9,9 +9,9 @@ use wasm_bindgen::JsCast as _;
 use web_sys::{Element, KeyboardEvent, MouseEvent};
 
 use super::Floating;
-use super::reading::Content;
+use super::reading::TileReading;
 use super::tile::Slot;
-use super::why::Asked;
+use super::why::Explained;
 use crate::component::badge::{Badge, Tone};
 use crate::component::chart::{NamedBar, draw, named_bars};
 use crate::component::icon::Icon;
@@ -19,7 +19,7 @@ use crate::model::address::Page;
 use crate::model::axis::float;
 use crate::model::board::{difference, earlier, keywords, measure_name, unit_of};
 use crate::model::chart::lines::{End, Spark};
-use crate::model::chart::{Chart, Look};
+use crate::model::chart::{Chart, Lettering};
 use crate::model::date::{DAY_MS, Date};
 use crate::model::format::grouped;
 use crate::model::unit::{amount, capital, cell, change, parts, rounded, words};
@@ -27,12 +27,12 @@ use crate::model::unit::{amount, capital, cell, change, parts, rounded, words};
 pub(super) fn content(slot: Slot) -> AnyView {
     let tile = slot.tile.get();
     let note = |text: &'static str| view! { <p class="tile-note">{text}</p> }.into_any();
-    let Some(Content { shown, time_ms, period, .. }) = slot.content.get() else {
+    let Some(TileReading { shown, time_ms, period, .. }) = slot.content.get() else {
         return note("…");
     };
     let now = time_ms.unwrap_or_default();
     match shown {
-        Shown::Later
+        TileContent::Later
             if slot
                 .desk
                 .store()
@@ -41,32 +41,34 @@ pub(super) fn content(slot: Slot) -> AnyView {
         {
             note("This needs the log, which this tab does not have yet.")
         }
-        Shown::Later => note("…"),
-        Shown::Problem(problem) => {
+        TileContent::Later => note("…"),
+        TileContent::Problem(problem) => {
             let word = Signal::stored("Nothing to show".to_owned());
             view! { <div class="tile-note"><Badge tone=Signal::stored(Tone::Warn) word /><p>{problem}</p></div> }.into_any()
         }
-        Shown::Number { line, earlier, before } => {
+        TileContent::Number { line, earlier, before } => {
             number(slot, &tile, &line, (earlier, &before), period)
         }
-        Shown::Lines { lines, .. } if lines.is_empty() => note("No rows at this moment."),
-        Shown::Lines { times, lines: all, .. } => lines(slot, &tile, &all, (times, now), period),
-        Shown::Columns(all) => columns(slot, &tile, &all, period),
-        Shown::Bars { bars, .. } if bars.is_empty() => note("No rows at this moment."),
-        Shown::Bars { bars: all, rest, whole } => bars(slot, &tile, all, rest, whole),
-        Shown::Table(rows) => table(slot, &tile, rows),
+        TileContent::Lines { lines, .. } if lines.is_empty() => note("No rows at this moment."),
+        TileContent::Lines { times, lines: all, .. } => {
+            lines(slot, &tile, &all, (times, now), period)
+        }
+        TileContent::Columns(all) => columns(slot, &tile, &all, period),
+        TileContent::Bars { bars, .. } if bars.is_empty() => note("No rows at this moment."),
+        TileContent::Bars { bars: all, rest, whole } => bars(slot, &tile, all, rest, whole),
+        TileContent::Table(rows) => table(slot, &tile, rows),
     }
 }
 
 impl Slot {
-    fn explain(self, asked: Asked) {
+    fn explain(self, asked: Explained) {
         self.desk.toggle(self.index, Floating::Why(asked));
     }
 
-    fn look(self, tile: &Tile, now: i64) -> Look {
+    fn look(self, tile: &Tile, now: i64) -> Lettering {
         let apart = if matches!(tile.size, Size::Small | Size::Medium) { 26.0 } else { 9.0 };
         let line_height = if tile.size == Size::Large { 11.0 } else { 17.0 };
-        Look { unit: unit_of(tile), apart, line_height, ahead: self.desk.zone().ahead(now) }
+        Lettering { unit: unit_of(tile), apart, line_height, ahead: self.desk.zone().ahead(now) }
     }
 }
 
@@ -83,7 +85,7 @@ fn text_of(figure: &Figure, unit: Unit) -> String {
 fn number(
     slot: Slot,
     tile: &Tile,
-    line: &Line,
+    line: &Series,
     then: (Option<f64>, &[Point]),
     period: Period,
 ) -> AnyView {
@@ -118,7 +120,7 @@ fn number(
     });
     view! {
         <div class="tile-number">
-            <button type="button" class="ask tile-value" title="Why?" aria-expanded=is_open.to_string() on:click=move |_| slot.explain(Asked::Group(None))>
+            <button type="button" class="ask tile-value" title="Why?" aria-expanded=is_open.to_string() on:click=move |_| slot.explain(Explained::Group(None))>
                 {most}<small>{rest}</small>
             </button>
             {delta}
@@ -131,7 +133,7 @@ fn number(
 fn lines(
     slot: Slot,
     tile: &Tile,
-    lines: &[Line],
+    lines: &[Series],
     (times, now): ((i64, i64), i64),
     period: Period,
 ) -> AnyView {
@@ -146,12 +148,12 @@ fn lines(
         () if period == Period::Minute => date.clock.clone(),
         () => date.minute().to_owned(),
     };
-    let end = |(index, (line, end)): (usize, (&Line, &End))| {
+    let end = |(index, (line, end)): (usize, (&Series, &End))| {
         let group = line.figure.group.clone();
         let name = group.clone().unwrap_or_else(|| measure_name(&tile.measure));
         view! {
             <i class=format!("chart-dot series-{index}") style:--top=format!("{:.1}%", end.top)></i>
-            <button type="button" class="ask chart-end" title=format!("{name}: why?") style:--top=format!("{:.1}%", end.name_top) on:click=move |_| slot.explain(Asked::Group(group.clone()))>
+            <button type="button" class="ask chart-end" title=format!("{name}: why?") style:--top=format!("{:.1}%", end.name_top) on:click=move |_| slot.explain(Explained::Group(group.clone()))>
                 <span>{name.clone()}</span>" "<b>{line.figure.value.map_or_else(|| "–".to_owned(), |value| rounded(value, look.unit))}</b>
             </button>
         }
@@ -163,13 +165,13 @@ fn lines(
             .set(percent_at(&event).filter(|percent| *percent < at).map(|it| from + after(it)));
     };
     let readout = slot.pointed.get().and_then(|wanted| {
-        let (time, _) = *lines.first()?.points.iter().min_by_key(|point| point.0.abs_diff(wanted))?;
-        let value = |line: &Line| {
-            let (_, value) = line.points.iter().find(|point| point.0 == time)?;
+        let (moment, _) = *lines.first()?.points.iter().min_by_key(|point| point.0.abs_diff(wanted))?;
+        let value = |line: &Series| {
+            let (_, value) = line.points.iter().find(|point| point.0 == moment)?;
             Some(format!("\n{} {}", line.figure.group.as_deref().unwrap_or_default(), amount(*value, look.unit)))
         };
-        let (date, values) = (slot.desk.zone().date(time), lines.iter().filter_map(value).collect::<String>());
-        let place = float(time.abs_diff(from)) / float(to.abs_diff(from).max(1)) * 100.0;
+        let (date, values) = (slot.desk.zone().date(moment), lines.iter().filter_map(value).collect::<String>());
+        let place = float(moment.abs_diff(from)) / float(to.abs_diff(from).max(1)) * 100.0;
         let text = format!("{}, {}{values}", date.long(), date.clock);
         Some(view! { <span class="chart-readout" style:--at=format!("{place:.2}%")><span>{text}</span></span> })
     });
@@ -233,7 +235,7 @@ fn columns(slot: Slot, tile: &Tile, columns: &[(i64, Figure)], period: Period) -
         event.prevent_default();
         slot.pointed.set(starts.get(next).copied());
     };
-    let explain = move |_| slot.explain(Asked::Column(start));
+    let explain = move |_| slot.explain(Explained::Column(start));
     view! {
         <div class="chart chart-columns">
             <button type="button" class="ask chart-call" title="Why? The arrow keys choose another column." on:click=explain on:keydown=press>
@@ -264,7 +266,7 @@ fn bars(slot: Slot, tile: &Tile, bars: Vec<Figure>, rest: u64, whole: Option<f64
             .zip(whole.filter(|whole| 0.0 < *whole))
             .map(|(value, whole)| value / whole),
         is_pointed: false,
-        explain: Box::new(move || slot.explain(Asked::Group(figure.group.clone()))),
+        explain: Box::new(move || slot.explain(Explained::Group(figure.group.clone()))),
     };
     view! {
         {named_bars(bars.into_iter().take(room).map(bar).collect())}
@@ -273,7 +275,7 @@ fn bars(slot: Slot, tile: &Tile, bars: Vec<Figure>, rest: u64, whole: Option<f64
     .into_any()
 }
 
-fn table(slot: Slot, tile: &Tile, Table { columns, rows, total }: Table) -> AnyView {
+fn table(slot: Slot, tile: &Tile, TileTable { columns, rows, total }: TileTable) -> AnyView {
     let (is_query, view) = (tile.kind == Kind::Query, tile.measure.view.clone());
     let sorted = tile.measure.column.clone().filter(|_| !is_query);
     // The chosen unit is that of the sorted column, or else of the last one with numbers.
@@ -310,7 +312,7 @@ fn table(slot: Slot, tile: &Tile, Table { columns, rows, total }: Table) -> AnyV
             let (view, key) = (view.clone(), key.clone());
             let explain = move |_| {
                 if is_query {
-                    return slot.explain(Asked::Cell(number, column.clone()));
+                    return slot.explain(Explained::Cell(number, column.clone()));
                 }
                 let store = slot.desk.store();
                 store

@@ -4,7 +4,9 @@
 
 use std::time::Duration;
 
-use everview_protocol::board::{BoardAnswer, BoardQuery, Period, Question, Reading, Shown, Tile};
+use everview_protocol::board::{
+    BoardAnswer, BoardQuery, Period, Question, Reading, Tile, TileContent,
+};
 use leptos::prelude::*;
 
 use super::Desk;
@@ -22,7 +24,7 @@ const REMOTE: Duration = Duration::from_secs(1);
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct Contents {
     /// Each content with what was asked for it.
-    all: Vec<(Tile, Content)>,
+    all: Vec<(Tile, TileReading)>,
     /// The time and the period of the last reading.
     pub(super) time_ms: Option<i64>,
     pub(super) period: Option<Period>,
@@ -32,8 +34,8 @@ pub(super) struct Contents {
 
 /// The content of a tile.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Content {
-    pub(super) shown: Shown,
+pub(super) struct TileReading {
+    pub(super) shown: TileContent,
     pub(super) time_ms: Option<i64>,
     pub(super) period: Period,
     /// True if it is that of an earlier position.
@@ -46,23 +48,23 @@ fn question_of(tile: &Tile) -> Tile {
 }
 
 impl Contents {
-    pub(super) fn of(&self, tile: &Tile) -> Option<Content> {
+    pub(super) fn of(&self, tile: &Tile) -> Option<TileReading> {
         let asked = question_of(tile);
         self.all.iter().find(|(known, _)| *known == asked).map(|(_, content)| content.clone())
     }
 
     fn take(&mut self, tiles: Vec<Tile>, reading: Reading, is_remote: bool) {
         let Reading { time_ms, period, tiles: shown, .. } = reading;
-        let content = |(tile, shown): (Tile, Shown)| {
+        let content = |(tile, shown): (Tile, TileContent)| {
             let is_missing = match &shown {
-                Shown::Lines { lines, .. } => {
+                TileContent::Lines { lines, .. } => {
                     !is_remote && lines.iter().any(|line| line.points.is_empty())
                 }
-                other => *other == Shown::Later,
+                other => *other == TileContent::Later,
             };
             let known = is_missing.then(|| self.of(&tile)).flatten();
-            let known = known.map(|known| Content { is_outdated: true, ..known });
-            (tile, known.unwrap_or(Content { shown, time_ms, period, is_outdated: false }))
+            let known = known.map(|known| TileReading { is_outdated: true, ..known });
+            (tile, known.unwrap_or(TileReading { shown, time_ms, period, is_outdated: false }))
         };
         let all = tiles.into_iter().zip(shown).map(content).collect();
         *self = Self { all, time_ms, period: Some(period), problem: None };

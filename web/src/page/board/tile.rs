@@ -1,13 +1,13 @@
 //! The frame of a tile: its title, its menu, and what floats beside it.
 
-use everview_protocol::board::{Kind, Period, Shown, Size, Tile};
+use everview_protocol::board::{Kind, Period, Size, Tile, TileContent};
 use leptos::html;
 use leptos::prelude::*;
 use web_sys::{DragEvent, KeyboardEvent};
 
 use super::content::content;
 use super::menu::TileMenu;
-use super::reading::Content;
+use super::reading::TileReading;
 use super::why::WhyBox;
 use super::{Desk, Floating};
 use crate::component::icon::Icon;
@@ -26,7 +26,7 @@ pub(super) struct Slot {
     pub(super) desk: Desk,
     pub(super) index: usize,
     pub(super) tile: Memo<Tile>,
-    pub(super) content: Memo<Option<Content>>,
+    pub(super) content: Memo<Option<TileReading>>,
     pub(super) title: Memo<String>,
     /// The time in a chart that the pointer or the keys have chosen.
     pub(super) pointed: RwSignal<Option<i64>>,
@@ -41,10 +41,10 @@ impl Slot {
         });
         let content = Memo::new(move |_| tile.with(|tile| desk.contents.with(|all| all.of(tile))));
         let heading = Memo::new(move |_| {
-            let (period, window) = content.with(|content: &Option<Content>| match content {
-                Some(Content { shown: Shown::Lines { window_ms, .. }, period, .. }) => {
-                    (*period, *window_ms)
-                }
+            let (period, window) = content.with(|content: &Option<TileReading>| match content {
+                Some(TileReading {
+                    shown: TileContent::Lines { window_ms, .. }, period, ..
+                }) => (*period, *window_ms),
                 Some(content) => (content.period, None),
                 None => (Period::default(), None),
             });
@@ -58,12 +58,12 @@ impl Slot {
         let zone = self.desk.zone();
         let is_query = self.tile.with(|tile| tile.kind == Kind::Query);
         self.content.with(|content| {
-            let Some(Content { shown, period, .. }) = content else { return String::new() };
+            let Some(TileReading { shown, period, .. }) = content else { return String::new() };
             let since = |start: Option<i64>| since(start.map(|it| zone.date(it)).as_ref(), *period);
             match shown {
-                Shown::Number { line, .. } => since(line.figure.since_ms),
-                Shown::Bars { bars, .. } => since(bars.first().and_then(|bar| bar.since_ms)),
-                Shown::Lines { times, rest, lines, .. } => {
+                TileContent::Number { line, .. } => since(line.figure.since_ms),
+                TileContent::Bars { bars, .. } => since(bars.first().and_then(|bar| bar.since_ms)),
+                TileContent::Lines { times, rest, lines, .. } => {
                     let [from, to] = [times.0, times.1 - 1].map(|time| zone.date(time).long());
                     let days = if from == to { from } else { format!("{from} to {to}") };
                     let shown = lines.len() as u64;
@@ -73,12 +73,16 @@ impl Slot {
                         format!("the largest {shown} of {}, {days}", shown + rest)
                     }
                 }
-                Shown::Columns(columns) => counted(columns.len() as u64, period.name()),
-                Shown::Table(table) if is_query && (table.rows.len() as u64) < table.total => {
+                TileContent::Columns(columns) => counted(columns.len() as u64, period.name()),
+                TileContent::Table(table)
+                    if is_query && (table.rows.len() as u64) < table.total =>
+                {
                     format!("{} of {}", table.rows.len(), counted(table.total, "row"))
                 }
-                Shown::Table(_) if is_query => "an SQL query".to_owned(),
-                Shown::Table(_) | Shown::Later | Shown::Problem(_) => String::new(),
+                TileContent::Table(_) if is_query => "an SQL query".to_owned(),
+                TileContent::Table(_) | TileContent::Later | TileContent::Problem(_) => {
+                    String::new()
+                }
             }
         })
     }

@@ -1,7 +1,7 @@
 //! Explains a number of a tile, and goes on doing so while the playhead moves.
 
 use everview_protocol::board::{
-    BoardAnswer, Divisor, Explanation, Figure, Part, Question, Shown, Tile, Unit,
+    BoardAnswer, Contributor, Divisor, Explanation, Figure, Question, Tile, TileContent, Unit,
 };
 use leptos::prelude::*;
 
@@ -17,7 +17,7 @@ use crate::store::Turn;
 
 /// The number of a tile that is to be explained.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Asked {
+pub(super) enum Explained {
     /// That of a group, or of all rows.
     Group(Option<String>),
     /// The column that begins at a time.
@@ -26,28 +26,30 @@ pub(super) enum Asked {
     Cell(u32, String),
 }
 
-impl Asked {
-    fn figure(&self, shown: &Shown) -> Option<Figure> {
+impl Explained {
+    fn figure(&self, shown: &TileContent) -> Option<Figure> {
         let of_group = |figure: &&Figure| *self == Self::Group(figure.group.clone());
         match shown {
-            Shown::Number { line, .. } => Some(&line.figure),
-            Shown::Lines { lines, .. } => lines.iter().map(|line| &line.figure).find(of_group),
-            Shown::Bars { bars, .. } => bars.iter().find(of_group),
-            Shown::Columns(all) => {
+            TileContent::Number { line, .. } => Some(&line.figure),
+            TileContent::Lines { lines, .. } => {
+                lines.iter().map(|line| &line.figure).find(of_group)
+            }
+            TileContent::Bars { bars, .. } => bars.iter().find(of_group),
+            TileContent::Columns(all) => {
                 all.iter().find(|it| *self == Self::Column(it.0)).map(|it| &it.1)
             }
-            Shown::Table(_) | Shown::Later | Shown::Problem(_) => None,
+            TileContent::Table(_) | TileContent::Later | TileContent::Problem(_) => None,
         }
         .cloned()
     }
 }
 
 /// A question, and the figure that it is about.
-type Wanted = Option<(Question, Option<Figure>)>;
+type WhyQuestion = Option<(Question, Option<Figure>)>;
 
 fn ask(
     slot: Slot,
-    wanted: Memo<Wanted>,
+    wanted: Memo<WhyQuestion>,
     turn: StoredValue<Turn>,
     found: RwSignal<Option<(BoardAnswer, Option<Figure>)>>,
 ) {
@@ -99,14 +101,14 @@ fn sentence(slot: Slot, tile: &Tile, figure: &Figure, explanation: &Explanation)
 /// A line of the explanation: when, what and how much.
 struct Reason {
     texts: [String; 3],
-    part: Option<Part>,
+    part: Option<Contributor>,
 }
 
 fn reasons(slot: Slot, explanation: &Explanation, unit: Unit) -> Vec<Reason> {
     let zone = slot.desk.zone();
     let today =
         slot.content.with_untracked(|it| it.as_ref()?.time_ms).map(|now| zone.date(now).long());
-    let reason = |part: &Part| {
+    let reason = |part: &Contributor| {
         let when = part.time_ms.map(|time| zone.date(time)).map(|date| {
             if Some(date.long()) == today {
                 date.clock
@@ -132,12 +134,12 @@ fn reasons(slot: Slot, explanation: &Explanation, unit: Unit) -> Vec<Reason> {
 }
 
 #[component]
-pub(super) fn WhyBox(slot_of: Slot, asked: Asked) -> impl IntoView {
+pub(super) fn WhyBox(slot_of: Slot, asked: Explained) -> impl IntoView {
     let (slot, store) = (slot_of, slot_of.desk.store());
-    let column = if let Asked::Cell(_, column) = &asked { Some(column.clone()) } else { None };
+    let column = if let Explained::Cell(_, column) = &asked { Some(column.clone()) } else { None };
     let wanted = Memo::new(move |_| {
         let tile = slot.tile.get();
-        if let Asked::Cell(row, column) = asked.clone() {
+        if let Explained::Cell(row, column) = asked.clone() {
             return Some((Question::Sources { sql: tile.sql, row, column }, None));
         }
         let figure = slot.content.with(|content| asked.figure(&content.as_ref()?.shown))?;
@@ -179,12 +181,12 @@ pub(super) fn WhyBox(slot_of: Slot, asked: Asked) -> impl IntoView {
             let is_plain =
                 part.as_ref().is_none_or(|part| part.position.is_none() && part.cell.is_none());
             let open = move |_| match &part {
-                Some(Part { cell: Some((view, column)), name, .. }) => {
+                Some(Contributor { cell: Some((view, column)), name, .. }) => {
                     store.go(&store
                         .address
                         .with_untracked(|it| it.on_cell(view, name, column.as_deref())));
                 }
-                Some(Part { position, .. }) => {
+                Some(Contributor { position, .. }) => {
                     store.address.update(|address| address.event = *position);
                 }
                 None => {}

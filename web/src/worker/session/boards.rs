@@ -1,16 +1,16 @@
 //! The boards of the open log, and the reader that computes their tiles.
 
-use everview_protocol::board::{BoardReply, BoardRequest, Effort, Reader};
+use everview_protocol::board::{BoardReader, BoardReply, BoardRequest, Effort};
 use everview_protocol::session::Reply;
 
 use super::Session;
 
 /// The state of the session for boards.
 #[derive(Debug, Default)]
-pub(super) struct Boards {
+pub(super) struct SessionBoards {
     /// The boards as JSON, which only the page reads; empty if there are none.
     pub(super) text: String,
-    reader: Reader,
+    reader: BoardReader,
     /// The generation, the rewinds and the base of the log that the reader belongs to.
     read: (u32, u32, u64),
 }
@@ -50,7 +50,7 @@ impl Session {
     fn renew_reader(&mut self) {
         let log = (self.generation, self.rewinds, self.futures.engine().log().base().get());
         if std::mem::replace(&mut self.boards.read, log) != log {
-            self.boards.reader = Reader::default();
+            self.boards.reader = BoardReader::default();
         }
     }
 }

@@ -7,7 +7,7 @@ use everview_core::Value;
 
 use super::{Pass, Times};
 use crate::board::levels::{Level, Miss, view};
-use crate::board::{Divisor, Figure, Line, Measure, Point, Reach, Shown};
+use crate::board::{Divisor, Figure, Measure, Point, Reach, Series, TileContent};
 use crate::inquiry::rows::text;
 
 /// The most points of a chart over the whole log, and of the small curve of a number.
@@ -139,12 +139,12 @@ impl Pass<'_> {
         measure: &Measure,
         reach: Reach,
         times: Option<Times>,
-    ) -> Result<Shown, Miss> {
+    ) -> Result<TileContent, Miss> {
         let start = times.filter(|_| reach != Reach::Total).map(|times| times.start(times.now));
         let now = self.growth(measure, start, self.playhead)?;
-        let mut line = Line { figure: now.figure(measure, None), points: Vec::new() };
+        let mut line = Series { figure: now.figure(measure, None), points: Vec::new() };
         let Some(times) = times else {
-            return Ok(Shown::Number { line, earlier: None, before: Vec::new() });
+            return Ok(TileContent::Number { line, earlier: None, before: Vec::new() });
         };
         let (start, then) = (line.figure.since_ms, times.earlier());
         let earlier_start = start.map(|_| times.start(then));
@@ -166,7 +166,7 @@ impl Pass<'_> {
             }
         }
         let earlier = earlier.and_then(|earlier| earlier.value(measure, None));
-        Ok(Shown::Number { line, earlier, before })
+        Ok(TileContent::Number { line, earlier, before })
     }
 
     pub(super) fn lines(
@@ -174,7 +174,7 @@ impl Pass<'_> {
         measure: &Measure,
         reach: Reach,
         times: Times,
-    ) -> Result<Shown, Miss> {
+    ) -> Result<TileContent, Miss> {
         let window = match reach {
             Reach::Total => None,
             Reach::Period => Some(times.period.window_ms()),
@@ -195,12 +195,12 @@ impl Pass<'_> {
         let mut groups = now.groups(measure);
         groups.sort_by_key(|group| core::cmp::Reverse(now.level.of(*group).sum));
         let rest = groups.len().saturating_sub(LINES) as u64;
-        let line = |group: Option<&Value>| Line {
+        let line = |group: Option<&Value>| Series {
             figure: now.figure(measure, group),
             points: points(&curve, measure, group),
         };
         let lines = groups.into_iter().take(LINES).map(line).collect();
-        Ok(Shown::Lines { times: ends, window_ms, lines, rest })
+        Ok(TileContent::Lines { times: ends, window_ms, lines, rest })
     }
 
     pub(super) fn columns(
@@ -208,7 +208,7 @@ impl Pass<'_> {
         measure: &Measure,
         reach: Reach,
         times: Times,
-    ) -> Result<Shown, Miss> {
+    ) -> Result<TileContent, Miss> {
         let since = |start: i64| (reach != Reach::Total).then_some(start);
         let mut start = times.start(times.now);
         let now = self.growth(measure, since(start), self.playhead)?;
@@ -224,7 +224,7 @@ impl Pass<'_> {
             columns.push((start, growth.map(|it| it.figure(measure, None)).unwrap_or_default()));
         }
         columns.reverse();
-        if is_whole { Ok(Shown::Columns(columns)) } else { Err(Miss::Later) }
+        if is_whole { Ok(TileContent::Columns(columns)) } else { Err(Miss::Later) }
     }
 
     pub(super) fn bars(
@@ -232,7 +232,7 @@ impl Pass<'_> {
         measure: &Measure,
         reach: Reach,
         times: Option<Times>,
-    ) -> Result<Shown, Miss> {
+    ) -> Result<TileContent, Miss> {
         let start = times.filter(|_| reach != Reach::Total).map(|times| times.start(times.now));
         let now = match self.growth(measure, start, self.playhead) {
             Err(Miss::Many) => {
@@ -246,7 +246,7 @@ impl Pass<'_> {
         let mut groups: Vec<_> = now.groups(measure).into_iter().map(value).collect();
         groups.sort_by(|one, other| other.0.total_cmp(&one.0));
         let has_shares = measure.per == Divisor::One && groups.iter().all(|group| 0.0 <= group.0);
-        Ok(Shown::Bars {
+        Ok(TileContent::Bars {
             bars: groups.iter().take(BARS).map(|(_, group)| now.figure(measure, *group)).collect(),
             rest: groups.len().saturating_sub(BARS) as u64,
             whole: now.value(measure, None).filter(|_| has_shares),
