@@ -41,8 +41,8 @@ struct Desk {
     floating: RwSignal<Option<(usize, Floating)>>,
     /// The element that opened it, and gets the focus back.
     opener: StoredValue<Option<HtmlElement>, LocalStorage>,
-    /// The boards before the last removal, and what was removed.
-    undo: RwSignal<Option<(Vec<Board>, String)>>,
+    /// The boards before and after the last removal, and what was removed.
+    undo: RwSignal<Option<([Vec<Board>; 2], String)>>,
     /// The tile that is being dragged.
     dragged: RwSignal<Option<usize>>,
 }
@@ -125,7 +125,11 @@ impl Desk {
         let before = self.boards.get_untracked();
         self.floating.set(None);
         self.change(&|board| drop((index < board.tiles.len()).then(|| board.tiles.remove(index))));
-        self.undo.set(Some((before, format!("“{title}” was removed."))));
+        self.offer_undo(before, format!("“{title}” was removed."));
+    }
+
+    fn offer_undo(self, before: Vec<Board>, removed: String) {
+        self.undo.set(Some(([before, self.boards.get_untracked()], removed)));
         crate::dom::focus_later("board-undo");
     }
 

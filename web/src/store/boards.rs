@@ -53,6 +53,8 @@ pub(crate) enum Saving {
     Disputed(SavedBoards, Vec<String>),
     /// The saved boards cannot be read, for this reason.
     Unread(String),
+    /// The node has no boards for this user.
+    Closed,
 }
 
 fn json(value: &impl Serialize) -> String {
@@ -93,6 +95,12 @@ impl Store {
             }
             Some(now)
         });
+        // For capsules.
+        react(move || {
+            if let Some(text) = saved.with(|it| (0 < it.version).then(|| json(&it.boards))) {
+                self.send(Request::Board(BoardRequest::Keep(text)));
+            }
+        });
         let is_shown = Memo::new(move |_| {
             self.is_server()
                 && self.address.with(|it| matches!(it.page, Page::Overview | Page::Board(_)))
@@ -123,6 +131,9 @@ impl Store {
 
     async fn read_saved_boards(self) {
         let Boards { all, saved, saving, source } = self.boards();
+        if saving.get_untracked() == Saving::Closed {
+            return;
+        }
         let asked = (source.get_value(), saved.with_untracked(|saved| saved.version));
         let found = self.get("/boards").await.and_then(|answer| answer.json::<SavedBoards>());
         let is_idle = saving.with_untracked(|now| matches!(now, Saving::Done | Saving::Unread(_)));
@@ -140,7 +151,10 @@ impl Store {
             }
             Err(error) if is_first => {
                 all.set(Some(all.get_untracked().unwrap_or_default()));
-                saving.set(Saving::Unread(error.to_string()));
+                saving.set(match error {
+                    NodeError::Refused { status: 403 | 404, .. } => Saving::Closed,
+                    error => Saving::Unread(error.to_string()),
+                });
             }
             Ok(_) | Err(_) => {}
         }

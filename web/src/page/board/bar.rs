@@ -170,9 +170,8 @@ fn Chooser(desk: Desk) -> impl IntoView {
     let delete = move |_| {
         let (before, name) = (desk.boards.get_untracked(), name.get_untracked());
         store.change_boards(before.iter().filter(|board| board.name != name).cloned().collect());
-        desk.undo.set(Some((before, format!("The board “{name}” was deleted."))));
+        desk.offer_undo(before, format!("The board “{name}” was deleted."));
         shut();
-        crate::dom::focus_later("board-undo");
     };
     view! {
         <details class="menu board-name" node_ref=list>
@@ -204,7 +203,7 @@ pub(super) fn Remarks(desk: Desk) -> impl IntoView {
     };
     let trouble = move || {
         let (text, buttons) = match store.boards().saving.get() {
-            Saving::Done | Saving::Busy => return None,
+            Saving::Done | Saving::Busy | Saving::Closed => return None,
             Saving::Unread(reason) => {
                 (format!("The saved boards cannot be read: {reason}."), vec![])
             }
@@ -230,7 +229,9 @@ pub(super) fn Remarks(desk: Desk) -> impl IntoView {
         desk.contents.with(|it| it.problem.clone()).filter(|_| desk.board.with(Option::is_some))
     });
     let undo = move || {
-        desk.undo.get().map(|(boards, text)| {
+        // It would also undo what others have saved since.
+        let undo = desk.undo.get().filter(|([_, after], _)| desk.boards.with(|now| now == after));
+        undo.map(|([boards, _], text)| {
             let restore = move |_| {
                 store.change_boards(boards.clone());
                 desk.undo.set(None);
