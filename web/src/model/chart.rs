@@ -182,7 +182,7 @@ impl Chart {
         if places.is_time {
             #[expect(clippy::cast_possible_truncation, reason = "a few thousand places")]
             let end = places.from + places.unit * (places.count as i64);
-            chart.names = time_names((places.from, end), look.apart);
+            chart.names = time_names((places.from, end), places.unit.min(DAY_MS), look.apart);
         }
         chart
     }
@@ -304,11 +304,14 @@ fn round_values(
         .collect()
 }
 
-/// Returns dates between two times with their places, so many that they are `apart`.
-fn time_names((from, to): (i64, i64), apart: f64) -> Vec<(f64, String)> {
+/// Returns dates between two times with their places, so many that they are `apart`. None lies
+/// within a `unit`, the time of a bar.
+fn time_names((from, to): (i64, i64), unit: i64, apart: f64) -> Vec<(f64, String)> {
     let place = |start: i64| float(start.abs_diff(from)) / float(to.abs_diff(from).max(1)) * 100.0;
     let mut names: Vec<(f64, String)> = Vec::new();
-    for (start, text) in dates(from - 1, to) {
+    for (start, text) in
+        dates(from - 1, to).into_iter().filter(|(start, _)| (start - from) % unit == 0)
+    {
         let at = place(start);
         if at < 100.0 - apart / 2.0 && names.last().is_none_or(|(last, _)| apart <= at - last) {
             names.push((at, text));

@@ -79,7 +79,7 @@ pub(super) fn Summary() -> impl IntoView {
         })
     };
     let facts = move || {
-        if store.goes_on() && !store.is_following() {
+        if store.is_server() && !store.is_following() {
             return Some("This sentence is about now.".to_owned());
         }
         let days = days().filter(|_| !store.goes_on()).unwrap_or_default();
@@ -90,7 +90,9 @@ pub(super) fn Summary() -> impl IntoView {
     };
     view! {
         <div class="board-summary">
-            <HealthLine />
+            <When is_true=move || store.is_simulation() otherwise=|| view! { <HealthLine /> }>
+                <h1 class="answer">"The board of the "<b>"simulation"</b>"."</h1>
+            </When>
             <div class="row">
                 <span class="page-summary">{Signal::derive(facts)}</span>
                 {part(kept)}

@@ -70,7 +70,7 @@ impl Chart {
             area: lines.first().map(|line| frame.area(&line.points, 0.0)).unwrap_or_default(),
             ends,
             values: round_values(frame.values, look.unit, top),
-            names: time_names((times.0 + look.ahead, times.1 + look.ahead), look.apart),
+            names: time_names((times.0 + look.ahead, times.1 + look.ahead), 1, look.apart),
             not_yet: Some(frame.place((now, 0.0)).0),
             ..Self::default()
         }

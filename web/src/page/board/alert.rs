@@ -21,7 +21,7 @@ async fn publish(store: Store, alert: &Alert, reason: &str) -> Result<String, St
     let (text, name) = alert.added_to(&now.text);
     let version = now.header("etag");
     let headers: Vec<(&str, &str)> =
-        version.iter().map(|version| ("if-match", version.as_str())).collect();
+        version.iter().map(|version| ("if-match", version.trim_start_matches("W/"))).collect();
     let path = format!("/definitions?reason={}", js_sys::encode_uri_component(reason));
     store.call("PUT", &path, &headers, Some(&text)).await.map_err(|error| error.to_string())?;
     Ok(name)
