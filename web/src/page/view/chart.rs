@@ -118,7 +118,7 @@ pub(in crate::page) fn ChartPane(
         Some(view! {
             <figure class="chart-groups" aria-label=Signal::derive(words)>
                 {named_bars(page.bars.iter().take(shown).cloned().map(bar).collect())}
-                <p class="view-facts">{rest}</p>
+                <p class="tile-more">{rest}</p>
             </figure>
         })
     };
