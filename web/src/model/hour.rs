@@ -29,13 +29,13 @@ const LABEL_HEIGHT: f64 = 20.0;
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Plot {
     /// The last one is drawn in ink.
-    pub(crate) lines: Vec<Line>,
+    pub(crate) lines: Vec<Stroke>,
     pub(crate) levels: Vec<(f64, String)>,
 }
 
 /// An outline.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Line {
+pub(crate) struct Stroke {
     pub(crate) name: String,
     pub(crate) path: String,
     /// The place and the height of its highest point.
@@ -119,7 +119,7 @@ impl Hour {
         }
         let levels =
             vec![(0.0, "0".into()), (level / top * 100.0, format!("{} /s", rate_text(level)))];
-        Plot { lines: vec![Line { path, ..Line::default() }], levels }
+        Plot { lines: vec![Stroke { path, ..Stroke::default() }], levels }
     }
 
     fn answer_lines(&self, samples: &[Sample]) -> Plot {
@@ -173,8 +173,8 @@ impl Hour {
         name: &str,
         samples: &[Sample],
         height: &dyn Fn(&Sample) -> Option<f64>,
-    ) -> Option<Line> {
-        let (mut line, mut last) = (Line { name: name.into(), ..Line::default() }, None::<u64>);
+    ) -> Option<Stroke> {
+        let (mut line, mut last) = (Stroke { name: name.into(), ..Stroke::default() }, None::<u64>);
         for sample in samples {
             let Some(y) = height(sample) else { continue };
             let is_joined = last.is_some_and(|at| at + Sample::MS == sample.at_ms);

@@ -34,11 +34,11 @@ pub(crate) struct Visitor {
 }
 
 /// A visitor, and the data that it follows.
-type Kind = (Visitor, String);
+type Likeness = (Visitor, String);
 
 #[derive(Debug)]
-struct Follower {
-    kind: Kind,
+struct Listed {
+    kind: Likeness,
     since: Instant,
     position: AtomicU64,
 }
@@ -49,16 +49,16 @@ pub(super) struct Followers(Arc<Mutex<Register>>);
 #[derive(Debug, Default)]
 struct Register {
     next: u64,
-    connected: BTreeMap<u64, Arc<Follower>>,
+    connected: BTreeMap<u64, Arc<Listed>>,
     /// For those that have just left, the times at which they had come and have left.
-    left: BTreeMap<Kind, Vec<(Instant, Instant)>>,
+    left: BTreeMap<Likeness, Vec<(Instant, Instant)>>,
 }
 
 /// Lists a follower until it is dropped.
 #[derive(Debug)]
 pub(crate) struct Connected {
     number: u64,
-    follower: Arc<Follower>,
+    follower: Arc<Listed>,
     register: Arc<Mutex<Register>>,
 }
 
@@ -114,11 +114,11 @@ impl Drop for Connected {
 }
 
 impl Followers {
-    fn add(&self, kind: Kind, position: Position, now: Instant) -> Connected {
+    fn add(&self, kind: Likeness, position: Position, now: Instant) -> Connected {
         let mut register = lock(&self.0);
         let earlier = register.left.get_mut(&kind).and_then(Vec::pop);
         let since = earlier.filter(|(_, left)| now - *left < RETURN).map_or(now, |(came, _)| came);
-        let follower = Arc::new(Follower { kind, since, position: position.get().into() });
+        let follower = Arc::new(Listed { kind, since, position: position.get().into() });
         register.next += 1;
         let number = register.next;
         register.connected.insert(number, Arc::clone(&follower));
@@ -144,10 +144,10 @@ impl Followers {
     /// Returns the followers that are furthest behind, and then those that came last.
     pub(super) fn list(&self, feed: &Feed, most: usize, now: Instant) -> Vec<FollowerStatus> {
         let head = feed.head().get();
-        let placed = |one: &Arc<Follower>| (one.position.load(Relaxed).min(head), Arc::clone(one));
+        let placed = |one: &Arc<Listed>| (one.position.load(Relaxed).min(head), Arc::clone(one));
         let mut all: Vec<_> = lock(&self.0).connected.values().map(placed).collect();
         all.sort_by_key(|(position, follower)| (*position, Reverse(follower.since)));
-        let told = |(position, follower): &(u64, Arc<Follower>)| {
+        let told = |(position, follower): &(u64, Arc<Listed>)| {
             let (Visitor { name, groups, client }, reads) = follower.kind.clone();
             let mut told = FollowerStatus::default();
             (told.name, told.groups, told.client, told.reads) = (name, groups, client, reads);

@@ -4,7 +4,7 @@ use everview_protocol::wire::{HistoryReport, Liveness, StatusReport};
 use leptos::prelude::*;
 
 use crate::model::health::lag_text;
-use crate::model::hour::{Hour, Line, Plot, micros_text, per_second, rate_text};
+use crate::model::hour::{Hour, Plot, Stroke, micros_text, per_second, rate_text};
 use crate::reactive::part;
 use crate::store::Store;
 use crate::zone::Zone;
@@ -82,8 +82,8 @@ fn plot(hour: &Hour, plot: &Plot, zone: Option<Zone>) -> AnyView {
             (30.0 < *width && plot == &hour.writes).then(|| view! { <span>"not measured"</span> });
         view! { <div class="call-gap" style:left=percent(*x) style:width=percent(*width)>{words}</div> }
     };
-    let path = |line: &Line| view! { <path d=line.path.clone() /> };
-    let label = |line: &Line| {
+    let path = |line: &Stroke| view! { <path d=line.path.clone() /> };
+    let label = |line: &Stroke| {
         let (x, y) = line.label?;
         // Where there is room, it stands before its point, and else above it.
         Some(view! {

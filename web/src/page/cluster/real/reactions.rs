@@ -16,11 +16,11 @@ const PAUSE_MS: u32 = 2_000;
 /// The part of `GET /reactions` that tells why work fails.
 #[derive(Default, Deserialize)]
 struct Reasons {
-    reactions: Vec<Reason>,
+    reactions: Vec<ReactionReason>,
 }
 
 #[derive(Deserialize)]
-struct Reason {
+struct ReactionReason {
     name: String,
     problem: Option<String>,
     work: Vec<Work>,
