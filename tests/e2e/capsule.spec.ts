@@ -1,7 +1,7 @@
 import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
 import { readFileSync } from "node:fs";
-import { go, goToView, manyEvents, open, pick, press, source, test, timeBar, visit } from "./dashboard.js";
+import { fixture, go, goToView, manyEvents, open, pick, press, source, test, timeBar, visit } from "./dashboard.js";
 
 const said = (page: Page) => page.locator("#capsule-said");
 
@@ -40,7 +40,7 @@ test("a capsule file opens as it was made, in another browser", { tag: "@quick" 
   await visit(other);
   await pick(other, "any-name.bin", bytes);
   await expect(source(other)).toHaveText("capsule of orders.ndjson");
-  await expect(said(other)).toContainText(/reproduced, hash [0-9a-f]+…/);
+  await expect(said(other)).toContainText("reproduced");
   await expect(said(other)).toContainText("the same at 10 positions");
   await expect(timeBar(other)).toHaveAttribute("aria-valuenow", "3");
   await expect(other.locator(".track-bookmark")).toHaveCount(1);
@@ -50,11 +50,27 @@ test("a capsule file opens as it was made, in another browser", { tag: "@quick" 
   await expect(other.locator("#view-digest")).toHaveText(digest ?? "");
 });
 
+test("the capsule of a long file opens in another browser, and its link says what it lacks", async ({ page, browser }) => {
+  await pick(page, "many.ndjson", manyEvents(100_001));
+  await expect(source(page)).toHaveText("many.ndjson");
+  await page.evaluate(() => location.assign("#/views/streams?at=7"));
+  await expect(page).toHaveURL(/src=file:many.ndjson&at=7/);
+  const bytes = await saved(page);
+  await expect(page.getByRole("group", { name: "Share" })).toContainText("It holds every event");
+
+  const other = await (await browser.newContext()).newPage();
+  await other.goto(page.url());
+  await expect(other.getByRole("main")).toContainText("The link names many.ndjson, but holds no events");
+  await pick(other, "many.everview", bytes);
+  await expect(said(other)).toContainText("the same at 64 positions");
+  await expect(timeBar(other)).toHaveAttribute("aria-valuenow", "7");
+});
+
 test("a small capsule is a link, which can be made with the keyboard alone", async ({ page, browser }) => {
   await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
   await page.getByTitle("Copy a link to exactly this place").focus();
   await page.keyboard.press("Enter");
-  await expect(page.getByText("Copied. The link leads to exactly this place, in this browser")).toBeVisible();
+  await expect(page.getByText("Copied. The link leads to this place, but holds no events")).toBeVisible();
   await page.getByRole("button", { name: "Make a capsule" }).focus();
   await page.keyboard.press("Enter");
   await page.getByRole("button", { name: "Copy a link with the events" }).focus();
@@ -82,7 +98,7 @@ test("a damaged capsule and a truncated link are refused", async ({ page, browse
   const other = await (await browser.newContext()).newPage();
   await visit(other, "#/?src=capsule:ZXZjYXBzdWwBAAAA");
   await expect(other.getByRole("alert")).toContainText("the capsule could not be opened");
-  await expect(source(other)).toHaveText("A made-up shop");
+  await expect(source(other)).toHaveText("Nothing open");
 });
 
 test("a capsule without events opens over those that the browser keeps, and shows where they differ", async ({ page }) => {
@@ -90,9 +106,8 @@ test("a capsule without events opens over those that the browser keeps, and show
   await pick(page, "many.ndjson", manyEvents(100_001));
   await expect(source(page)).toHaveText("many.ndjson");
   await expect(kept).toBeVisible();
-  const bytes = await saved(page);
-  expect(bytes.length).toBeLessThan(10_000);
-  await page.keyboard.press("Escape");
+  // Made of these events by a release that left out more than 100,000.
+  const bytes = fixture("without-events.everview");
   await pick(page, "many.everview", bytes);
   await expect(source(page)).toHaveText("capsule of many.ndjson");
   await expect(said(page)).toContainText("the same at 64 positions");

@@ -82,7 +82,7 @@ test("kept sessions are listed, opened and deleted", async ({ page }) => {
   await expect(page).toHaveURL(/src=file:orders/);
   await page.reload();
   await expect(page.getByRole("alert")).toContainText("this browser keeps no session of that name");
-  await expect(source(page)).toHaveText("A made-up shop");
+  await expect(source(page)).toHaveText("Nothing open");
 });
 
 for (const file of ["about", "events"] as const) {
@@ -91,8 +91,8 @@ for (const file of ["about", "events"] as const) {
     await tamper(page, file);
     await page.reload();
     await expect(page.getByRole("alert")).toContainText("orders.ndjson could not be opened: th");
-    await expect(source(page)).toHaveText("A made-up shop");
-    await expect(page.locator("h1")).toContainText("Go back to any moment.");
+    await expect(source(page)).toHaveText("Nothing open");
+    await expect(page.locator("h1")).toContainText("Nothing is open.");
     await open(page, "orders.ndjson");
     await expect(badge(page)).toBeVisible();
   });

@@ -88,15 +88,15 @@ test("a link contains bookmarks and breakpoints", async ({ page }) => {
 });
 
 test("play follows the recorded time, and idle time is short", async ({ page }) => {
-  await page.getByLabel("Speed").selectOption("time:5000");
+  await expect(page.getByLabel("Speed").locator("option")).toHaveCount(6);
+  await page.getByLabel("Speed").selectOption("real time");
   await press(page, "Home");
   await press(page, " ");
+  // The events span an hour.
   await now(page, 10);
-  await page.getByLabel("Speed").selectOption("real:10");
   await press(page, "Home");
-  await press(page, " ");
+  await press(page, "ArrowRight");
   await now(page, 1);
-  await expect(page.getByRole("button", { name: "Pause" })).toBeVisible();
   await press(page, "Shift+ArrowRight");
   await now(page, 2);
   await expect(page.getByRole("button", { name: "Play" })).toBeVisible();

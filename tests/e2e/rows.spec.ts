@@ -21,7 +21,7 @@ test("a cell lists the events that made it, with links to their positions", { ta
   await expect(page.locator("#why-value")).toHaveText("shipped");
   const causes = page.locator("#why-causes li");
   await expect(causes).toHaveCount(3);
-  await expect(causes.nth(0)).toHaveText("09:30order-1paid ▸ shipped");
+  await expect(causes.nth(0)).toHaveText("09:30:00order-1paid ▸ shipped");
   await expect(causes.nth(0)).toHaveAttribute("title", /^#6 · 2026-01-05 09:30:00\.000 UTC · OrderShipped · paid ▸ shipped · on\.OrderShipped\.set\.status/);
   await expect(causes.nth(2)).toContainText("– ▸ placed");
   await expect(page).toHaveURL(/sel=row:order-1&cell=status&tab=why/);

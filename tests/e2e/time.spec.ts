@@ -146,9 +146,9 @@ test("a link to a moment of the simulation shows that moment", async ({ page }) 
 
 test("files and the past take no commands, and say why", async ({ page }) => {
   await go(page, "Send a command");
-  await expect(page.getByRole("button", { name: "Send PlaceOrder" })).toBeDisabled();
-  await expect(page.locator("form")).toContainText("A file takes no commands");
-  await page.locator("form").getByRole("button", { name: "Open the simulation" }).click();
+  await expect(page.getByRole("main")).toContainText("A file takes no commands");
+  await expect(page.getByRole("button", { name: "Send PlaceOrder" })).toHaveCount(0);
+  await page.goto("/#/commands?src=sim:42");
   await expect(page.getByRole("button", { name: "Send PlaceOrder" })).toBeEnabled();
   await press(page, "Home");
   await expect(page.getByRole("button", { name: "Send PlaceOrder" })).toBeDisabled();

@@ -1,9 +1,12 @@
 //! The layout around the pages.
 
 mod connection;
+mod focus;
 mod futures;
 mod keys;
+mod login;
 mod markers;
+mod origin;
 mod range;
 mod row;
 mod share;
@@ -26,7 +29,7 @@ use crate::component::notice::Notice;
 use crate::component::opener::Opener;
 use crate::component::progress::Progress;
 use crate::dom::{focus, on_window};
-use crate::model::address::Page;
+use crate::model::address::{Page, Section};
 use crate::page::board::BoardPage;
 use crate::page::build::BuildPage;
 use crate::page::chaos::{ChaosPage, Lab};
@@ -43,6 +46,8 @@ use crate::store::Store;
 use crate::zone::Zone;
 use connection::ConnectionBar;
 use futures::WhatIfBar;
+use login::LoginMenu;
+use origin::{NothingOpen, PresentNote, SimulationFrame, not_simulated};
 use row::RowDrawer;
 use share::{CapsuleBar, SharePanel};
 use time::{PositionSearch, Time};
@@ -55,10 +60,11 @@ pub(crate) fn App() -> impl IntoView {
     provide_context(store);
     provide_context(Lab::default());
     provide_context(Zone::load());
-    let is_opener_open = RwSignal::new(false);
+    let is_opener_open = store.origin().is_choosing;
     let is_help_open = RwSignal::new(false);
     let is_finder_open = RwSignal::new(false);
     keys::listen(store, is_help_open, is_finder_open);
+    focus::keep(store);
     let calls = HeaderCalls {
         open: Callback::new(move |()| is_opener_open.set(true)),
         find: Callback::new(move |()| is_finder_open.set(true)),
@@ -66,10 +72,17 @@ pub(crate) fn App() -> impl IntoView {
     };
     let is_dropping = watch_drops(store);
     view! {
-        <div class="app" class:app-what-if=move || store.fork().is_some()>
+        <div
+            class="app"
+            class:app-what-if=move || store.fork().is_some()
+            class:app-empty=move || store.session.with(Option::is_none) && !store.is_simulation()
+            class:app-simulated=move || store.is_simulation()
+        >
             <button type="button" class="skip" on:click=|_| focus("main")>"Skip to the page"</button>
-            <Header session=store.session address=store.address calls>
+            <SimulationFrame />
+            <Header session=store.session address=store.address is_stranded=store.origin().is_stranded calls>
                 <SharePanel />
+                <LoginMenu />
             </Header>
             <main id="main" class="main" tabindex="-1">
                 <Progress
@@ -83,6 +96,7 @@ pub(crate) fn App() -> impl IntoView {
                 <CapsuleBar />
                 <Tour />
                 <WhatIfBar />
+                <PresentNote />
                 <CurrentPage />
                 <PositionSearch />
             </main>
@@ -115,6 +129,8 @@ fn CurrentPage() -> impl IntoView {
     let store = expect_context::<Store>();
     let page = Memo::new(move |_| store.address.with(|address| address.page.clone()));
     let is_open = Memo::new(move |_| store.session.with(Option::is_some));
+    let is_simulation = Memo::new(move |_| store.is_simulation());
+    let is_server = Memo::new(move |_| store.is_server());
     // Otherwise the Tab key would have to pass the whole header again after each link.
     Effect::new(move |before: Option<Discriminant<Page>>| {
         let now = page.with(std::mem::discriminant);
@@ -125,9 +141,18 @@ fn CurrentPage() -> impl IntoView {
         now
     });
     part(move || {
-        // The first page says what Everview is while the engine starts.
-        if !is_open.get() && page.with(|page| *page != Page::Overview) {
-            return view! { <p class="empty" role="status">"Starting the engine…"</p> }.into_any();
+        // The simulation's first page says what Everview is while the engine starts.
+        let is_welcome = || page.with(|page| *page == Page::Overview) && is_simulation.get();
+        if !is_open.get() && !is_welcome() {
+            return view! { <NothingOpen /> }.into_any();
+        }
+        let is_simulated_only = match page.get() {
+            Page::Cluster(Section::Study) => !is_simulation.get(),
+            Page::Cluster(_) | Page::Chaos => !is_simulation.get() && !is_server.get(),
+            _ => false,
+        };
+        if is_simulated_only {
+            return not_simulated(&page.get(), store).into_any();
         }
         match page.get() {
             Page::Overview => view! { <OverviewPage /> }.into_any(),

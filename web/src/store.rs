@@ -11,6 +11,7 @@ mod navigation;
 mod node;
 mod nodes;
 mod opening;
+mod origin;
 mod past;
 mod range;
 mod share;
@@ -28,7 +29,6 @@ use everview_protocol::session::{
 use leptos::prelude::*;
 
 use crate::backend::Backend;
-use crate::dom::server_of_page;
 use crate::model::address::{Address, SourceLink};
 use crate::model::line::Stretch;
 use crate::model::playback::FIRST_PACE;
@@ -125,6 +125,8 @@ pub(crate) struct Travel {
 /// The state of the simulations, or of the server that is followed.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Simulated {
+    /// The way to and from the open source.
+    origin: origin::Origin,
     /// The connection to the server, while one is the source.
     connection: RwSignal<Option<ConnectionState>>,
     /// The cluster, while it is the source.
@@ -290,7 +292,9 @@ impl Store {
 
     /// Returns true if a server is the source.
     pub(crate) fn is_server(self) -> bool {
-        self.goes_on() && !self.is_simulation()
+        self.session.with(|open| {
+            open.as_ref().is_some_and(|open| matches!(open.source, Source::Server { .. }))
+        })
     }
 
     /// Returns true if only a slice of the server's log is followed.
@@ -298,10 +302,12 @@ impl Store {
         self.connection().with(|now| now.as_ref().is_some_and(ConnectionState::is_slice))
     }
 
-    /// Returns true if a simulated cluster is the source.
+    /// Returns true if a simulated cluster is the source, or is about to be the first one.
     pub(crate) fn is_simulation(self) -> bool {
-        self.session
-            .with(|session| session.as_ref().is_none_or(|session| session.source.is_simulated()))
+        let open = self.session.with(|open| open.as_ref().map(|open| open.source.is_simulated()));
+        open.unwrap_or_else(|| {
+            !self.origin().is_stranded.get() && self.address.with(origin::link).is_simulated()
+        })
     }
 
     /// Returns true if regions with a log each are the source.
@@ -359,35 +365,17 @@ impl Store {
     }
 
     fn open_first(self) {
-        let source = self.address.with_untracked(|address| address.source.clone());
-        match source {
-            Some(SourceLink::File(name)) => self.reopen(name),
-            Some(SourceLink::Capsule(text)) => self.open_capsule(&text),
-            Some(SourceLink::Url(url)) => {
-                self.send(Request::Simulate { seed: FIRST_SEED });
-                self.open_url(&url);
+        match self.address.with_untracked(origin::link) {
+            SourceLink::File(name) => self.reopen(name),
+            SourceLink::Capsule(text) => self.open_capsule(&text),
+            SourceLink::Url(url) => self.open_url(&url),
+            SourceLink::Server(url) => self.connect(&url),
+            SourceLink::Scenario(text) => self.play_scenario(text),
+            SourceLink::Simulation(seed) => self.simulate(seed),
+            SourceLink::Played(seed, steps) => {
+                self.replay(seed, &steps, self.address.with_untracked(|address| address.at));
             }
-            Some(SourceLink::Server(url)) => self.connect(&url),
-            Some(SourceLink::Scenario(text)) => {
-                self.send(Request::Simulate { seed: FIRST_SEED });
-                self.play_scenario(text);
-            }
-            Some(SourceLink::Simulation(seed)) => self.begin_simulation(seed),
-            Some(SourceLink::Played(seed, steps)) => {
-                let at = self.address.with_untracked(|address| address.at);
-                self.replay(seed, &steps, at);
-                self.restore_playhead();
-            }
-            None => match server_of_page() {
-                Some(url) => self.connect(&url),
-                None => self.begin_simulation(FIRST_SEED),
-            },
         }
-    }
-
-    fn begin_simulation(self, seed: u64) {
-        self.send(Request::Simulate { seed });
-        self.restore_playhead();
     }
 
     fn hear(self, update: Update) {
@@ -449,12 +437,16 @@ impl Store {
             before.as_ref().map(|before| (before.generation, before.source.clone()))
         });
         let is_first = before.is_none();
-        let is_another = before.is_some_and(|(_, source)| source != session.source);
+        let is_another = match before {
+            Some((_, source)) => source != session.source,
+            None => !SourceLink::of(&session.source)
+                .is_within(&self.address.with_untracked(origin::link)),
+        };
         let (source, fork) = (session.source.clone(), session.fork);
         self.session.set(Some(session));
         if is_another {
             self.forget_place(&source);
-        } else if is_first && matches!(source, Source::File { .. }) {
+        } else if is_first && !matches!(source, Source::Server { .. }) {
             self.restore_playhead();
         }
         self.note_fork(fork);

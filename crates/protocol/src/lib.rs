@@ -8,6 +8,7 @@ extern crate alloc;
 
 pub mod board;
 pub mod client;
+pub mod condition;
 pub mod definitions;
 pub mod inquiry;
 #[cfg(feature = "javascript")]

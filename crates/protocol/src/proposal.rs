@@ -2,6 +2,7 @@
 
 mod draft;
 mod fields;
+mod recipe;
 
 use alloc::format;
 use alloc::string::String;
@@ -13,7 +14,8 @@ use crate::definitions::ANY_STREAM;
 use crate::wire::AUDIT_TYPE;
 
 pub use draft::{EVERY, Group, ViewDraft, Work, field_name, groups};
-pub use fields::fields;
+pub use fields::{fields, fields_of};
+pub use recipe::{Comparison, Duration, Recipe, Unit, Way};
 
 /// The events whose times are compared.
 const TIMES: u64 = 500;

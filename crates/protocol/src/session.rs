@@ -201,6 +201,8 @@ pub enum Request {
     History(HistoryQuery),
     /// Filters the list of events. The worker then searches for the events that pass.
     Filter(Filter),
+    /// Checks the condition in the text of a filter. Advice comes as [`Reply::Invalid`].
+    CheckFilter(String),
     /// Stops that search. The events that were found stay in the list.
     StopFilter,
     /// Returns some rows of the list of events.

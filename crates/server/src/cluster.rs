@@ -91,7 +91,7 @@ pub struct SharedLog {
     #[arg(long = "skip-entry", value_name = "NUMBER", requires = "log")]
     skipped: Vec<u64>,
 
-    /// The address at which `cargo xtask cluster` takes faults
+    /// The address at which the program that started the nodes takes faults
     #[arg(long, hide = true, requires = "log")]
     faults: Option<String>,
 }

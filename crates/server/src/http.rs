@@ -89,7 +89,7 @@ pub(crate) fn routes(
 ) -> Router {
     let (routes, document) = interface().split_for_parts();
     routes
-        .route("/login", post(guard::login))
+        .route("/login", post(guard::login).delete(guard::logout))
         .fallback(page::read)
         .layer(Extension(guard.clone()))
         .layer(Extension(openapi::finish(document)))

@@ -126,9 +126,14 @@ fn WhyPane(row: Memo<Option<RowName>>) -> impl IntoView {
                 .with(|address| address.on_cell(&view, &key, column.as_deref()).to_string())
         }),
     };
+    // Other events leave the drawer alone, and with it the focus and an open list.
+    let known = Memo::new(move |_| {
+        known.get().map(|known| known.map(|why| WhyPage { position: 0, ..why }))
+    });
+    let by_size = RwSignal::new(false);
     part(move || {
         known.get().map(|known| match known {
-            Ok(why) => view! { <Why why calls /> }.into_any(),
+            Ok(why) => view! { <Why why by_size calls /> }.into_any(),
             Err(reason) => nothing(&reason).into_any(),
         })
     })

@@ -1,14 +1,13 @@
 //! Sharing what is open as a capsule, and the result of opening one.
 
-use everview_protocol::session::{Reply, Request, SharedCapsule, Verdict};
+use everview_protocol::session::{Reply, Request, SharedCapsule, Source, Verdict};
 use leptos::html;
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
 use crate::component::icon::Icon;
 use crate::dom::{close_elsewhere, copy, save};
-use crate::model::address::SourceLink;
-use crate::model::format::{bytes, counted, position, short_digest};
+use crate::model::format::{bytes, counted, position};
 use crate::model::share::link;
 use crate::reactive::{When, part};
 use crate::store::Store;
@@ -39,15 +38,10 @@ pub(super) fn SharePanel() -> impl IntoView {
         });
     };
     let words = move || {
-        let is_kept =
-            store.address.with(|address| matches!(address.source, Some(SourceLink::File(_))));
-        match (is_copied.get(), is_kept) {
-            (false, _) => "",
-            (true, false) => "Copied. The link leads to exactly this place.",
-            (true, true) => {
-                "Copied. The link leads to exactly this place, in this browser: the file is only here."
-            }
-        }
+        let copied = if is_copied.get() { "Copied. " } else { "" };
+        store
+            .session
+            .with(|open| open.as_ref().map(|open| format!("{copied}{}", holds(&open.source))))
     };
     let content = move || match made.get() {
         None => view! { <p class="hint" role="status">"Making the capsule…"</p> }.into_any(),
@@ -78,15 +72,33 @@ pub(super) fn SharePanel() -> impl IntoView {
     }
 }
 
+/// Says what a link to a source holds, and for whom it opens.
+const fn holds(source: &Source) -> &'static str {
+    match source {
+        Source::File { url: None, .. } => {
+            "The link leads to this place, but holds no events: it opens only in this browser, or for someone who has the same file."
+        }
+        Source::File { url: Some(_), .. } => {
+            "The link leads to this place, for everyone who can reach the file’s address. It holds neither events nor your own views."
+        }
+        Source::Server { .. } => {
+            "The link leads to this place, for everyone who may read this server. It holds no events and no key."
+        }
+        Source::Simulation { .. } | Source::Scenario { .. } => {
+            "The link plays the same simulation for everyone, and leads to this place."
+        }
+    }
+}
+
 fn ways(capsule: SharedCapsule) -> impl IntoView + use<> {
     let is_copied = RwSignal::new(false);
     let base = window().location().href().unwrap_or_default();
     let link = capsule.has_events.then(|| link(&base, &capsule.bytes)).flatten();
     let words = format!("{}, {}", capsule.name, bytes(capsule.bytes.len() as u64));
     let events = if capsule.has_events {
-        "The events are included."
+        "It holds every event: whoever gets it can read them all."
     } else {
-        "There are too many events to include. The capsule opens only in a browser that keeps the file of that name."
+        "It holds no events, since they take more than 60 MB. Send their file too: the capsule opens after that."
     };
     let no_link = link.is_none().then(|| {
         view! { <p class="hint">"The capsule is too long for a link. Save it as a file."</p> }
@@ -117,11 +129,12 @@ pub(super) fn CapsuleBar() -> impl IntoView {
     let store = expect_context::<Store>();
     let bar = move || {
         store.travel().capsule.get().map(|capsule| {
-            let (tone, word, more) = match capsule.verdict {
+            let (tone, word, more, title) = match capsule.verdict {
                 Verdict::Reproduced { digest, positions } => (
                     Tone::Ok,
-                    format!("reproduced, hash {}…", short_digest(&digest)),
+                    "reproduced".to_owned(),
                     format!("{}: the views were the same at {}.", capsule.name, counted(positions, "position")),
+                    Some(format!("Digest {digest}")),
                 ),
                 Verdict::Diverged { after, at, reason } => {
                     let place = if after + 1 == at {
@@ -129,13 +142,13 @@ pub(super) fn CapsuleBar() -> impl IntoView {
                     } else {
                         format!("diverged between events {} and {}", position(after + 1), position(at))
                     };
-                    (Tone::Crit, place, format!("{}: {reason}.", capsule.name))
+                    (Tone::Crit, place, format!("{}: {reason}.", capsule.name), None)
                 }
             };
             view! {
                 <div class="what-if-bar">
                     <Badge tone=Signal::stored(tone) word=Signal::stored(word) />
-                    <span class="what-if-words">{more}</span>
+                    <span class="what-if-words" title=title>{more}</span>
                     <button type="button" class="button" on:click=move |_| store.travel().capsule.set(None)>
                         "Dismiss"
                     </button>

@@ -28,13 +28,15 @@ pub(crate) fn Header(
     /// The current address.
     #[prop(into)]
     address: Signal<Address>,
+    /// True if no source could be opened.
+    is_stranded: RwSignal<bool>,
     calls: HeaderCalls,
-    /// The button that copies a link.
+    /// The buttons for a link and for the login.
     children: Children,
 ) -> impl IntoView {
     let source = move || {
-        session
-            .with(|session| session.as_ref().map_or_else(|| "…".into(), |open| name(&open.source)))
+        let open = session.with(|session| session.as_ref().map(|open| name(&open.source)));
+        open.unwrap_or_else(|| if is_stranded.get() { "Nothing open" } else { "…" }.into())
     };
     let theme = Theme::load();
     let link = move |page: Page| {

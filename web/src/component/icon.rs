@@ -23,6 +23,8 @@ pub(crate) enum Icon {
     Link,
     /// Light or dark.
     Theme,
+    /// The user.
+    Person,
     Settings,
     /// Marked moments.
     Flag,
@@ -71,6 +73,9 @@ impl Icon {
             Self::Theme => "M8 2.5a5.5 5.5 0 1 0 0 11 5.5 5.5 0 1 0 0-11z",
             Self::Settings => {
                 "M2.5 4.5h6M12 4.5h1.5M2.5 11.5H4M7.5 11.5h6M10.2 2.8v3.4M5.8 9.8v3.4"
+            }
+            Self::Person => {
+                "M8 2.5a2.5 2.5 0 1 0 0 5 2.5 2.5 0 1 0 0-5zM3 13.5c.5-2.5 2.4-3.7 5-3.7s4.5 1.2 5 3.7"
             }
             Self::Flag => "M4 14V2.5h8l-2 3 2 3H4",
             Self::Scale => "M2 6v6M14 6v6M2 9h12M6 7.5v3M10 7.5v3",

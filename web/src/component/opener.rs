@@ -91,9 +91,9 @@ pub(crate) fn Opener(
                     </div>
                 </form>
                 <form on:submit=simulate>
-                    <h3>"The simulated cluster"</h3>
+                    <h3>"The simulation"</h3>
                     <p class="hint">
-                        "Three nodes in three zones serve a made-up shop. The same seed gives the same history."
+                        "Three nodes in three zones serve a made-up shop. Kill them, play scenarios, compare designs: nothing real is touched. The same seed gives the same history."
                     </p>
                     <label for="open-seed">"Seed"</label>
                     <div class="row">

@@ -299,17 +299,12 @@ fn Speed(
     /// The current speed.
     pace: RwSignal<Pace>,
 ) -> impl IntoView {
-    let option = move |known: &Pace| {
-        let known = *known;
+    let option = move |known: Pace| {
         view! {
             <option value=pace_value(known) prop:selected=move || pace.get() == known>
                 {pace_words(known)}
             </option>
         }
-    };
-    let groups = ["events a second", "as it happened, idle time shortened", "as it happened"];
-    let group = move |(label, paces): (&'static str, &'static [Pace])| {
-        view! { <optgroup label=label>{paces.iter().map(option).collect_view()}</optgroup> }
     };
     let choose = move |value: String| {
         if let Some(known) = pace_from_value(&value) {
@@ -320,23 +315,18 @@ fn Speed(
         <select
             class="time-speed"
             aria-label="Speed"
-            title="Play by the number of events or by their recorded times. More than 2 s without an event take half a second, except in “as it happened” (< and >)"
+            title="Events a second, or real time, in which more than 2 s without an event take half a second (< and >)"
             on:change:target=move |event| choose(event.target().value())
         >
-            {groups.into_iter().zip(PACES).map(group).collect_view()}
+            {PACES.map(option).collect_view()}
         </select>
     }
 }
 
 fn pace_words(pace: Pace) -> String {
-    let times = |percent: u32| match percent % 100 {
-        0 => format!("{}×", percent / 100),
-        _ => format!("{}×", f64::from(percent) / 100.0),
-    };
     match pace {
         Pace::Count(number) => format!("{}/s", grouped(u64::from(number))),
-        Pace::Time(percent) => times(percent),
-        Pace::RealTime(percent) => format!("{} real", times(percent)),
+        Pace::Time(_) | Pace::RealTime(_) => "real time".to_owned(),
     }
 }
 

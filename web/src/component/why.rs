@@ -1,13 +1,16 @@
 //! The explanation of a cell's value.
 
+use everview_protocol::board::Unit;
 use everview_protocol::session::{CauseRow, ContributionRow, SourceRow, WhyPage};
 use leptos::prelude::*;
 
 use crate::dom::copy;
 use crate::model::axis::float;
 use crate::model::chart::curve;
+use crate::model::date::Date;
 use crate::model::figure::{difference, figure};
 use crate::model::format::{counted, grouped, position};
+use crate::model::unit::rounded;
 use crate::reactive::part;
 use crate::zone::Zone;
 
@@ -32,6 +35,8 @@ pub(crate) struct WhyCalls {
 pub(crate) fn Why(
     /// The explanation.
     why: WhyPage,
+    /// True if the largest changes are listed first.
+    by_size: RwSignal<bool>,
     calls: WhyCalls,
 ) -> impl IntoView {
     let zone = Zone::of_page();
@@ -44,10 +49,7 @@ pub(crate) fn Why(
         }
     };
     let options = why.columns.iter().map(option).collect_view();
-    let (by_size, is_copied) = (RwSignal::new(false), RwSignal::new(false));
-    let text =
-        why.causes.iter().map(|cause| cause_text(cause, zone)).collect::<Vec<_>>().join("\n");
-    let text = format!("{} = {}\n{text}\n", why.column, why.value);
+    let is_copied = RwSignal::new(false);
     let latest = why.causes.first().map(|cause| cause.position);
     let contributions = (!why.contributions.is_empty()).then(|| contributions(&why, calls));
     let earlier = (why.causes.len().saturating_sub(LISTED)) as u64 + why.earlier;
@@ -59,10 +61,18 @@ pub(crate) fn Why(
     } else {
         "The events behind these rows"
     };
-    let (value, said, curve) = (figure(&why.value, 0), summary(&why, zone), drawn(&why));
-    let events = StoredValue::new(why.causes);
-    let parts =
-        move || events.with_value(|events| listed(events, by_size.get(), zone, calls)).into_any();
+    let value = figure(&why.value, 0);
+    let why = StoredValue::new(why);
+    // These have times, which follow the choice of the time zone.
+    let said = move || why.with_value(|why| summary(why, zone));
+    let curve = move || why.with_value(|why| drawn(why, zone));
+    let parts = move || why.with_value(|why| listed(&why.causes, by_size.get(), zone, calls));
+    let text = move || {
+        why.with_value(|why| {
+            let lines: Vec<_> = why.causes.iter().map(|cause| cause_text(cause, zone)).collect();
+            format!("{} = {}\n{}\n", why.column, why.value, lines.join("\n"))
+        })
+    };
     let order = move |word: &'static str, is_it: bool| {
         view! {
             <button
@@ -81,16 +91,16 @@ pub(crate) fn Why(
                 {options}
             </select>
             <strong class="why-value" id="why-value">{value}</strong>
-            <p class="says">{said}</p>
+            <p class="says">{part(said)}</p>
         </div>
-        {curve}
+        {part(curve)}
         <div class="drawer-body" tabindex="0" role="region" aria-label="Why the cell has this value">
             {contributions}
             <div class="why-head">
                 <h3>{head}</h3>
                 <div class="tabs" role="group" aria-label="Order">{order("Latest", false)} {order("Largest", true)}</div>
             </div>
-            <ol class="parts" id="why-causes">{part(parts)}</ol>
+            {part(parts)}
             {earlier}
         </div>
         <div class="drawer-foot">
@@ -99,7 +109,7 @@ pub(crate) fn Why(
                     "What if it had not happened?"
                 </button>
             })}
-            <button type="button" class="button button-quiet" on:click=move |_| copy(&text, is_copied)>
+            <button type="button" class="button button-quiet" on:click=move |_| copy(&text(), is_copied)>
                 {move || if is_copied.get() { "Copied" } else { "Copy as text" }}
             </button>
         </div>
@@ -121,7 +131,7 @@ fn summary(why: &WhyPage, zone: Zone) -> impl IntoView + use<> {
     };
     let came = last.time_ms.map(|time| {
         let date = zone.date(time);
-        format!(" on {}, at {}", date.short(), date.minute())
+        format!(" on {}, at {}", date.long(), date.minute())
     });
     let did = match difference(&last.before, &last.after) {
         Some(by) => format!("changed it by {by}"),
@@ -136,25 +146,49 @@ fn summary(why: &WhyPage, zone: Zone) -> impl IntoView + use<> {
         .into_any()
 }
 
-/// Draws the value over time, if it is a number.
-fn drawn(why: &WhyPage) -> Option<AnyView> {
+/// Returns the dates of the earliest and the latest event, if they have times.
+fn span(causes: &[CauseRow], zone: Zone) -> Option<[Date; 2]> {
+    let times = || causes.iter().filter_map(|cause| cause.time_ms);
+    Some([times().min()?, times().max()?].map(|time| zone.date(time)))
+}
+
+/// Draws the value over time, if it is a number. If an event has no time, it is drawn over positions.
+fn drawn(why: &WhyPage, zone: Zone) -> Option<AnyView> {
+    let (first, newest) = (why.causes.last()?, why.causes.first()?);
+    let has_times = why.causes.iter().all(|cause| cause.time_ms.is_some());
+    let start = first.time_ms.filter(|_| has_times);
+    // A late event changes the value when it arrives, so the curve never runs backwards.
+    let mut latest = start.unwrap_or_default();
     let point = |cause: &CauseRow| {
-        let value: f64 = cause.after.parse().ok()?;
-        Some((
-            cause.time_ms.map_or_else(|| float(cause.position), |time| float(time.unsigned_abs())),
-            value,
-        ))
+        latest = latest.max(cause.time_ms.unwrap_or(latest));
+        let place = start.map_or(cause.position, |start| latest.abs_diff(start));
+        Some((float(place), cause.after.parse::<f64>().ok()?))
     };
-    let is_whole = why.contributions.is_empty();
     let points: Option<Vec<_>> = why.causes.iter().rev().map(point).collect();
-    let (line, area) = curve(&points.filter(|_| is_whole)?)?;
+    let points = points.filter(|_| why.contributions.is_empty())?;
+    let (line, area) = curve(&points)?;
+    let values = || points.iter().map(|point| point.1);
+    let ends = [values().fold(0.0, f64::max), values().fold(0.0, f64::min)];
+    let [most, least] = ends.map(|value| rounded(value, Unit::Plain));
+    let [from, to] = match start.map(|start| [zone.date(start), zone.date(latest)]) {
+        Some([from, to]) if from.with_year() == to.with_year() => {
+            [format!("{}, {}", from.with_year(), from.clock), to.clock]
+        }
+        Some(dates) => dates.map(|date| format!("{}, {}", date.with_year(), date.minute())),
+        None => [first, newest].map(|cause| position(cause.position)),
+    };
+    let words = format!("The value from {from} to {to}, between {least} and {most}");
     let drawn = view! {
-        <div class="why-curve" aria-hidden="true">
-            <svg viewBox="0 0 100 100" preserveAspectRatio="none">
-                <path class="why-area" d=area />
-                <path class="why-line" d=line />
-            </svg>
-        </div>
+        <figure class="why-figure" role="img" aria-label=words>
+            <div class="why-curve">
+                <svg viewBox="0 0 100 100" preserveAspectRatio="none">
+                    <path class="why-area" d=area />
+                    <path class="why-line" d=line />
+                </svg>
+            </div>
+            <div class="why-values"><span>{most}</span><span>{least}</span></div>
+            <div class="why-times"><span>{from}</span><span>{to}</span></div>
+        </figure>
     };
     Some(drawn.into_any())
 }
@@ -178,20 +212,26 @@ fn listed(
         order.sort_by(|one, other| size(other).total_cmp(&size(one)));
     }
     let latest = causes.first().map(|cause| cause.position);
-    let one = |cause: &CauseRow| cause_part(cause, longest, latest, zone, calls);
-    order.into_iter().take(LISTED).map(one).collect_view()
+    // A single day is named once, in the sentence above the list.
+    let has_days = span(causes, zone).is_some_and(|[from, to]| from.with_year() != to.with_year());
+    let one = |cause: &CauseRow| cause_part(cause, longest, latest, (zone, has_days), calls);
+    let parts = order.into_iter().take(LISTED).map(one).collect_view();
+    view! { <ol class="parts" class:parts-dated=has_days id="why-causes">{parts}</ol> }
 }
 
 fn cause_part(
     cause: &CauseRow,
     longest: f64,
     latest: Option<u64>,
-    zone: Zone,
+    (zone, has_days): (Zone, bool),
     calls: WhyCalls,
 ) -> impl IntoView + use<> {
     let at = cause.position;
-    let time =
-        cause.time_ms.map_or_else(|| position(at), |time| zone.date(time).minute().to_owned());
+    let time = match cause.time_ms.map(|time| zone.date(time)) {
+        Some(date) if has_days => format!("{}, {}", date.with_year(), date.minute()),
+        Some(date) => date.clock,
+        None => position(at),
+    };
     let what = if cause.stream.is_empty() { &cause.event_type } else { &cause.stream };
     let share = (0.0 < longest).then(|| format!("{:.3}", size(cause) / longest));
     view! {
@@ -258,6 +298,7 @@ fn contributions(why: &WhyPage, calls: WhyCalls) -> impl IntoView + use<> {
 
 /// Links a source row to its own explanation.
 fn source(row: &SourceRow, calls: WhyCalls) -> impl IntoView + use<> {
-    let href = calls.link.run((row.view.clone(), row.key.clone(), row.column.clone()));
+    let cell = (row.view.clone(), row.key.clone(), row.column.clone());
+    let href = Signal::derive(move || calls.link.run(cell.clone()));
     view! { <a href=href title=row.column.clone()>{format!("{} {}", row.view, row.key)}</a> " " }
 }

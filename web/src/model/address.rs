@@ -251,6 +251,11 @@ pub(crate) enum SourceLink {
 }
 
 impl SourceLink {
+    /// Returns true if it leads to a simulated cluster.
+    pub(crate) const fn is_simulated(&self) -> bool {
+        matches!(self, Self::Simulation(_) | Self::Played(..) | Self::Scenario(_))
+    }
+
     /// Returns true if `open` is the same source, with these steps and maybe later ones.
     pub(crate) fn is_within(&self, open: &Self) -> bool {
         let parts = |link: &Self| match link {

@@ -58,6 +58,11 @@ impl Date {
         format!("{} {}", self.day, self.month_name())
     }
 
+    /// Returns the day with the year: `3 Oct 2019`.
+    pub(crate) fn with_year(&self) -> String {
+        format!("{} {}", self.short(), self.year)
+    }
+
     /// Returns the whole day: `Thu 3 Oct 2019`.
     pub(crate) fn long(&self) -> String {
         format!("{} {} {}", self.weekday, self.short(), self.year)

@@ -92,11 +92,6 @@ pub(crate) fn host(url: &str) -> &str {
     url.split_once("://").map_or(url, |(_, host)| host)
 }
 
-/// Returns the first digits of a digest, which are enough to compare by eye.
-pub(crate) fn short_digest(digest: &str) -> &str {
-    digest.get(..8).unwrap_or(digest)
-}
-
 /// Returns a part of a whole in percent.
 pub(crate) fn percent(part: u64, whole: u64) -> u64 {
     part.min(whole).saturating_mul(100).checked_div(whole).unwrap_or(0)

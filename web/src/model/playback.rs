@@ -5,43 +5,18 @@ use everview_protocol::session::Pace;
 #[cfg(test)]
 mod tests;
 
-/// The paces in three groups, the slowest first in each.
-pub(crate) const PACES: [&[Pace]; 3] = [
-    &[
-        Pace::Count(1),
-        Pace::Count(5),
-        Pace::Count(20),
-        Pace::Count(50),
-        Pace::Count(100),
-        Pace::Count(500),
-        Pace::Count(1_000),
-        Pace::Count(10_000),
-        Pace::Count(100_000),
-    ],
-    &[
-        Pace::Time(10),
-        Pace::Time(25),
-        Pace::Time(50),
-        Pace::Time(100),
-        Pace::Time(200),
-        Pace::Time(500),
-        Pace::Time(1_000),
-        Pace::Time(5_000),
-    ],
-    &[
-        Pace::RealTime(10),
-        Pace::RealTime(25),
-        Pace::RealTime(50),
-        Pace::RealTime(100),
-        Pace::RealTime(200),
-        Pace::RealTime(500),
-        Pace::RealTime(1_000),
-        Pace::RealTime(5_000),
-    ],
+/// The paces to choose from: as it happened, and then by the number of events.
+pub(crate) const PACES: [Pace; 6] = [
+    Pace::Time(100),
+    Pace::Count(1),
+    Pace::Count(20),
+    Pace::Count(100),
+    Pace::Count(1_000),
+    Pace::Count(10_000),
 ];
 
 /// The pace at first.
-pub(crate) const FIRST_PACE: Pace = Pace::Count(50);
+pub(crate) const FIRST_PACE: Pace = Pace::Count(20);
 
 /// The shortest time without events that counts as idle, in milliseconds.
 const IDLE: i64 = 2_000;
@@ -56,12 +31,11 @@ const LONGEST: u32 = 250;
 /// The most events that are played at once, even if more happened at the same time.
 const MOST: u64 = 10_000;
 
-/// Returns the next faster or slower pace of the same group.
+/// Returns the next faster or slower pace.
 pub(crate) fn other_pace(pace: Pace, is_faster: bool) -> Pace {
-    let group = PACES.into_iter().find(|group| group.contains(&pace)).unwrap_or_default();
-    let at = group.iter().position(|&known| known == pace).unwrap_or(0);
+    let at = PACES.iter().position(|&known| known == pace).unwrap_or(0);
     let next = if is_faster { at + 1 } else { at.saturating_sub(1) };
-    group.get(next).copied().unwrap_or(pace)
+    PACES.get(next).copied().unwrap_or(pace)
 }
 
 /// Returns a pace as the value of a select option.
@@ -75,7 +49,7 @@ pub(crate) fn pace_value(pace: Pace) -> String {
 
 /// Returns the pace of such a value.
 pub(crate) fn pace_from_value(value: &str) -> Option<Pace> {
-    PACES.into_iter().flatten().copied().find(|pace| pace_value(*pace) == value)
+    PACES.into_iter().find(|pace| pace_value(*pace) == value)
 }
 
 /// Converts the time between two frames to whole events.

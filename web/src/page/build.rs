@@ -1,24 +1,27 @@
 //! A view that is built by choosing. The result shows while one chooses.
 
 mod choices;
+mod filters;
 
-use everview_protocol::session::{Reply, Request, TypeFields};
+use everview_core::Timestamp;
+use everview_protocol::session::{CellKind, Reply, Request, Sort, TypeFields, ViewPage, ViewQuery};
 use leptos::prelude::*;
 
 use crate::component::editor::Editor;
-use crate::model::address::Page;
-use crate::model::chart::name;
-use crate::model::figure::figure;
+use crate::model::address::{Address, Page};
+use crate::model::date::Date;
+use crate::model::figure::{figure, places};
 use crate::model::format::{counted, grouped};
+use crate::model::sheet::upper;
 use crate::model::tree::indented;
 use crate::page::view::chart::{ChartPane, drawn};
 use crate::reactive::{When, part, react};
-use crate::store::Store;
+use crate::store::{Store, Turn};
 use choices::Choices;
-use everview_protocol::proposal::{ViewDraft, field_name};
+use everview_protocol::proposal::{Group, Recipe, ViewDraft, field_name, fields_of};
 
 /// The rows below the chart.
-const ROWS: usize = 100;
+const ROWS: u32 = 100;
 
 /// The view that is being built.
 #[derive(Clone, Copy)]
@@ -27,7 +30,7 @@ struct Building {
     /// The fields of the open events.
     types: RwSignal<Vec<TypeFields>>,
     /// The choices, unless the text says something else.
-    draft: RwSignal<Option<ViewDraft>>,
+    draft: RwSignal<Option<Recipe>>,
     /// The definition of the view.
     text: RwSignal<String>,
     /// The definitions without it.
@@ -43,15 +46,51 @@ impl Building {
     }
 
     /// Shows what the choices mean.
-    fn choose(self, draft: ViewDraft) {
-        self.text.set(draft.text());
-        self.draft.set(Some(draft));
+    fn choose(self, mut recipe: Recipe) {
+        recipe.second = recipe.second.take().filter(|second| recipe.takes_second(second));
+        let text = |recipe: &Recipe| self.types.with_untracked(|types| recipe.text(types));
+        let (name, mut named) = (recipe.view_name(), recipe.clone());
+        // Another view keeps its name, and this one gets a number.
+        for number in 2.. {
+            if !self.is_taken(&named.view_name(), &text(&named)) {
+                break;
+            }
+            named.name = format!("{name} {number}");
+        }
+        self.text.set(text(&named));
+        self.draft.set(Some(recipe));
         self.apply();
+    }
+
+    /// Changes the choices, unless the text says something else.
+    fn change(self, change: impl FnOnce(&mut Recipe)) {
+        if let Some(mut recipe) = self.draft.get_untracked() {
+            change(&mut recipe);
+            self.choose(recipe);
+        }
+    }
+
+    /// Returns true if a view with another definition has this name.
+    fn is_taken(self, name: &str, text: &str) -> bool {
+        let base = self.base.get_value().unwrap_or_default();
+        let headers = [name.to_owned(), format!("\"{name}\"")].map(|key| format!("[views.{key}]"));
+        headers.iter().any(|header| base.contains(header)) && !base.contains(text.trim())
+    }
+
+    /// Returns the fields of the chosen events.
+    fn fields(self) -> Option<TypeFields> {
+        let wanted = self.draft.with(|it| Some(it.as_ref()?.draft.event_type.clone()))?;
+        self.types.with(|types| fields_of(types, &wanted))
+    }
+
+    /// Returns the order of the rows: the largest number first.
+    fn sort(self) -> Option<Sort> {
+        self.draft.with(|it| Some(Sort { column: it.as_ref()?.column(), is_descending: true }))
     }
 
     /// Shows what a text means, and finds the choices for it.
     fn write(self, text: String) {
-        self.draft.set(self.types.with_untracked(|types| ViewDraft::find(&text, types)));
+        self.draft.set(self.types.with_untracked(|types| Recipe::find(&text, types)));
         self.text.set(text);
         self.apply();
     }
@@ -59,11 +98,7 @@ impl Building {
     /// Adds the view to the others, or changes it there.
     fn apply(self) {
         let Some(base) = self.base.get_value() else { return };
-        let is_there = self.store().session.with_untracked(|open| {
-            let name = self.name();
-            base.contains(&format!("[views.{name}]"))
-                && open.iter().flat_map(|open| &open.views).any(|view| view.name == name)
-        });
+        let is_there = self.text.with_untracked(|text| base.contains(text.trim()));
         self.problem.set(None);
         // A view that was there before is shown as it is.
         let text = if is_there {
@@ -120,7 +155,8 @@ pub(crate) fn BuildPage() -> impl IntoView {
     let shown = Signal::derive(move || building.name());
     let keep = move |_| {
         building.is_kept.set_value(true);
-        store.go(&store.address.get_untracked().on(Page::View(building.name())));
+        let view = store.address.get_untracked().on(Page::View(building.name()));
+        store.go(&Address { sort: building.sort(), ..view });
     };
     let cancel = move |_| store.go(&store.address.get_untracked().on(Page::Views));
     view! {
@@ -128,8 +164,18 @@ pub(crate) fn BuildPage() -> impl IntoView {
             <div class="build-head">
                 <h1 class="answer">{part(says)}</h1>
                 <div class="page-actions">
+                    <input
+                        type="text"
+                        aria-label="Name of the view"
+                        placeholder="A name of your own"
+                        maxlength="60"
+                        autocomplete="off"
+                        disabled=move || building.draft.with(Option::is_none)
+                        prop:value=Signal::derive(move || building.draft.get().map(|it| it.name).unwrap_or_default())
+                        on:input:target=move |event| building.change(|it| it.name = event.target().value())
+                    />
                     <button type="button" class="button button-quiet" on:click=cancel>"Cancel"</button>
-                    <button type="button" class="button button-strong" on:click=keep>
+                    <button type="button" class="button button-strong" disabled=move || building.problem.with(Option::is_some) on:click=keep>
                         {move || format!("Keep as “{}”", shown.get().replace('_', " "))}
                     </button>
                 </div>
@@ -146,10 +192,11 @@ pub(crate) fn BuildPage() -> impl IntoView {
 /// Draws a sentence with spaces between its words. What was chosen is marked.
 fn sentence(words: Vec<(String, bool)>) -> AnyView {
     let part = |(words, is_chosen): (String, bool)| {
+        let space = if words.starts_with(',') { "" } else { " " };
         if is_chosen {
-            view! { <b>{words}</b>" " }.into_any()
+            view! { {space}<b>{words}</b> }.into_any()
         } else {
-            format!("{words} ").into_any()
+            format!("{space}{words}").into_any()
         }
     };
     words.into_iter().map(part).collect_view().into_any()
@@ -175,7 +222,7 @@ fn begin(building: Building) {
             if let (Some(first), Some(None)) =
                 (proposed.into_iter().next(), building.draft.try_get_untracked())
             {
-                building.choose(first);
+                building.choose(first.into());
             }
         });
     });
@@ -192,25 +239,30 @@ fn span(store: Store) -> Option<i64> {
 /// The view as a chart and as a table, while one chooses.
 #[component]
 fn Result(building: Building, shown: Signal<String>) -> impl IntoView {
-    let chart = drawn(building.store(), shown, Signal::stored(None));
+    let store = building.store();
+    let sort = Memo::new(move |_| building.sort());
+    let chart = drawn(store, shown, sort.into());
+    let known = RwSignal::new(None::<ViewPage>);
+    let at = Memo::new(move |_| {
+        store.session.with(|open| open.as_ref().map(|open| (open.generation, open.position)))
+    });
+    let turn = StoredValue::new(Turn::Free);
+    let want = move || {
+        let (view, sort) = (shown.get_untracked(), sort.get_untracked());
+        let answer = move |reply| {
+            if let Reply::View(page) = reply {
+                known.try_set(page);
+            }
+        };
+        let query = ViewQuery { view, sort, filter: String::new(), first: 0, count: ROWS };
+        (Request::View(query), answer)
+    };
+    react(move || {
+        let _ = (at.get(), shown.get(), sort.get());
+        store.ask_in_turn(turn, want);
+    });
     let rows = move || {
-        chart.with(|page| {
-            let Some(page) = page else { return ().into_any() };
-            let longest = page.bars.iter().map(|bar| bar.value).fold(f64::MIN_POSITIVE, f64::max);
-            let mut bars: Vec<_> = page.bars.iter().collect();
-            bars.sort_by(|one, other| other.value.total_cmp(&one.value));
-            let row = |bar: &everview_protocol::session::Bar| {
-                let share = format!("{:.3}", (bar.value / longest).max(0.0));
-                view! {
-                    <tr>
-                        <th scope="row">{name(bar, page.unit_ms)}</th>
-                        <td class="list-length"><span class="length" style:--share=share></span></td>
-                        <td class="number">{figure(&bar.text, 0)}</td>
-                    </tr>
-                }
-            };
-            bars.into_iter().take(ROWS).map(row).collect_view().into_any()
-        })
+        known.with(|page| page.as_ref().map(|page| table(page, building.draft.get().as_ref())))
     };
     let count = move || {
         let count = building.store().session.with(|open| {
@@ -225,22 +277,72 @@ fn Result(building: Building, shown: Signal<String>) -> impl IntoView {
             <div class="build-title"><h2>"Your view, as you choose"</h2><span class="faint">{Signal::derive(count)}</span></div>
             <ChartPane chart />
             <div class="table-scroll build-rows" tabindex="0" role="region" aria-label="Rows of your view">
-                <table class="table"><tbody>{part(rows)}</tbody></table>
+                {part(rows)}
             </div>
         </section>
     }
+}
+
+/// Draws the rows, with a bar for the number by which they are sorted.
+fn table(page: &ViewPage, recipe: Option<&Recipe>) -> AnyView {
+    let column = recipe.map(Recipe::column);
+    let sorted = page.columns.iter().position(|it| Some(&it.name) == column.as_ref());
+    let groups = recipe.iter().flat_map(|it| [Some(&it.draft.group), it.second.as_ref()]);
+    let groups: Vec<String> = groups.flatten().map(Group::name).collect();
+    let number = |row: &Vec<String>| row.get(sorted?)?.parse::<f64>().ok();
+    let longest = page.rows.iter().filter_map(number).fold(f64::MIN_POSITIVE, f64::max);
+    let digits =
+        |at: usize| page.rows.iter().filter_map(|row| row.get(at)).map(|it| places(it)).max();
+    let digits: Vec<_> = (0..page.columns.len()).map(|at| digits(at).unwrap_or(0).min(2)).collect();
+    let is_number = |at: usize| {
+        page.columns.get(at).is_some_and(|it| it.kind == CellKind::Number && !it.is_key)
+    };
+    let head = |(at, column): (usize, &everview_protocol::session::Column)| {
+        let is_sorted = Some(at) == sorted;
+        // A key that is an expression has no name of its own.
+        let name = groups.get(at).filter(|_| !is_sorted).unwrap_or(&column.name);
+        let name = upper(&name.replace('_', " "));
+        view! {
+            {is_sorted.then(|| view! { <td></td> })}
+            <th scope="col" class:number=is_number(at) aria-sort=is_sorted.then_some("descending")>
+                {if is_sorted { name + " ↓" } else { name }}
+            </th>
+        }
+    };
+    let row = |row: &Vec<String>| {
+        let cell = |((at, text), digits): ((usize, &String), &usize)| {
+            let share = (Some(at) == sorted).then(|| number(row).unwrap_or(0.0).max(0.0) / longest);
+            let day = text.parse::<Timestamp>().ok().filter(|_| text.len() == 10 && !is_number(at));
+            let text = match day {
+                Some(day) => Date::of(day.millis()).long(),
+                None if is_number(at) => figure(text, *digits),
+                None => text.clone(),
+            };
+            view! {
+                {share.map(|share| view! {
+                    <td class="list-length"><span class="length" style:--share=format!("{share:.3}")></span></td>
+                })}
+                <td class:number=is_number(at)>{text}</td>
+            }
+        };
+        view! { <tr>{row.iter().enumerate().zip(&digits).map(cell).collect_view()}</tr> }
+    };
+    view! {
+        <table class="table">
+            <thead><tr>{page.columns.iter().enumerate().map(head).collect_view()}</tr></thead>
+            <tbody>{page.rows.iter().map(row).collect_view()}</tbody>
+        </table>
+    }
+    .into_any()
 }
 
 /// The same as text, what the events say to it, and one of them.
 #[component]
 fn Words(building: Building, shown: Signal<String>) -> impl IntoView {
     let (store, Building { types, draft, .. }) = (building.store(), building);
-    let of_type = move || {
-        let wanted = draft.with(|draft| draft.as_ref().map(|draft| draft.event_type.clone()))?;
-        types.with(|types| types.iter().find(|known| known.event_type == wanted).cloned())
-    };
+    let of_type = move || building.fields();
     let field = move || {
-        let path = draft.with(|draft| draft.as_ref()?.work.field().map(ToOwned::to_owned))?;
+        let path = draft.with(|draft| draft.as_ref()?.draft.work.field().map(ToOwned::to_owned))?;
         let known = of_type()?;
         let field = known.fields.iter().find(|field| field.path == path)?;
         let name = field_name(&path);
@@ -273,12 +375,12 @@ fn Words(building: Building, shown: Signal<String>) -> impl IntoView {
     };
     let example = move || of_type().map(|known| indented(&known.example));
     let others = move || {
-        let current = draft.get();
+        let current = draft.get().map(|it| it.draft);
         let proposed = types.with(|types| ViewDraft::proposed(types, span(store)));
         let other = |one: ViewDraft| {
             let name = one.name().replace('_', " ");
             view! {
-                <li><button type="button" class="link" on:click=move |_| building.choose(one.clone())>{name}</button></li>
+                <li><button type="button" class="link" on:click=move |_| building.choose(one.clone().into())>{name}</button></li>
             }
         };
         proposed.into_iter().filter(|one| Some(one) != current.as_ref()).map(other).collect_view()

@@ -14,7 +14,7 @@ use crate::model::format::duration;
 use crate::model::quorum::sentence;
 use crate::model::regions::{accepting, agreement, conflicts};
 use crate::model::scenario::SCENARIOS;
-use crate::page::cluster::{OfSimulation, Violation};
+use crate::page::cluster::Violation;
 use crate::reactive::{When, part};
 use crate::store::Store;
 use done::Done;
@@ -58,13 +58,11 @@ pub(crate) fn ChaosPage() -> impl IntoView {
                 </p>
             </div>
             <When is_true=move || !store.is_server() otherwise=real>
-                <OfSimulation>
-                    <Violation cluster />
-                    <EffectCard cluster />
-                    <Inject cluster />
-                    <Done cluster />
-                    <Scenarios />
-                </OfSimulation>
+                <Violation cluster />
+                <EffectCard cluster />
+                <Inject cluster />
+                <Done cluster />
+                <Scenarios />
             </When>
         </div>
     }

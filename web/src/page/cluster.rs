@@ -20,7 +20,7 @@ use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
 use crate::model::address::{Page, Section};
-use crate::model::format::{duration, position, short_digest};
+use crate::model::format::{duration, position};
 use crate::model::regions::{accepting, agreement, conflicts};
 use crate::reactive::{When, part};
 use crate::store::Store;
@@ -46,12 +46,11 @@ pub(crate) fn ClusterPage(
     section: Section,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
-    let simulated = move || view! { <OfSimulation><Simulated section /></OfSimulation> };
     view! {
         <div class="page cluster">
             <When is_true=move || store.is_server() otherwise=move || view! {
                 <h1 class="visually-hidden">"Cluster"</h1>
-                {simulated()}
+                <Simulated section />
             }>
                 <RealCluster section />
             </When>
@@ -89,28 +88,6 @@ const PARTS: [(Section, &str); 8] = [
     (Section::Beliefs, "Who believes what"),
     (Section::Balancer, "Balancer"),
 ];
-
-/// Content for a simulated cluster. Without one, shows a button that opens it.
-#[component]
-pub(crate) fn OfSimulation(children: ChildrenFn) -> impl IntoView {
-    let store = expect_context::<Store>();
-    let otherwise = move || {
-        view! {
-            <div class="empty">
-                <p>"A file has no cluster, but the simulation has one."</p>
-                <button type="button" class="button" on:click=move |_| store.simulate(42)>
-                    "Open the simulation"
-                </button>
-            </div>
-        }
-    };
-    let children = StoredValue::new(children);
-    view! {
-        <When is_true=move || store.is_simulation() otherwise>
-            {children.with_value(|children| children())}
-        </When>
-    }
-}
 
 fn tab((section, word): (Section, &'static str), current: Section, store: Store) -> impl IntoView {
     let link = move || store.address.with(|address| address.on(Page::Cluster(section)).to_string());
@@ -181,7 +158,7 @@ fn OfRegions(section: Section, cluster: Memo<Option<ClusterState>>) -> impl Into
         .into_any(),
         Section::Balancer => view! {
             <p class="empty">
-                "These regions have no servers: each site takes the writes itself. To see servers, play the scenario “Servers share the work” on the Chaos page."
+                "These regions have no servers: each site takes the writes itself. To see servers, play the scenario “Servers share the work” under Faults."
             </p>
         }
         .into_any(),
@@ -220,7 +197,7 @@ fn Check(cluster: Memo<Option<ClusterState>>) -> impl IntoView {
         })
     };
     view! {
-        <section class="card check" aria-label="Digests">
+        <section class="card check" aria-label="Views compared with the log">
             <h2>"Views compared with the log"</h2>
             {part(check)}
         </section>
@@ -238,11 +215,9 @@ fn compared(check: &DigestCheck, log: &str) -> AnyView {
             <span id="digest-check">
                 <Badge tone=Signal::stored(tone) word=Signal::stored(word.to_owned()) />
             </span>
-            {format!(" at {}: the views of this page have the digest ", position(check.position))}
-            <code title=check.views.clone()>{short_digest(&check.views).to_owned()}</code>
-            {format!(", and {log}, folded from the start, has ")}
-            <code title=check.log.clone()>{short_digest(&check.log).to_owned()}</code>
-            "."
+            <span title=format!("Digests: {} here, {} in the log", check.views, check.log)>
+                {format!(" at {}, compared with {log}, folded from the start.", position(check.position))}
+            </span>
         </p>
     }
     .into_any()

@@ -8,7 +8,7 @@ mod server;
 use leptos::prelude::*;
 
 use crate::reactive::When;
-use crate::store::Store;
+use crate::store::{Login, Store};
 use form::CommandForm;
 use history::History;
 use server::ServerForm;
@@ -18,25 +18,34 @@ use server::ServerForm;
 pub(crate) fn CommandsPage() -> impl IntoView {
     let store = expect_context::<Store>();
     let refusal = Signal::derive(move || {
-        if !store.goes_on() {
-            Some("A file takes no commands. Open the simulation to send some.")
-        } else if store.is_regional() {
-            Some(
-                "These regions take no commands, only writes under Cluster, Conflicts. Open the simulation to send commands.",
-            )
+        if store.is_regional() {
+            Some("These regions take no commands, only writes under Cluster, Conflicts.")
         } else if !store.is_following() {
             Some("You are looking at the past. Go to the latest event to send a command.")
         } else {
             None
         }
     });
+    // A form is not shown to somebody who could never send it.
+    let closed = Memo::new(move |_| match store.login.get() {
+        _ if !store.goes_on() => {
+            Some("A file takes no commands: its events have all happened.".to_owned())
+        }
+        Login::As { name, role } if role == "viewer" => Some(format!(
+            "{name} is a viewer, and may not send commands. To send one, log in as a writer."
+        )),
+        _ => None,
+    });
+    let reason = move || view! { <p class="says" role="status">{closed}</p> };
     view! {
         <div class="page commands">
             <h1>"Commands"</h1>
-            <When is_true=move || store.is_server() otherwise=move || view! { <CommandForm refusal /> }>
-                <ServerForm refusal />
+            <When is_true=move || closed.with(Option::is_none) otherwise=reason>
+                <When is_true=move || store.is_server() otherwise=move || view! { <CommandForm refusal /> }>
+                    <ServerForm refusal />
+                </When>
+                <History />
             </When>
-            <History />
         </div>
     }
 }

@@ -5,11 +5,11 @@ use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
 use crate::model::address::Page;
-use crate::model::format::{grouped, position, short_digest};
+use crate::model::format::{grouped, position};
 use crate::reactive::{When, part};
 use crate::store::Store;
 
-/// All views with their sizes, digests and states.
+/// All views with their sizes and states.
 #[component]
 pub(crate) fn ViewsPage() -> impl IntoView {
     let store = expect_context::<Store>();
@@ -42,7 +42,6 @@ pub(crate) fn ViewsPage() -> impl IntoView {
                             <th scope="col">"state"</th>
                             <th scope="col" class="number">"rows"</th>
                             <th scope="col" class="number">"as of"</th>
-                            <th scope="col">"digest"</th>
                         </tr>
                     </thead>
                     <tbody>{part(rows)}</tbody>
@@ -51,9 +50,6 @@ pub(crate) fn ViewsPage() -> impl IntoView {
             <When is_true=is_empty>
                 <p class="empty">"No view is defined. Open the editor and write one."</p>
             </When>
-            <p class="hint">
-                "A digest is a number that is equal for equal views, whatever the path to them. Move the time bar and it changes; come back and it is the same again."
-            </p>
         </div>
     }
 }
@@ -71,7 +67,6 @@ fn row(known: &ViewSummary, at: u64, store: Store) -> impl IntoView + use<> {
             <td><Badge tone=Signal::stored(tone) word=Signal::stored(word) /></td>
             <td class="number">{grouped(known.rows)}</td>
             <td class="number">{position(at)}</td>
-            <td><code title=known.digest.clone()>{short_digest(&known.digest).to_owned()}</code></td>
         </tr>
     }
 }

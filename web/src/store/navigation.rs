@@ -7,6 +7,7 @@ use leptos::prelude::*;
 use wasm_bindgen::JsValue;
 
 use super::Store;
+use super::origin::own_server;
 use crate::dom::on_window;
 use crate::model::address::{Address, SourceLink};
 
@@ -84,9 +85,19 @@ impl Store {
     /// Opens an address that the user followed or typed.
     fn visit(self, address: &Address) {
         let before = self.address.get_untracked();
-        if *address == before {
-            return;
+        // A link without a source stays in the open one, so that a reload does too. On a server's own
+        // page it means that server, never the simulation.
+        let kept = match before.source.clone() {
+            Some(open) if open.is_simulated() => {
+                own_server().map(SourceLink::Server).or(Some(open))
+            }
+            open => open,
+        };
+        let address = &Address { source: address.source.clone().or(kept), ..address.clone() };
+        if address.source.as_ref().is_some_and(SourceLink::is_simulated) {
+            self.note_way_back();
         }
+        // Also if it is the same, since the address bar may lack the source.
         self.address.set(address.clone());
         let is_open = match (&address.source, &before.source) {
             (Some(wanted), Some(open)) => wanted.is_within(open),

@@ -3,15 +3,21 @@
 use everview_protocol::session::{Reply, Request, Source, StepState};
 use leptos::prelude::*;
 
-use super::{FIRST_SEED, Store};
+use super::Store;
 use crate::model::address::{Address, SourceLink};
+use crate::model::tour::Door;
 
 impl Store {
     /// Opens a file of this computer.
     pub(crate) fn open_file(self, file: &web_sys::File) {
-        self.notice.set(None);
-        self.mapping.set(None);
-        self.seeks.update_value(|seeks| seeks.wanted = None);
+        self.begin_opening();
+        // A link to a file that this browser lacks leads to its place once that file is opened.
+        let is_awaited = |address: &Address| {
+            self.session.with_untracked(Option::is_none)
+                && address.source == Some(SourceLink::File(file.name()))
+        };
+        let wanted = Some(self.address.get_untracked()).filter(is_awaited);
+        self.seeks.update_value(|seeks| seeks.wanted = wanted);
         if let Some(backend) = self.backend.get_value() {
             backend.ask(Request::OpenFile { name: file.name() }, Some(file), |_| {});
         }
@@ -19,52 +25,49 @@ impl Store {
 
     /// Opens the file at an address, which may be relative to this page.
     pub(crate) fn open_url(self, url: &str) {
-        self.notice.set(None);
-        self.mapping.set(None);
+        self.begin_opening();
         let base = location().href().unwrap_or_default();
         match web_sys::Url::new_with_base(url, &base) {
             Ok(absolute) => self.send(Request::OpenUrl { url: absolute.href() }),
-            Err(_) => self.notice.set(Some(format!("“{url}” is no address."))),
+            Err(_) => self.give_up(format!("“{url}” is no address.")),
         }
     }
 
     /// Opens the log of the server at an address, and follows it.
     pub(crate) fn connect(self, url: &str) {
-        self.notice.set(None);
-        self.mapping.set(None);
+        self.begin_opening();
         let url = url.trim_end_matches('/').to_owned();
         self.send(Request::ConnectAny { others: super::nodes::known(&url), url });
     }
 
     /// Opens a session that the browser keeps.
     pub(crate) fn reopen(self, name: String) {
-        self.notice.set(None);
-        self.mapping.set(None);
+        self.begin_opening();
         self.send(Request::Reopen { name });
     }
 
     /// Opens the simulated cluster of a seed.
     pub(crate) fn simulate(self, seed: u64) {
-        self.notice.set(None);
-        self.mapping.set(None);
+        self.begin_opening();
+        self.note_way_back();
         self.send(Request::Simulate { seed });
     }
 
     /// Opens the simulated cluster of a seed, and does to it again what was done. If the link leads
     /// to an event, it goes on until that has happened.
     pub(crate) fn replay(self, seed: u64, steps: &[(u64, String)], at: Option<u64>) {
-        self.notice.set(None);
+        self.begin_opening();
         let step = |(at_ms, text): &(u64, String)| StepState { at_ms: *at_ms, text: text.clone() };
         self.send(Request::Replay { seed, steps: steps.iter().map(step).collect(), at });
     }
 
     /// Opens the simulated cluster of a scenario.
     pub(crate) fn play_scenario(self, text: String) {
-        self.notice.set(None);
-        self.mapping.set(None);
+        self.begin_opening();
+        self.note_way_back();
         self.ask(Request::Scenario { text }, move |reply| {
             if let Reply::Invalid(problem) = reply {
-                self.notice.set(Some(format!("The scenario cannot be played: {problem}.")));
+                self.give_up(format!("The scenario cannot be played: {problem}."));
             }
         });
     }
@@ -83,25 +86,24 @@ impl Store {
     /// Cancels the file that is being opened.
     pub(crate) fn cancel_opening(self) {
         self.mapping.set(None);
-        self.seeks.update_value(|seeks| seeks.wanted = None);
         self.send(Request::CancelOpening);
-        self.open_something();
+        self.stay();
+    }
+
+    pub(super) fn begin_opening(self) {
+        self.notice.set(None);
+        self.mapping.set(None);
+        self.origin().is_stranded.set(false);
     }
 
     pub(super) fn hear_failure(self, name: &str, reason: &str) {
-        self.mapping.set(None);
-        self.seeks.update_value(|seeks| seeks.wanted = None);
-        self.notice.set(Some(format!("{name} could not be opened: {reason}.")));
-        self.open_something();
+        self.give_up(format!("{name} could not be opened: {reason}."));
     }
 
-    /// Opens a simulation if nothing is open, so that the page is not empty.
-    fn open_something(self) {
-        if self.session.with_untracked(Option::is_none) {
-            let page = self.address.with_untracked(|address| address.page.clone());
-            self.address.set(Address { page, ..Address::default() });
-            self.begin_simulation(FIRST_SEED);
-        }
+    fn give_up(self, notice: String) {
+        self.mapping.set(None);
+        self.notice.set(Some(notice));
+        self.stay();
     }
 
     /// Resets positions and filters after another source was opened, since they belong to the
@@ -111,6 +113,8 @@ impl Store {
         self.travel().capsule.set(None);
         self.travel().finding.set(None);
         self.travel().outcome.set(None);
+        self.travel().tour.update(|tour| *tour = tour.filter(|(door, _)| *door == Door::Events));
+        self.sent.set(Vec::new());
         self.definitions.set(None);
         self.connection().set(None);
         self.simulated().cluster.set(None);

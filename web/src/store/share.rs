@@ -28,8 +28,7 @@ impl Store {
 
     /// Opens the capsule in an address.
     pub(crate) fn open_capsule(self, text: &str) {
-        self.notice.set(None);
-        self.mapping.set(None);
+        self.begin_opening();
         match bytes_from_text(text) {
             Some(bytes) => self.send(Request::OpenCapsule { bytes }),
             None => self.hear_failure("the capsule", "its address is not whole"),

@@ -19,11 +19,9 @@ const ABOUT_BYTES: u64 = 64 << 20;
 /// The most bytes of all kept sessions together.
 pub(super) const MOST_KEPT: u64 = 1 << 30;
 
-/// The most events that are put into a capsule.
-const MOST_INSIDE: u64 = 100_000;
-
-/// The most bytes of the events in a capsule.
-const INSIDE_BYTES: usize = 2 << 20;
+/// The most bytes of the events in a capsule. Every release opens capsules of up to 64 MiB, and the
+/// rest is left for definitions and forks.
+const INSIDE_BYTES: usize = 60 << 20;
 
 /// The number of positions at which the views of a capsule are compared.
 const DIGESTS: u32 = 64;
@@ -214,7 +212,7 @@ fn place_of(capsule: &Capsule) -> SharedPlace {
     }
 }
 
-/// Makes a capsule, with the events if they are few. Returns nothing if they are many and their
+/// Makes a capsule, with the events if they fit. Returns nothing if they do not and their
 /// source is not a file, which others could have.
 pub(super) fn capsule(
     source: &Source,
@@ -224,12 +222,13 @@ pub(super) fn capsule(
 ) -> Option<SharedCapsule> {
     let forks = futures.plans();
     let engine = futures.root_mut();
-    let is_few = engine.head().get() <= MOST_INSIDE;
+    // The estimate comes first, since making the bytes could take all the memory.
+    let is_few = engine.log().stored_bytes() <= 2 * INSIDE_BYTES;
     let events = is_few.then(|| engine.store(Position::START));
     let events = events.filter(|events| events.len() <= INSIDE_BYTES);
     let name = match source {
-        Source::Simulation { seed } => format!("seed-{seed}"),
-        Source::Scenario { .. } => "scenario".to_owned(),
+        Source::Simulation { seed } => format!("simulation-{seed}"),
+        Source::Scenario { .. } => "simulated-scenario".to_owned(),
         Source::Server { url } => host(url).to_owned(),
         Source::File { name, .. } => name.trim_start_matches(CAPSULE_OF).to_owned(),
     };

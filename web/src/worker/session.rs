@@ -38,7 +38,8 @@ pub(super) use remote::{Inquiry, InquiryError};
 use simulated::RegionsPage;
 
 /// The reason why a capsule cannot be made.
-const TOO_MANY: &str = "there are too many events to put into it, and nobody else has them";
+const TOO_MANY: &str =
+    "its events would take more than 60 MB. Save a part of them from the time bar instead";
 
 /// The most refused records that are sent to the page.
 const REFUSED: usize = 500;

@@ -8,6 +8,7 @@ use everview_core::{Event, Log, Position};
 use memchr::memchr2_iter;
 
 use super::query::Query;
+use crate::condition::EventCondition;
 use crate::session::{EventDetail, EventPage, EventRow, Filter, Onsets, SearchState};
 
 #[cfg(test)]
@@ -53,6 +54,8 @@ impl Ends for Position {
 pub struct EventList {
     filter: Filter,
     query: Query,
+    /// The text of the query, if that is a condition.
+    condition: Option<EventCondition>,
     /// The positions of the matches, in order. Unused without a filter.
     matches: Vec<u64>,
     scanned: u64,
@@ -62,9 +65,11 @@ pub struct EventList {
 impl EventList {
     /// Starts again with another filter.
     pub fn narrow(&mut self, mut filter: Filter) {
-        filter.text = filter.text.trim().to_lowercase();
-        let query = Query::from(&*filter.text);
-        *self = Self { filter, query, ..Self::default() };
+        filter.text = filter.text.trim().into();
+        let mut query = Query::from(&*filter.text);
+        let condition = EventCondition::of(&query.text);
+        query.text = if condition.is_some() { String::new() } else { query.text.to_lowercase() };
+        *self = Self { filter, query, condition, ..Self::default() };
     }
 
     /// Starts again with the same filter, for another log.
@@ -99,10 +104,11 @@ impl EventList {
             let (first, last) = self.query.positions.unwrap_or((1, u64::MAX));
             let after = self.scanned.max(first.saturating_sub(1)).min(head);
             let until = (after + STRIDE).min(head).min(last);
-            for position in after + 1..=until {
-                if log.get(Position::new(position)).is_some_and(|event| self.lets_through(&event)) {
-                    self.matches.push(position);
-                }
+            let events = (after + 1..=until).filter_map(|at| log.get(Position::new(at)));
+            let events: Vec<_> = events.filter(|event| self.lets_through(event)).collect();
+            match &self.condition {
+                Some(condition) => self.matches.extend(condition.matches(&events)),
+                None => self.matches.extend(events.iter().map(|event| event.position.get())),
             }
             // Nothing can match after the range of positions.
             self.scanned = if until < last { until } else { head };

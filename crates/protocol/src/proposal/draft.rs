@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
+use super::Recipe;
 use crate::session::{FieldFacts, TypeFields};
 
 #[cfg(test)]
@@ -99,7 +100,7 @@ impl Group {
         }
     }
 
-    fn key(&self) -> &str {
+    pub(super) fn key(&self) -> &str {
         match self {
             Self::Minute => "strftime('%Y-%m-%d %H:%M', time)",
             Self::Hour => "strftime('%Y-%m-%d %H:00', time)",
@@ -125,7 +126,7 @@ impl Work {
     }
 
     /// Returns the column with the number.
-    fn column(&self) -> String {
+    pub(super) fn column(&self) -> String {
         match self {
             Self::Count => "events".into(),
             Self::Sum(path) => column_of(path),
@@ -135,7 +136,14 @@ impl Work {
         }
     }
 
-    fn clause(&self) -> String {
+    /// Returns the condition that an event has to meet for it.
+    pub(super) fn guard(&self) -> Option<String> {
+        matches!(self, Self::Average(_))
+            .then(|| format!("{} IS NOT NULL", self.field().unwrap_or_default()))
+    }
+
+    /// Returns the lines of its clause, without the guard.
+    pub(super) fn changes(&self) -> String {
         let column = self.column();
         match self {
             Self::Count => format!("add = {{ {column} = \"1\" }}"),
@@ -147,8 +155,7 @@ impl Work {
                 let mean =
                     format!("(coalesce({sum}, 0) + {path}) * 1.0 / (coalesce(events, 0) + 1)");
                 format!(
-                    "when = {}\nset = {{ {column} = {} }}\nadd = {{ {sum} = {}, events = \"1\" }}",
-                    toml(&format!("{path} IS NOT NULL")),
+                    "set = {{ {column} = {} }}\nadd = {{ {sum} = {}, events = \"1\" }}",
                     toml(&mean),
                     toml(path),
                 )
@@ -173,13 +180,7 @@ impl ViewDraft {
 
     /// Returns the definition of the view, as in a definitions file.
     pub fn text(&self) -> String {
-        let name = self.name();
-        format!(
-            "[views.{name}]\nkey = {}\n\n[views.{name}.on.{}]\n{}\n",
-            toml(self.group.key()),
-            toml(&self.event_type),
-            self.work.clause(),
-        )
+        Recipe::from(self.clone()).text(&[])
     }
 
     /// Returns the choices in a sentence, the chosen words between stars.
@@ -272,7 +273,7 @@ pub fn groups(of: &TypeFields) -> impl Iterator<Item = Group> {
     Group::TIMES.into_iter().chain([Group::Stream, Group::All]).chain(fields)
 }
 
-fn works(of: &TypeFields) -> Vec<Work> {
+pub(super) fn works(of: &TypeFields) -> Vec<Work> {
     let numbers = of.fields.iter().filter(|field| field.is_number);
     let of_field = |field: &FieldFacts| {
         [Work::Sum, Work::Average, Work::Largest, Work::Smallest]
@@ -300,7 +301,7 @@ fn column_of(path: &str) -> String {
 }
 
 /// Returns a text as the name of a view or column: `pay_order` for `PayOrder`.
-fn plain(text: &str) -> String {
+pub(super) fn plain(text: &str) -> String {
     let mut name = String::new();
     for sign in text.chars() {
         if sign.is_ascii_uppercase() && name.ends_with(|last: char| last.is_ascii_lowercase()) {
@@ -317,6 +318,6 @@ fn plain(text: &str) -> String {
 }
 
 /// Writes a text as a string in TOML.
-fn toml(text: &str) -> String {
+pub(super) fn toml(text: &str) -> String {
     format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
 }

@@ -9,6 +9,7 @@ use alloc::{format, vec};
 use everview_core::json::Json;
 use everview_core::{Log, Position, Value};
 
+use super::EVERY;
 use crate::session::{FieldFacts, TypeFields};
 
 #[cfg(test)]
@@ -74,6 +75,36 @@ pub fn fields(log: &Log) -> Vec<TypeFields> {
         }
     }
     types.into_iter().map(Sampled::facts).collect()
+}
+
+/// Returns the fields of one type. Those of [`EVERY`] are the type itself and the fields of all
+/// types, each as present as the counts of the types suggest.
+pub fn fields_of(types: &[TypeFields], event_type: &str) -> Option<TypeFields> {
+    if event_type != EVERY {
+        return types.iter().find(|known| known.event_type == event_type).cloned();
+    }
+    let count = types.iter().map(|known| known.count).sum();
+    let mut fields = vec![FieldFacts {
+        path: "type".into(),
+        examples: types.iter().take(EXAMPLES).map(|known| known.event_type.clone()).collect(),
+        different: types.len() as u64,
+        present: count,
+        sampled: count,
+        ..FieldFacts::default()
+    }];
+    for (known, field) in types.iter().flat_map(|it| it.fields.iter().map(move |field| (it, field)))
+    {
+        let present = known.count.saturating_mul(field.present) / field.sampled.max(1);
+        if let Some(same) = fields.iter_mut().find(|same| same.path == field.path) {
+            same.present += present;
+            same.is_number &= field.is_number;
+            same.different = same.different.max(field.different);
+        } else if fields.len() < FIELDS {
+            fields.push(FieldFacts { present, sampled: count, ..field.clone() });
+        }
+    }
+    let example = types.first()?.example.clone();
+    Some(TypeFields { event_type: EVERY.into(), count, fields, example })
 }
 
 impl Sampled {

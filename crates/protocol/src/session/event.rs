@@ -13,7 +13,8 @@ pub struct Filter {
     /// Only events of this stream.
     pub stream: Option<String>,
     /// Only events with this text in their id, type, stream or data, in upper or lower case. A part
-    /// such as `pos:100..200` is not searched for but limits the positions.
+    /// such as `pos:100..200` is not searched for but limits the positions. A text that compares,
+    /// such as `data.quantity > 2`, is a [condition](crate::condition).
     pub text: String,
 }
 

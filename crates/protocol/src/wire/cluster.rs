@@ -19,7 +19,7 @@ pub struct ClusterReport {
     pub nodes: Vec<MemberReport>,
     /// The latest failovers, the latest first.
     pub incidents: Vec<IncidentReport>,
-    /// The address at which `cargo xtask cluster` takes faults for these nodes.
+    /// The address at which the program that started these nodes takes faults for them.
     pub faults: Option<String>,
 }
 

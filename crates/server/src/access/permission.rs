@@ -103,7 +103,9 @@ impl Need {
             percent_encoding::percent_decode_str(part).decode_utf8_lossy().into_owned()
         };
         let (permission, target) = match (method.as_str(), route) {
-            ("GET", "/healthz" | "/readyz") | ("POST", "/login") => return Some(Self::Nothing),
+            ("GET", "/healthz" | "/readyz") | ("POST" | "DELETE", "/login") => {
+                return Some(Self::Nothing);
+            }
             ("GET", "/streams/{stream}/events") => (Read, Target::Stream(name())),
             ("POST", "/streams/{stream}/events") => (Write, Target::Stream(name())),
             ("GET", "/views/{view}" | "/views/{view}/changes") => (Read, Target::View(name())),

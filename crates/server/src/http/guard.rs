@@ -30,8 +30,11 @@ const COOKIE_SECONDS: u32 = 30 * 86_400;
 
 const LOGIN_PAGE: &str = include_str!("login.html");
 
-/// The login page has no scripts. Its text is all its own, so its style may be part of it.
+/// The text of the login page is all its own, so its style may be part of it. The hash is that of
+/// its one script, which adds the part of the link after `#` to the form's address: a node never
+/// sees that part, and a browser keeps it across the redirect.
 const LOGIN_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; \
+                            script-src 'sha256-s54FuBrH9nw5NRfjoWAtkBSXHDqqb4xDv8GB3Jm8j4Y='; \
                             frame-ancestors 'none'";
 
 /// The rules for all requests.
@@ -337,6 +340,12 @@ pub(super) async fn login(
         }
         Err(_) => login_page(&Refusal::UnknownKey),
     }
+}
+
+/// Deletes the cookie. The key itself stays valid.
+pub(super) async fn logout() -> Response {
+    let cookie = format!("{COOKIE}=; HttpOnly; SameSite=Strict; Max-Age=0");
+    (StatusCode::NO_CONTENT, [(header::SET_COOKIE, cookie)]).into_response()
 }
 
 /// Returns true if the browser or a proxy says that the request began with TLS. Whoever says so

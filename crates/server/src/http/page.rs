@@ -22,7 +22,7 @@ const INDEX: &str = "index.html";
 const CONNECTED: &str = "<head>\n    <meta name=\"everview-server\" content=\"./\">";
 
 const MISSING: &str = "<!doctype html><title>No dashboard</title><p>This program was built without its \
-                       dashboard: <code>cargo xtask demo</code> builds both.</p>";
+                       dashboard. The README says how to install it with one.</p>";
 
 /// The content security policy. Scripts and styles come only from the dashboard's own files, so no
 /// text of an event can be one. Connections are not limited, because people open files and nodes by

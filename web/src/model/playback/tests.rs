@@ -13,9 +13,8 @@ fn played(pace: Pace, frames: u32, gap: impl Fn(u64) -> Option<i64>) -> Vec<u64>
 
 #[test]
 fn a_second_of_frames_plays_exactly_the_speed() {
-    for pace in PACES[0] {
-        let Pace::Count(speed) = *pace else { panic!("the first group counts") };
-        assert_eq!(played(*pace, 50, |_| None).last(), Some(&u64::from(speed)));
+    for speed in [1, 20, 100, 10_000] {
+        assert_eq!(played(Pace::Count(speed), 50, |_| None).last(), Some(&u64::from(speed)));
     }
 }
 
@@ -63,17 +62,17 @@ fn time_due_at_one_position_is_not_played_at_another() {
 }
 
 #[test]
-fn paces_end_at_the_slowest_and_the_fastest_of_their_group() {
-    assert_eq!(other_pace(Pace::Count(50), true), Pace::Count(100));
-    assert_eq!(other_pace(Pace::Time(100), false), Pace::Time(50));
-    assert_eq!(other_pace(Pace::Count(1), false), Pace::Count(1));
-    assert_eq!(other_pace(Pace::RealTime(5_000), true), Pace::RealTime(5_000));
+fn paces_end_at_the_slowest_and_the_fastest() {
+    assert_eq!(other_pace(Pace::Count(20), true), Pace::Count(100));
+    assert_eq!(other_pace(Pace::Count(1), false), Pace::Time(100));
+    assert_eq!(other_pace(Pace::Time(100), false), Pace::Time(100));
+    assert_eq!(other_pace(Pace::Count(10_000), true), Pace::Count(10_000));
 }
 
 #[test]
 fn a_choice_is_read_back() {
-    for pace in PACES.into_iter().flatten() {
-        assert_eq!(pace_from_value(&pace_value(*pace)), Some(*pace));
+    for pace in PACES {
+        assert_eq!(pace_from_value(&pace_value(pace)), Some(pace));
     }
     assert_eq!(pace_from_value("count:3"), None);
 }

@@ -58,9 +58,7 @@ pub(crate) fn Scenarios() -> impl IntoView {
                 on:input:target=move |event| lab.scenario.set(event.target().value())
             ></textarea>
             <p class="hint">
-                "The same script gives the same history on every machine. While it plays, the address of this page links to it. "
-                <code>"cargo xtask simulate --scenario FILE"</code>
-                " plays it without a browser."
+                "The same script gives the same history on every machine. While it plays, the address of this page links to it."
             </p>
         </section>
     }

@@ -136,7 +136,7 @@ pub(crate) fn BalancerPart(cluster: Memo<Option<ClusterState>>) -> impl IntoView
     let nothing = || {
         view! {
             <p class="empty">
-                "This cluster has no servers: commands go straight to the leader. To see servers, play the scenario “Servers share the work” on the Chaos page."
+                "This cluster has no servers: commands go straight to the leader. To see servers, play the scenario “Servers share the work” under Faults."
             </p>
         }
     };

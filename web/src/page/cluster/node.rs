@@ -4,7 +4,7 @@ use everview_protocol::session::{Condition, ConnectionState, NodeReport};
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
-use crate::model::format::{grouped, host, position, short_digest};
+use crate::model::format::{grouped, host, position};
 use crate::reactive::part;
 
 /// The server's role, its last event, and its views compared with those of the page.
@@ -75,18 +75,16 @@ fn lines(connection: &ConnectionState, node: &NodeReport) -> AnyView {
 
 fn facts(connection: &ConnectionState, node: &NodeReport) -> AnyView {
     let address = ("Address", host(&connection.url).to_owned(), None);
-    let views = [
-        ("Views", format!("as of event {}", position(node.position)), None),
-        ("Digest of the views", short_digest(&node.digest).to_owned(), Some(node.digest.clone())),
-    ];
-    let log = [
-        (
-            "Epoch",
-            format!("{}: it grows each time that a node becomes the leader", node.epoch),
-            None,
-        ),
-        ("Lineage", short_digest(&node.lineage).to_owned(), Some(node.lineage.clone())),
-    ];
+    let views = [(
+        "Views",
+        format!("as of event {}", position(node.position)),
+        Some(format!("Digest {}", node.digest)),
+    )];
+    let log = [(
+        "Epoch",
+        format!("{}: it grows each time that a node becomes the leader", node.epoch),
+        Some(format!("Lineage {}", node.lineage)),
+    )];
     let fact = |(name, value, title)| view! { <dt>{name}</dt><dd title=title>{value}</dd> };
     let views = views.into_iter().filter(|_| !connection.is_slice());
     let facts = [address].into_iter().chain(views).chain(log);

@@ -8,7 +8,7 @@ use leptos::prelude::*;
 use super::balancer::Kill;
 use super::nodes::clock;
 use crate::component::badge::{Badge, Tone};
-use crate::model::format::{counted, duration, grouped, short_digest};
+use crate::model::format::{counted, duration, grouped};
 use crate::reactive::{When, part};
 
 /// Returns the regions of a cluster in which each has its own log.
@@ -85,11 +85,9 @@ fn RegionBox(
             </p>
             <dl class="facts">
                 <dt>"changes"</dt>
-                <dd>{of(|one| grouped(one.changes))}</dd>
+                <dd title=of(|one| format!("Digest of the views there: {}", one.digest))>{of(|one| grouped(one.changes))}</dd>
                 <dt title="Changes that wait for an earlier one">"waiting"</dt>
                 <dd>{of(|one| grouped(one.held_back))}</dd>
-                <dt>"views there"</dt>
-                <dd><code title=of(|one| one.digest.clone())>{of(digest)}</code></dd>
             </dl>
             <When is_true=move || is_source.get()>
                 <p class="zone-followed">
@@ -98,14 +96,6 @@ fn RegionBox(
                 <Kill name is_down />
             </When>
         </section>
-    }
-}
-
-/// Returns the digest of a region's views, unless it is down.
-fn digest(region: &RegionState) -> String {
-    match region.condition {
-        ObserverCondition::Down => "–".to_owned(),
-        _ => short_digest(&region.digest).to_owned(),
     }
 }
 

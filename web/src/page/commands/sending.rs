@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
-use crate::reactive::{When, part};
+use crate::reactive::When;
 use crate::store::{Store, fresh_key};
 
 /// The idempotency key of the draft, and the button that sends it.
@@ -52,23 +52,19 @@ pub(super) fn Sending(
     }
 }
 
-/// The reason why the button is disabled, with a button that solves it.
+/// The reason why the button is disabled, with a button that leaves the past.
 #[component]
 fn Refusal(
     /// The reason.
     refusal: Signal<Option<&'static str>>,
 ) -> impl IntoView {
     let store = expect_context::<Store>();
-    let way_out = move || {
-        let takes_commands = store.goes_on() && !store.is_regional();
-        let word = if takes_commands { "To the latest" } else { "Open the simulation" };
-        let go = move |_| if takes_commands { store.follow() } else { store.simulate(42) };
-        view! { <button type="button" class="button" on:click=go>{word}</button> }
-    };
     view! {
         <When is_true=move || refusal.get().is_some()>
             <Badge tone=Signal::stored(Tone::Idle) word=Signal::derive(move || refusal.get().unwrap_or_default().to_owned()) />
-            {part(way_out)}
+            <When is_true=move || !store.is_regional()>
+                <button type="button" class="button" on:click=move |_| store.follow()>"To the latest"</button>
+            </When>
         </When>
     }
 }

@@ -1,7 +1,7 @@
 //! The running source: its latest events, who keeps them, and a view that follows them.
 
 use everview_protocol::session::{
-    ChartPage, ChartQuery, ClusterState, EventRow, NodeRole, Reply, Request, TypeCount,
+    ChartPage, ChartQuery, ClusterState, EventRow, NodeRole, Reply, Request,
 };
 use leptos::prelude::*;
 
@@ -12,8 +12,7 @@ use crate::model::figure::figure;
 use crate::model::format::{counted, duration, grouped};
 use crate::model::quorum::Quorum;
 use crate::model::regions::{accepting, agreement, conflicts};
-use crate::page::cluster::NodeCard;
-use crate::reactive::{When, part, react};
+use crate::reactive::{part, react};
 use crate::store::{Store, Turn};
 
 /// The rows of each list.
@@ -78,35 +77,20 @@ fn Latest() -> impl IntoView {
     }
 }
 
-/// The machines that keep the events or, of a file, the types of its events.
+/// The simulated machines that keep the events, at the playhead.
 #[component]
 fn Keepers() -> impl IntoView {
     let store = expect_context::<Store>();
     let cluster = store.shown_cluster();
     let machines = move || cluster.with(|now| now.as_ref().map(machines));
-    let types = move || store.session.with(|open| open.as_ref().map(|open| types(&open.types)));
-    let title = move || match (store.is_simulation(), store.is_server()) {
-        (true, _) if store.is_regional() => "Regions keep them",
-        (true, _) => "Machines keep them",
-        (false, true) => "A server keeps them",
-        (false, false) => "Kinds of events",
-    };
-    let link = move || {
-        let page = if store.goes_on() { Page::Cluster(Section::Map) } else { Page::Streams };
-        store.address.with(|address| address.on(page).to_string())
-    };
+    let title =
+        move || if store.is_regional() { "Regions keep them" } else { "Machines keep them" };
+    let link =
+        move || store.address.with(|address| address.on(Page::Cluster(Section::Map)).to_string());
     view! {
         <section class="card" aria-label="Cluster">
             <h2><a href=Signal::derive(link)>{Signal::derive(title)}</a></h2>
-            <When
-                is_true=move || store.is_server()
-                otherwise=move || {
-                    let lines = move || if store.is_simulation() { machines().into_any() } else { types().into_any() };
-                    view! { <table class="table list"><tbody>{part(lines)}</tbody></table> }
-                }
-            >
-                <NodeCard connection=store.connection() />
-            </When>
+            <table class="table list"><tbody>{part(machines)}</tbody></table>
         </section>
     }
 }
@@ -168,17 +152,6 @@ fn machines(cluster: &ClusterState) -> AnyView {
         line(tone, quorum.words(), more, String::new())
     });
     view! { {nodes} {quorum} {check} }.into_any()
-}
-
-fn types(types: &[TypeCount]) -> AnyView {
-    let most = types.iter().map(|known| known.count).max().unwrap_or(1);
-    let row = |known: &TypeCount| bar(known.name.clone(), known.count, most, grouped(known.count));
-    types.iter().take(ROWS as usize).map(row).collect_view().into_any()
-}
-
-#[expect(clippy::cast_precision_loss, reason = "the length of a bar")]
-fn bar(name: String, value: u64, most: u64, text: String) -> AnyView {
-    length(name, value as f64 / most.max(1) as f64, text)
 }
 
 fn length(name: String, share: f64, text: String) -> AnyView {

@@ -1,13 +1,14 @@
 //! The filters of the list of events.
 
+use everview_protocol::session::{Reply, Request};
 use leptos::html;
 use leptos::prelude::*;
 
 use crate::component::badge::{Badge, Tone};
 use crate::dom::close_elsewhere;
 use crate::model::format::{grouped, percent};
-use crate::reactive::{When, part};
-use crate::store::Store;
+use crate::reactive::{When, part, react};
+use crate::store::{Store, Turn};
 
 /// Filters for text, stream and types.
 #[component]
@@ -36,8 +37,10 @@ pub(crate) fn Filters() -> impl IntoView {
             <input
                 id="page-filter"
                 type="search"
-                aria-label="Text in the event"
-                placeholder="Text in id, type, stream or data  ( / )"
+                aria-label="Text in the event, or a condition"
+                aria-describedby="filter-advice"
+                spellcheck="false"
+                placeholder="Text, or a condition: data.quantity > 2  ( / )"
                 prop:value=Signal::derive(text)
                 on:input:target=move |event| {
                     let text = event.target().value();
@@ -47,8 +50,33 @@ pub(crate) fn Filters() -> impl IntoView {
             {part(stream_chip)}
             <Types />
             <SearchProgress />
+            <Advice />
         </div>
     }
+}
+
+/// Says what is wrong with the condition.
+#[component]
+fn Advice() -> impl IntoView {
+    let store = expect_context::<Store>();
+    let text = Memo::new(move |_| store.address.with(|address| address.filter.text.clone()));
+    // Fields are known only once there are events.
+    let has_events = Memo::new(move |_| 0 < store.head());
+    let advice = RwSignal::new(None::<String>);
+    let turn = StoredValue::new(Turn::Free);
+    let want = move || {
+        let answer = move |reply| {
+            advice.try_set(if let Reply::Invalid(words) = reply { Some(words) } else { None });
+        };
+        (Request::CheckFilter(text.get_untracked()), answer)
+    };
+    react(move || {
+        let _ = (text.get(), has_events.get());
+        store.ask_in_turn(turn, want);
+    });
+    let badge =
+        |words| view! { <Badge tone=Signal::stored(Tone::Warn) word=Signal::stored(words) /> };
+    view! { <p id="filter-advice" aria-live="polite">{part(move || advice.get().map(badge))}</p> }
 }
 
 /// A checkbox for each type, with the number of its events.
@@ -154,7 +182,7 @@ fn SearchProgress() -> impl IntoView {
                 <button
                     type="button"
                     class="button"
-                    on:click=move |_| store.send(everview_protocol::session::Request::StopFilter)
+                    on:click=move |_| store.send(Request::StopFilter)
                 >
                     "Stop"
                 </button>

@@ -11,7 +11,7 @@ use crate::component::noticed::NoticedButton;
 use crate::dom::{close_elsewhere, copy, save};
 use crate::model::address::{self, ViewForm};
 use crate::model::chart::sentence;
-use crate::model::format::{counted, position, short_digest};
+use crate::model::format::{counted, position};
 use crate::model::sheet::upper;
 use crate::reactive::{When, part};
 use crate::store::Store;
@@ -49,18 +49,13 @@ pub(super) fn ViewHead(
         let said = chart.with(|page| page.as_ref().and_then(sentence));
         said.map(|(name, value)| view! { <b>{name}</b>{format!(" {value}")} })
     };
-    let facts = move || {
-        known.with(|page| {
-            page.as_ref().map(|page| {
-                view! {
-                    {format!("{} as of event {} · digest ", counted(page.total, "row"), position(page.position))}
-                    <code id="view-digest" title=page.digest.clone()>
-                        {short_digest(&page.digest).to_owned()}
-                    </code>
-                }
-            })
-        })
+    let of = move |tell: fn(&Page) -> String| {
+        Signal::derive(move || known.with(|page| page.as_ref().map(tell)))
     };
+    let facts = of(|page| {
+        format!("{} as of event {}", counted(page.total, "row"), position(page.position))
+    });
+    let digest = of(|page| page.digest.clone());
     view! {
         <div class="page-head">
             <h1>
@@ -87,7 +82,15 @@ pub(super) fn ViewHead(
             </div>
         </div>
         <p class="says">{part(says)}</p>
-        <p class="view-facts">{part(facts)}</p>
+        <div class="view-facts">
+            {facts}
+            <When is_true=move || known.with(Option::is_some)>
+                <details id="view-digest" title=digest>
+                    <summary>"Details"</summary>
+                    "Digest "<code>{digest}</code>": equal rows have an equal digest, on every machine."
+                </details>
+            </When>
+        </div>
     }
 }
 

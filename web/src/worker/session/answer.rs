@@ -3,6 +3,8 @@
 use std::rc::Rc;
 
 use everview_core::Command;
+use everview_protocol::condition::advice;
+use everview_protocol::inquiry::query::Query;
 use everview_protocol::proposal::fields;
 use everview_protocol::session::{Reply, Request, StudyQuery, Told};
 
@@ -67,6 +69,8 @@ impl Session {
             Request::StepTime { milliseconds } => self.step_time(milliseconds),
             Request::Play { elapsed_ms, pace, limit } => self.play(elapsed_ms, pace, limit),
             Request::Filter(filter) => self.filter(filter),
+            Request::CheckFilter(text) => advice(&Query::from(&*text).text, || fields(log))
+                .map_or(Reply::Done, Reply::Invalid),
             Request::StopFilter => self.stop_filter(),
             Request::Events { first, count } => Reply::Events(self.list.page(log, first, count)),
             Request::RowOf { position } => Reply::Place(self.list.place(log, position)),

@@ -73,6 +73,19 @@ fn a_capsule_is_opened_as_it_was_made() {
 }
 
 #[test]
+fn a_capsule_holds_megabytes_of_events() {
+    let long = |number| {
+        let note = format!(r#""data":{{"note":"{}","#, format!("{number} ").repeat(40_000));
+        super::order_event(number).replace(r#""data":{"#, &note) + "\n"
+    };
+    let shared = made(&mut file(&(0..30).map(long).collect::<String>()), SharedPlace::default());
+    let (capsule, events) = read(&shared);
+    assert!(shared.has_events && 3_000_000 < events.len(), "{}", events.len());
+    let (_, told) = uncapsule(capsule, &events).unwrap();
+    assert!(matches!(told.verdict, Verdict::Reproduced { .. }), "{told:?}");
+}
+
+#[test]
 fn another_stream_diverges_where_it_is_another() {
     let shared = made(&mut file(&orders(30)), SharedPlace::default());
     let (capsule, _) = read(&shared);

@@ -54,6 +54,17 @@ fn type_stream_and_text_narrow_together() {
 }
 
 #[test]
+fn a_condition_narrows_together_with_types_and_positions() {
+    let log = log(700);
+    let text = "pos:250..600 data.word LIKE '%00' OR data.word = 'Café 513'".into();
+    let mut list = list(&log, Filter { types: vec!["Third".into()], stream: None, text });
+    assert_eq!(positions(&list, &log), [300, 513, 600]);
+    list.restart();
+    list.work(&log, &mut || false);
+    assert_eq!(positions(&list, &log), [300, 513, 600]);
+}
+
+#[test]
 fn steps_go_from_match_to_match() {
     let log = log(12);
     let list = list(&log, Filter { types: vec!["Third".into()], ..Filter::default() });

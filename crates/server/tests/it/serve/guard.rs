@@ -253,6 +253,11 @@ fn a_browser_logs_in_with_a_key_and_keeps_it_in_a_cookie() {
     }
     let views = agent.get(node.0.address("/views")).header("cookie", cookie).call().unwrap();
     assert_eq!(views.headers()["cache-control"], "no-store");
+
+    // Also without a valid key, which may have been revoked meanwhile.
+    let logout = agent.delete(node.0.address("/login")).call().unwrap();
+    assert_eq!(logout.status(), 204);
+    assert_eq!(logout.headers()["set-cookie"], "everview=; HttpOnly; SameSite=Strict; Max-Age=0");
 }
 
 #[cfg(unix)]

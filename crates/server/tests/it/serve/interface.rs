@@ -148,7 +148,7 @@ fn the_root_serves_the_dashboard_or_says_how_to_build_it() {
     let page = response.body_mut().read_to_string().unwrap();
 
     assert_eq!(response.status(), 200);
-    if page.contains("cargo xtask demo") {
+    if page.contains("built without its dashboard") {
         return;
     }
     assert!(page.contains(r#"<meta name="everview-server" content="./">"#), "{page}");

@@ -23,7 +23,7 @@ fn own_pages_behind_a_proxy_are_let_in_and_foreign_ones_are_not() {
     let mut node = Node::start();
     node.restart_with(|server| server.allow_host("shop.example:8000"));
 
-    let cases: [(&str, &[&str], bool); 17] = [
+    let cases: [(&str, &[&str], bool); 19] = [
         ("POST /events", &[FOREIGN, JSON, "sec-fetch-site: same-origin"], true),
         ("POST /events", &[NAMED, JSON, "sec-fetch-site: same-site"], false),
         ("POST /events", &[NAMED, JSON, "sec-fetch-site: cross-site"], false),
@@ -38,6 +38,8 @@ fn own_pages_behind_a_proxy_are_let_in_and_foreign_ones_are_not() {
         ("POST /events", &[FOREIGN, JSON, "x-forwarded-host: foreign.example"], false),
         ("POST /events", &["origin: null", JSON], false),
         ("POST /login", &[FOREIGN], false),
+        ("DELETE /login", &[NAMED], true),
+        ("DELETE /login", &[FOREIGN], false),
         // A page at another port of the name could send these.
         ("OPTIONS /events", &[NAMED], false),
         ("GET /events", &[NAMED], false),

@@ -204,7 +204,8 @@ fn no_answer_to_a_limited_key_has_data_of_others() {
         let shop = &shop;
         keys.iter().flat_map(|key| requests.iter().map(move |one| ask(shop, key, one))).collect()
     };
-    let unlisted = ["GET /", "GET /missing", "POST /login", "HEAD /events", "OPTIONS /views"];
+    let unlisted =
+        ["GET /", "GET /missing", "POST /login", "DELETE /login", "HEAD /events", "OPTIONS /views"];
 
     let mut answers = ask_all(&unlisted.map(|line| (line.into(), String::new(), String::new())));
     for method in ["PUT", "PATCH", "POST", "GET"] {

@@ -1,0 +1,138 @@
+//! Keeps real and simulated apart, and the present from the past.
+
+use leptos::prelude::*;
+
+use crate::model::address::{Page, Section, SourceLink};
+use crate::reactive::{When, part};
+use crate::store::Store;
+
+/// The strip above every page of the simulation, with the way back.
+#[component]
+pub(super) fn SimulationFrame() -> impl IntoView {
+    let store = expect_context::<Store>();
+    let way_out = move || {
+        way_back(store, "simulation-back").unwrap_or_else(|| {
+            view! {
+                <button type="button" class="link simulation-back" on:click=move |_| store.origin().is_choosing.set(true)>
+                    "Open real events"
+                </button>
+            }
+            .into_any()
+        })
+    };
+    view! {
+        <When is_true=move || store.is_simulation()>
+            <section class="simulation" aria-label="Simulation">
+                <b>"Simulation"</b>
+                <span class="simulation-words">"Nothing here is real: it is all made up in this tab."</span>
+                {part(way_out)}
+            </section>
+        </When>
+    }
+}
+
+fn way_back(store: Store, class: &'static str) -> Option<AnyView> {
+    let (name, address) = store.origin().way_back()?;
+    Some(view! { <a class=class href=address>{format!("Back to {name}")}</a> }.into_any())
+}
+
+fn choose(store: Store) -> impl IntoView {
+    view! {
+        <button type="button" class="button" on:click=move |_| store.origin().is_choosing.set(true)>
+            "Open something else"
+        </button>
+    }
+}
+
+/// The page before a source is open, and if none could be opened.
+#[component]
+pub(super) fn NothingOpen() -> impl IntoView {
+    let store = expect_context::<Store>();
+    let wanted = Memo::new(move |_| store.address.with(|address| address.source.clone()));
+    let waiting = move || {
+        let words = move || {
+            if store.opening.with(Option::is_some) || store.mapping.with(Option::is_some) {
+                "Nothing is open yet."
+            } else {
+                "Starting the engine…"
+            }
+        };
+        view! { <p class="empty" role="status">{Signal::derive(words)}</p> }
+    };
+    let hint = move || match wanted.get() {
+        Some(SourceLink::File(name)) => format!(
+            "The link names {name}, but holds no events. Drop that file here to go to its place, or ask for a capsule, which holds them."
+        ),
+        Some(SourceLink::Capsule(_)) => {
+            "Programs cut long links short. Ask for the capsule as a file, and drop it here.".into()
+        }
+        _ => "Try the same again, or open a file, an address or a server.".into(),
+    };
+    // The way back would lead to the same failure if the link names no other source.
+    let back = move || wanted.get().and_then(|_| way_back(store, "button button-quiet"));
+    // Reloading fails only where it is forbidden. The button does nothing then.
+    let again = |_| drop(location().reload());
+    view! {
+        <When is_true=store.origin().is_stranded otherwise=waiting>
+            <div class="page ways-on">
+                <h1 class="answer"><b>"Nothing is open."</b></h1>
+                <p class="says">{Signal::derive(hint)}</p>
+                <div class="row">
+                    <button type="button" class="button button-strong" on:click=again>"Try again"</button>
+                    {choose(store)}
+                    {part(back)}
+                </div>
+            </div>
+        </When>
+    }
+}
+
+/// Stands in for a page that could show only simulated things beside a real source.
+pub(super) fn not_simulated(page: &Page, store: Store) -> impl IntoView + use<> {
+    let (answer, more) = match page {
+        Page::Cluster(Section::Study) => (
+            "Designs are compared in the simulation.",
+            "A comparison lives through years of made-up failures, and says nothing about these events.",
+        ),
+        Page::Chaos => (
+            "A file has no nodes that could fail.",
+            "Faults happen in a cluster, real or simulated.",
+        ),
+        _ => (
+            "A file has no cluster.",
+            "Nodes, failovers and uptime belong to a server, or to the simulation.",
+        ),
+    };
+    view! {
+        <div class="page ways-on">
+            <h1 class="answer"><b>{answer}</b></h1>
+            <p class="says">{more}</p>
+            <div class="row">{choose(store)}</div>
+        </div>
+    }
+}
+
+/// Says that a cluster is shown as it is now, where it cannot follow the playhead.
+#[component]
+pub(super) fn PresentNote() -> impl IntoView {
+    let store = expect_context::<Store>();
+    let is_apart = move || {
+        let is_cluster = store.address.with(|address| match address.page {
+            // Real nodes, and the faults of simulated ones, say it themselves.
+            Page::Cluster(section) => section != Section::Study && store.is_simulation(),
+            Page::Chaos => store.is_server(),
+            _ => false,
+        });
+        is_cluster && store.goes_on() && !store.is_following() && !store.is_past()
+    };
+    view! {
+        <When is_true=is_apart>
+            <section class="notice" aria-label="The present">
+                <span class="notice-text">
+                    <b>"This page shows the present."</b>" The time bar is in the past, and only events and views follow it."
+                </span>
+                <button type="button" class="button" on:click=move |_| store.follow()>"To the latest"</button>
+            </section>
+        </When>
+    }
+}
