@@ -1,6 +1,6 @@
 import { expect, type Page } from "@playwright/test";
 import { gzipSync } from "node:zlib";
-import { cells, defineShares, fixture, go, goToView, open, pick, source, test, timeBar, visit } from "./dashboard.js";
+import { cells, defineShares, editor, editorText, fixture, go, goToView, open, pick, source, test, timeBar, visit } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => visit(page));
 
@@ -115,20 +115,19 @@ test("a view of a column that does not exist is not applied", async ({ page }) =
   await open(page, "orders.ndjson");
   await go(page, "Views");
   await page.getByRole("link", { name: "Edit the definitions" }).click();
-  const editor = page.getByLabel("Definitions of the views, in TOML");
-  await expect(editor).toHaveValue(/views\.orders/);
-  await editor.fill(`${await editor.inputValue()}\n[views.odd]\nsql = "SELECT colour FROM orders"\n`);
-  await page.getByRole("button", { name: "Apply" }).click();
-  await expect(page.locator(".definitions-result")).toContainText(/not applied[\s\S]*odd[\s\S]*colour/);
+  await expect.poll(() => editorText(page)).toMatch(/views\.orders/);
+  await editor(page).fill(`${await editorText(page)}\n[views.odd]\nsql = "SELECT colour FROM orders"\n`);
+  await expect(page.locator(".definitions-result")).toContainText(/mistake[\s\S]*odd[\s\S]*colour/);
+  await expect(page.getByRole("button", { name: "Apply" })).toBeDisabled();
   await goToView(page, "orders");
   await expect(page.locator(".view-facts")).toContainText("3 rows");
 });
 
-test("a view that divides by zero on one event puts that event into quarantine", async ({ page }) => {
+test("a view that divides by zero on one event refuses that event", async ({ page }) => {
   await open(page, "orders.ndjson");
   await defineShares(page);
   await goToView(page, "shares");
-  const banner = page.getByRole("region", { name: "Quarantine" });
+  const banner = page.getByRole("region", { name: "Refused" });
   await expect(banner).toContainText("event #3: on.OrderPlaced.set.share: `/` by zero");
   await expect(page.locator(".view-facts")).toContainText("2 rows");
   await banner.getByRole("button", { name: "#3" }).click();

@@ -82,12 +82,21 @@ export async function goToView(page: Page, name: string): Promise<void> {
   await expect(page.locator("#view-digest")).toBeVisible();
 }
 
-/** Defines a view `shares` over orders. It divides by zero at #3, so it sets that event aside. */
+/** Returns the editor of the definitions. */
+export function editor(page: Page) {
+  return page.getByLabel("Definitions of the views, in TOML");
+}
+
+/** Returns the whole text of the editor, which draws only the lines in sight. */
+export async function editorText(page: Page): Promise<string> {
+  await expect(page.locator(".cm-content")).toBeVisible();
+  return page.locator("everview-editor").evaluate((element) => Reflect.get(element, "value"));
+}
+
+/** Defines a view `shares` over orders. It divides by zero at #3, so it refuses that event. */
 export async function defineShares(page: Page): Promise<void> {
   await page.goto("/#/definitions");
-  const editor = page.getByLabel("Definitions of the views, in TOML");
-  await expect(editor).toHaveValue(/views/);
-  await editor.fill(
+  await editor(page).fill(
     '[views.shares]\nkey = "subject"\n[views.shares.on.OrderPlaced]\nset = { share = "10 / (position - 3)" }\n',
   );
   await page.keyboard.press("Control+Enter");

@@ -1,5 +1,5 @@
 import { expect, type Page } from "@playwright/test";
-import { go, goToView, manyEvents, open, pick, source, test, visit } from "./dashboard.js";
+import { editor, editorText, go, goToView, manyEvents, open, pick, source, test, visit } from "./dashboard.js";
 
 /** Returns the definition of a view that is slow to fold. */
 const slow = (columns: number) => {
@@ -8,7 +8,6 @@ const slow = (columns: number) => {
   return `[views.slow]\nkey = "subject"\n[views.slow.on."*"]\nset = { ${set.join(", ")} }\n`;
 };
 
-const editor = (page: Page) => page.getByLabel("Definitions of the views, in TOML");
 const result = (page: Page) => page.locator(".definitions-result");
 const building = (page: Page) => page.getByRole("group", { name: "Building the views" });
 
@@ -20,7 +19,7 @@ async function buildForLong(page: Page): Promise<void> {
   await expect(page.getByRole("group", { name: "Opening a file" })).toHaveCount(0);
   await go(page, "Views");
   await page.getByRole("link", { name: "Edit the definitions" }).click();
-  await expect(editor(page)).toHaveValue(/\[views\./);
+  await expect.poll(() => editorText(page)).toMatch(/\[views\./);
   await editor(page).fill(slow(400));
   await page.getByRole("button", { name: "Apply" }).click();
   await expect(building(page)).toBeVisible();
@@ -28,7 +27,7 @@ async function buildForLong(page: Page): Promise<void> {
 
 test("while views are built, the progress and the previous views are shown", async ({ page }) => {
   await buildForLong(page);
-  await expect(result(page)).toContainText("the previous views are shown until it is done");
+  await expect(page.getByText("The previous views are shown until it is done.")).toBeVisible();
   await expect(building(page)).toContainText(/^[\d,]+ of 100,000 events/);
   const bar = building(page).getByRole("progressbar", { name: "Built so far" });
   await expect.poll(async () => Number(await bar.getAttribute("value"))).toBeGreaterThan(0);
@@ -42,10 +41,10 @@ test("building views can be cancelled", async ({ page }) => {
   await buildForLong(page);
   await building(page).getByRole("button", { name: "Cancel" }).click();
   await expect(building(page)).toHaveCount(0);
-  await expect(result(page)).toContainText("cancelled; the views have not changed");
-  await expect(editor(page), "what was written stays").toHaveValue(/^\[views\.slow\]/);
-  await page.getByRole("button", { name: "Discard changes" }).click();
-  await expect(editor(page)).not.toHaveValue(/slow/);
+  await expect(page.getByText("Cancelled; the views have not changed.")).toBeVisible();
+  await expect.poll(() => editorText(page), "what was written stays").toMatch(/^\[views\.slow\]/);
+  await page.getByRole("button", { name: "Discard draft" }).click();
+  await expect.poll(() => editorText(page)).not.toMatch(/slow/);
   await go(page, "Views");
   await expect(page.getByRole("main").getByRole("link", { name: "slow", exact: true })).toHaveCount(0);
 });
@@ -54,7 +53,7 @@ test("the previous views can be restored, and the later ones again", async ({ pa
   await visit(page);
   await open(page, "orders.ndjson");
   await page.goto("/#/definitions");
-  await expect(editor(page)).toHaveValue(/views\.orders/);
+  await expect.poll(() => editorText(page)).toMatch(/views\.orders/);
   const back = page.getByRole("button", { name: "Restore the previous views" });
   await expect(back).toHaveCount(0);
   await editor(page).fill('[views.pieces]\nkey = "data.sku"\n[views.pieces.on.ItemAdded]\nadd = { pieces = "data.quantity" }\n');
@@ -65,12 +64,12 @@ test("the previous views can be restored, and the later ones again", async ({ pa
 
   await page.goto("/#/definitions");
   await back.click();
-  await expect(editor(page)).toHaveValue(/views\.orders/);
+  await expect.poll(() => editorText(page)).toMatch(/views\.orders/);
   await expect(result(page)).toContainText("applied to every event");
   await goToView(page, "orders");
   await expect(page.locator(".grid-row")).toHaveCount(3);
 
   await page.goto("/#/definitions");
   await back.click();
-  await expect(editor(page)).toHaveValue(/^\[views\.pieces\]/);
+  await expect.poll(() => editorText(page)).toMatch(/^\[views\.pieces\]/);
 });

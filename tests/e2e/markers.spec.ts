@@ -156,14 +156,14 @@ test("playing can stop at events that a view set aside, and keys go to them", as
   await press(page, " ");
   await now(page, 10);
   await page.locator(".markers summary").click();
-  await page.getByLabel("events that a view could not use").check();
+  await page.getByLabel("refused events").check();
   await press(page, "Home");
   await press(page, " ");
-  await expect(page.locator("#time-said")).toHaveText("Stopped at #3: a view could not use the event.");
+  await expect(page.locator("#time-said")).toHaveText("Stopped at #3: a view refused the event.");
   await now(page, 3);
   await press(page, " ");
   await now(page, 10);
   await page.reload();
   await page.locator(".markers summary").click();
-  await expect(page.getByLabel("events that a view could not use")).toBeChecked();
+  await expect(page.getByLabel("refused events")).toBeChecked();
 });

@@ -5,7 +5,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, wri
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { goToView, open, source, test, visit } from "./dashboard.js";
+import { editor, goToView, open, source, test, visit } from "./dashboard.js";
 import { dashboard, host } from "./host.mjs";
 
 test.use({ serviceWorkers: "allow" });
@@ -24,6 +24,8 @@ test("without a network, the dashboard opens with the kept session", async ({ pa
   await expect(source(page)).toHaveText("orders.ndjson");
   await expect(page.locator("#view-digest")).toHaveText(digest ?? "");
   await expect(page.locator(".page")).toHaveCSS("display", "flex");
+  await page.getByRole("link", { name: "Change this view" }).click();
+  await expect(editor(page)).toContainText("[views.orders]");
 });
 
 /** Makes a new build from a built dashboard. Its page and its worker report the number of the build. */
@@ -35,10 +37,12 @@ function rebuild(folder: string, build: string): void {
     renameSync(join(folder, worker, file), join(folder, file));
   }
   rmSync(join(folder, worker), { recursive: true });
+  const [named = ""] = page.match(/editor-\w+\.js/) ?? [];
+  renameSync(join(folder, named), join(folder, "everview-editor.js"));
   const loader = join(folder, "everview-worker_loader.js");
   const script = readFileSync(loader, "utf8").replace(/^self\.build = .*\n/, "");
   writeFileSync(loader, `self.build = "${build}";\n${script}`);
-  writeFileSync(index, page.replace(`${worker}/`, "").replace("<title>", `<meta name="build" content="${build}">$&`));
+  writeFileSync(index, page.replace(`${worker}/`, "").replace(`./${named}`, "everview-editor.js").replace("<title>", `<meta name="build" content="${build}">$&`));
   const namer = join(import.meta.dirname, "../../web/name-worker.mjs");
   execFileSync(process.execPath, [namer], { env: { TRUNK_STAGING_DIR: folder } });
 }

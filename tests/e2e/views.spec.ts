@@ -1,5 +1,5 @@
 import { expect } from "@playwright/test";
-import { cells, go, goToView, open, test, visit } from "./dashboard.js";
+import { cells, editor, editorText, go, goToView, open, test, visit } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => {
   await visit(page);
@@ -31,10 +31,9 @@ test("rows are filtered by text", async ({ page }) => {
 test("a new view is computed over the open events", { tag: "@quick" }, async ({ page }) => {
   await go(page, "Views");
   await page.getByRole("link", { name: "Edit the definitions" }).click();
-  const editor = page.getByLabel("Definitions of the views, in TOML");
-  await expect(editor).toHaveValue(/views\.orders/);
+  await expect.poll(() => editorText(page)).toMatch(/views\.orders/);
   const sold = '\n[views.sold]\nkey = "data.sku"\n[views.sold.on.ItemAdded]\nadd = { pieces = "data.quantity" }\n';
-  await editor.fill((await editor.inputValue()) + sold);
+  await editor(page).fill((await editorText(page)) + sold);
   await page.getByRole("button", { name: "Apply" }).click();
   await expect(page.locator(".definitions-result")).toContainText("applied to every event");
   await goToView(page, "sold");
@@ -43,15 +42,14 @@ test("a new view is computed over the open events", { tag: "@quick" }, async ({ 
 
 test("an invalid definition is reported with its place, and the views stay", async ({ page }) => {
   await page.goto("/#/definitions");
-  const editor = page.getByLabel("Definitions of the views, in TOML");
-  await expect(editor).toHaveValue(/views\.orders/);
-  await editor.fill("[views.orders]\nkey = \n");
-  await page.getByRole("button", { name: "Apply" }).click();
-  await expect(page.locator(".definitions-result")).toContainText(/not applied[\s\S]*line 2, column/);
+  await expect.poll(() => editorText(page)).toMatch(/views\.orders/);
+  await editor(page).fill("[views.orders]\nkey = \n");
+  await expect(page.locator(".definitions-result")).toContainText("Line 2, column");
+  await expect(page.getByRole("button", { name: "Apply" })).toBeDisabled();
   await go(page, "Views");
   await expect(page.locator("tbody tr")).toHaveCount(6);
   await page.getByRole("link", { name: "Edit the definitions" }).click();
-  await expect(editor).toHaveValue("[views.orders]\nkey = \n");
-  await page.getByRole("button", { name: "Discard changes" }).click();
-  await expect(editor).toHaveValue(/views\.revenue_by_region/);
+  await expect.poll(() => editorText(page)).toBe("[views.orders]\nkey = \n");
+  await page.getByRole("button", { name: "Discard draft" }).click();
+  await expect.poll(() => editorText(page)).toMatch(/views\.revenue_by_region/);
 });

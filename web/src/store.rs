@@ -13,6 +13,7 @@ mod nodes;
 mod opening;
 mod origin;
 mod past;
+mod publishing;
 mod range;
 mod share;
 mod status;
@@ -38,10 +39,11 @@ use crate::wish::Wish;
 
 pub(crate) use boards::Saving;
 pub(crate) use commands::{CommandKind, Draft, SentCommand, fresh_key};
-pub(crate) use definitions::Applied;
+pub(crate) use definitions::DraftText;
 pub(crate) use find::{Finding, Outcome, Reach};
 pub(crate) use markers::{Stop, Watched, words};
-pub(crate) use node::Login;
+pub(crate) use node::{Login, NodeError};
+pub(crate) use publishing::InUse;
 
 /// The seed of the cluster that is simulated if the address names no source.
 pub(crate) const FIRST_SEED: u64 = 42;
@@ -81,8 +83,8 @@ pub(crate) struct Store {
     boards: StoredValue<boards::Boards>,
     /// The form for commands.
     pub(crate) draft: RwSignal<Draft>,
-    /// The text of the editor for definitions, once it was opened.
-    pub(crate) definitions: RwSignal<Option<String>>,
+    /// The draft of the definitions, and their versions.
+    editing: StoredValue<definitions::Editing>,
 }
 
 /// The state of the time bar, of playing, of searches for positions and of the tour.
@@ -214,7 +216,7 @@ impl Store {
             sent: RwSignal::new(Vec::new()),
             boards: StoredValue::default(),
             draft: RwSignal::new(Draft::default()),
-            definitions: RwSignal::new(None),
+            editing: StoredValue::default(),
         };
         match Backend::start(move |update| store.hear(update)) {
             Ok(backend) => store.backend.set_value(Some(backend)),

@@ -85,3 +85,23 @@ pub fn app_of(text: &str) -> Option<String> {
     let file = tree::read(text.strip_prefix('\u{feff}').unwrap_or(text)).ok()?;
     file.member("app")?.text().ok()
 }
+
+/// Returns a definitions file with more parts, which are written in TOML. They follow a text in TOML,
+/// and are merged into one in JSON, which becomes a single line.
+///
+/// ```
+/// use everview_protocol::definitions::with_toml;
+///
+/// let both = with_toml(r#"{ "views": { "a": { "key": ["id"] } } }"#, "views.b.sql = 'SELECT 1'");
+/// assert_eq!(both, r#"{"views":{"a":{"key":["id"]},"b":{"sql":"SELECT 1"}}}"#);
+/// ```
+pub fn with_toml(text: &str, addition: &str) -> String {
+    let is_json = text.trim_start().starts_with('{');
+    let (true, Ok(mut file), Ok(more)) = (is_json, tree::read(text), tree::read(addition)) else {
+        return alloc::format!("{}\n\n{addition}", text.trim_end());
+    };
+    let mut json = String::new();
+    file.add(more);
+    file.write_json(&mut json);
+    json
+}

@@ -15,6 +15,7 @@ pub mod inquiry;
 pub mod javascript;
 pub mod number;
 pub mod proposal;
+pub mod release;
 pub mod session;
 pub mod wire;
 

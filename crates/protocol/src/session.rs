@@ -10,6 +10,7 @@ mod cluster;
 mod command;
 mod connection;
 mod diff;
+mod draft;
 mod event;
 mod fields;
 mod fork;
@@ -42,6 +43,7 @@ pub use connection::{
     Absence, CaughtUp, Condition, ConnectionState, KnownCommand, KnownField, NodeReport,
 };
 pub use diff::{DiffCell, DiffPage, DiffQuery, DiffRow, RowChange};
+pub use draft::DraftRequest;
 pub use event::{EventDetail, EventPage, EventRow, Exported, Filter, SearchState};
 pub use fields::{FieldFacts, TypeFields};
 pub use fork::{ForkState, WhatIf};
@@ -275,6 +277,8 @@ pub enum Request {
     CancelDefine,
     /// Begins to build the views of the previous definitions.
     UndoDefine,
+    /// A request about a draft of the definitions.
+    Draft(DraftRequest),
     /// Returns the records that were refused.
     Refused,
     /// Returns notices about the open events.
@@ -375,6 +379,8 @@ pub enum Reply {
     Diff(Option<DiffPage>),
     /// To [`Request::Definitions`].
     Definitions(String),
+    /// To [`DraftRequest::DryRun`].
+    DryRun(Result<Box<crate::release::DryRun>, crate::release::Mistake>),
     /// To [`Request::Define`], [`Request::Scenario`], [`Request::Inject`] and [`Request::Regions`]
     /// if the text is invalid: the reason, with the place.
     Invalid(String),

@@ -16,7 +16,7 @@ use everview_core::{
 use serde::de::DeserializeOwned;
 
 use crate::log::{EventLog, MemoryLog};
-use crate::node::{DefinitionsText, Node, Threads};
+use crate::node::{DefinitionsText, Node, Publication, Threads};
 use crate::reactions::ReactionSettings;
 use crate::server::{NodeSetup, Running, ServeError, Server, new_engine, open_log};
 use crate::views::PointInTime;
@@ -112,8 +112,9 @@ impl Everview {
         if wait(self.node().definitions()) == text {
             return Ok(());
         }
-        wait(self.node().begin_define(text))?;
-        wait(self.node().finish_define(text.into(), None))?;
+        let publication = Publication::new(None, "program", "");
+        wait(self.node().begin_define(text, &publication))?;
+        wait(self.node().finish_define(text.into(), publication))?;
         self.unless_failed(())
     }
 

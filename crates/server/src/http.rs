@@ -22,6 +22,7 @@ mod origin;
 mod page;
 mod problem;
 mod reactions;
+mod releases;
 mod slice;
 pub(crate) mod starting;
 mod state;
@@ -63,6 +64,9 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(inquiry::inquire))
         .routes(routes!(definitions::definitions, definitions::define))
         .routes(routes!(definitions::replace_app))
+        .routes(routes!(releases::dry_run))
+        .routes(routes!(releases::versions))
+        .routes(routes!(releases::version))
         .routes(routes!(reactions::list))
         .routes(routes!(reactions::retry))
         .routes(routes!(reactions::discard))

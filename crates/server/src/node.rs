@@ -7,6 +7,7 @@ mod definitions;
 mod erasure;
 mod membership;
 mod readers;
+mod releases;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -29,11 +30,14 @@ use crate::status::Status;
 use crate::views::{Archive, MemoryBudget, Views, ViewsState};
 use crate::writer::{LogChange, NodeLog, Writer, WriterSetup};
 pub use ahead::TimeAhead;
-pub(crate) use app::{check_keeps_rules, module_of};
+pub(crate) use app::module_of;
 pub(crate) use audit::{Action, Audit, RefusedRequest};
-pub(crate) use definitions::{CHOSEN, DefinitionsText, ReplaceError, check_for_regions};
+pub(crate) use definitions::{
+    CHOSEN, DefinitionsText, ReplaceError, check_for_regions, for_viewers,
+};
 pub(crate) use erasure::ErasureError;
 pub(crate) use readers::{BlockingReader, Readers};
+pub(crate) use releases::{KEPT_BYTES, Publication};
 
 /// The parts of a running node, which all requests share.
 pub(crate) struct Node {

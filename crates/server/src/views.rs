@@ -6,6 +6,7 @@
 mod archive;
 mod budget;
 mod cache;
+mod dry_run;
 mod far_past;
 mod folding;
 mod log_engine;
@@ -25,6 +26,7 @@ use std::time::Duration;
 
 use everview_cluster::History;
 use everview_core::{Answer, AtTime, Engine, Position, Progress, Read, ReadError};
+use everview_protocol::release::DryRun;
 use tokio::sync::{oneshot, watch};
 
 use crate::feed::Commit;
@@ -33,6 +35,8 @@ use crate::server::ServeError;
 use crate::slices::{Relations, Slices};
 pub(crate) use archive::Archive;
 pub(crate) use budget::MemoryBudget;
+pub(crate) use dry_run::DryRunError;
+use dry_run::DryRunRequest;
 pub(crate) use far_past::PastError;
 use far_past::PastQuestion;
 use folding::Folding;
@@ -61,6 +65,7 @@ enum Message {
     /// A task that needs only the latest rows.
     RunOnLatest(Task),
     Query(LatestQuery),
+    DryRun(DryRunRequest),
     /// A task that moves the views among the events that the engine has, and wants those after a position.
     RunInPast(Option<Position>, Box<dyn FnOnce(&mut Past<'_>) + Send>),
     Commit(Arc<Commit>),
@@ -198,6 +203,15 @@ impl Views {
     /// Answers a query of the latest rows. A long one lets other work go on meanwhile.
     pub(crate) async fn query(&self, read: Read) -> Result<Result<Answer, ReadError>, Stopped> {
         self.ask(|answer| Message::Query(LatestQuery { read, answer })).await
+    }
+
+    /// Replays the log with a draft, while other work goes on. Dropping this future ends the dry run.
+    pub(crate) async fn dry_run(
+        &self,
+        text: String,
+        event: Option<u64>,
+    ) -> Result<Result<DryRun, DryRunError>, Stopped> {
+        self.ask(|answer| Message::DryRun(DryRunRequest { text, event, answer })).await
     }
 
     /// Runs a closure like [`Views::run_on_latest`] that also asks about the forgotten events.

@@ -11,7 +11,7 @@ use anyhow::{Context as _, Result};
 
 use crate::build::Build;
 use crate::{http, shell};
-pub(crate) use bundle::bundle;
+pub(crate) use bundle::{EDITOR, bundle};
 pub(crate) use embed::embed;
 
 /// Builds the dashboard and returns its folder.

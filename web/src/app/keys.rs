@@ -77,8 +77,9 @@ fn act(store: Store, zone: Zone, is_help_open: RwSignal<bool>, action: Action) {
 
 fn focus_now() -> Focus {
     let Some(element) = document().active_element() else { return Focus::Page };
-    let takes_text =
-        element.matches("textarea, select, input:not([type=checkbox])").unwrap_or(false);
+    let takes_text = element
+        .matches("textarea, everview-editor, select, input:not([type=checkbox])")
+        .unwrap_or(false);
     let is_control = element.matches("button, a[href], summary, input").unwrap_or(false);
     match () {
         () if takes_text => Focus::Text,

@@ -69,7 +69,7 @@ pub(super) fn MarkerPanel() -> impl IntoView {
                     <button type="button" class="button" title="Next marker (])" on:click=move |_| store.to_marker(true)>"marker ▶"</button>
                 </div>
                 <h2>"Playing stops at"</h2>
-                <WishBox wish=store.travel().stops_aside words="events that a view could not use" />
+                <WishBox wish=store.travel().stops_aside words="refused events" />
                 <When is_true=move || store.is_simulation()>
                     <WishBox wish=store.travel().stops_at_faults words="faults and lost leaders" />
                 </When>

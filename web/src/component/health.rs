@@ -78,7 +78,8 @@ fn linked(words: AnyView, subject: Option<Subject>, store: Store) -> AnyView {
         Subject::Failovers => address.on(Page::Cluster(Section::Failovers)),
         Subject::Conflicts => address.on(Page::Cluster(Section::Conflicts)),
         Subject::Views => address.on(Page::Views),
-        Subject::Refused(_) => address.on(Page::Definitions),
+        Subject::Refused(Some(position)) => address.on_repair(position),
+        Subject::Refused(None) => address.on(Page::Definitions),
     });
     view! { <a href=link.to_string()>{words}</a> }.into_any()
 }

@@ -1,5 +1,6 @@
 //! The history of the cluster, below the line of the log: its leaders and its faults.
 
+use everview_protocol::release::Release;
 use everview_protocol::session::{FaultState, TermState};
 use leptos::html;
 use leptos::prelude::*;
@@ -8,8 +9,10 @@ use web_sys::{Element, PointerEvent};
 use crate::component::track::share_at;
 use crate::model::format::{duration, position};
 use crate::model::line::{Line, Look};
+use crate::model::release::reason_of;
 use crate::model::term::bands;
 use crate::reactive::part;
+use crate::store::Store;
 
 /// A band for each term, with a leader or without. The cluster page has the same in words.
 #[component]
@@ -139,4 +142,42 @@ fn mark(fault: &FaultState, line: Signal<Line>, on_seek: Callback<u64>) -> impl 
             on:click=move |_| on_seek.run(from)
         ></span>
     }
+}
+
+/// A band for each version of a node's definitions, while their page lists them.
+#[component]
+pub(crate) fn Versions(
+    /// The line on which positions are drawn.
+    #[prop(into)]
+    line: Signal<Line>,
+    /// Called when the user drags the lane.
+    on_look: Callback<Look>,
+) -> impl IntoView {
+    let releases = expect_context::<Store>().editing().releases;
+    part(move || {
+        let mut end = u64::MAX;
+        let band = |release: Release| {
+            let from = release.position.unwrap_or(0).min(end);
+            let last = std::mem::replace(&mut end, from);
+            let at = move || line.with(|line| line.percent(from));
+            let width = move || line.with(|line| line.percent(last)) - at();
+            view! {
+                <span
+                    class="lane-term"
+                    hidden=Signal::derive(move || !line.with(|line| line.meets(from, last)))
+                    style:--at=Signal::derive(move || format!("{}%", at()))
+                    style:--width=Signal::derive(move || format!("{}%", width()))
+                    title=reason_of(&release)
+                >
+                    <span class="lane-label"><span class="lane-leads">"version "</span>{release.version}</span>
+                </span>
+            }
+        };
+        let versions = releases.get().filter(|all| 1 < all.versions.len())?.versions;
+        Some(lane(
+            "version-lane",
+            versions.into_iter().map(band).collect_view().into_any(),
+            on_look,
+        ))
+    })
 }

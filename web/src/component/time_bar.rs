@@ -7,7 +7,7 @@ use web_sys::{PointerEvent, WheelEvent};
 
 use crate::component::badge::Tone;
 use crate::component::icon::Icon;
-use crate::component::lane::{Faults, Leaders};
+use crate::component::lane::{Faults, Leaders, Versions};
 use crate::component::scale::{Scale, Whole};
 use crate::component::ticks::Ticks;
 use crate::component::track::{Track, share_at};
@@ -241,6 +241,7 @@ fn LogLine(
             <Track playhead head line density markers range words on_seek=calls.seek on_range=calls.mark_range />
             <Leaders terms line on_look=calls.look />
             <Faults faults line on_seek=calls.seek on_look=calls.look />
+            <Versions line on_look=calls.look />
             <Ticks moments line />
             <span
                 class="moment"

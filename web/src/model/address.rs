@@ -46,6 +46,10 @@ pub(crate) struct Address {
     pub(crate) form: ViewForm,
     /// The failover that is told, by its start in simulated milliseconds.
     pub(crate) incident: Option<u64>,
+    /// The view that a draft is about.
+    pub(crate) edited: Option<String>,
+    /// The refused event that a draft is to repair.
+    pub(crate) refused: Option<u64>,
 }
 
 /// The form in which a view is shown.
@@ -296,6 +300,7 @@ impl Address {
         let mut address = Self { page, event: None, pane: None, ..self.clone() };
         if is_other {
             (address.sort, address.rows, address.selected) = (None, String::new(), None);
+            (address.edited, address.refused) = (None, None);
         }
         address
     }
@@ -305,6 +310,17 @@ impl Address {
         let selected = Selected { key: key.into(), column: column.map(Into::into) };
         let pane = Some(Pane::Why);
         Self { selected: Some(selected), pane, ..self.on(Page::View(view.into())) }
+    }
+
+    /// Returns the address of the draft, at the definition of a view.
+    pub(crate) fn on_draft(&self, view: &str) -> Self {
+        Self { edited: Some(view.into()), refused: None, ..self.on(Page::Definitions) }
+    }
+
+    /// Returns the address of the draft, with a refused event. Without a position, the page of the
+    /// definitions shows the first one.
+    pub(crate) fn on_repair(&self, position: u64) -> Self {
+        Self { edited: None, refused: Some(position), ..self.on(Page::Definitions) }
     }
 
     /// Returns the address of the list of a stream's events.

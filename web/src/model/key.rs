@@ -94,7 +94,7 @@ pub(crate) const KEYS: [(&str, Action, &str); 35] = [
     ("Shift+ArrowLeft", Action::SecondBack, "back by a second of recorded time"),
     ("n", Action::NextChange, "next change of the view, or of the row that is chosen in it"),
     ("N", Action::PreviousChange, "previous change of the view, or of the row"),
-    ("]", Action::NextMarker, "next marker: bookmark, breakpoint, A or B, fault, event set aside"),
+    ("]", Action::NextMarker, "next marker: bookmark, breakpoint, A or B, fault, refused event"),
     ("[", Action::PreviousMarker, "previous marker"),
     ("Home", Action::ToStart, "before the first event"),
     ("End", Action::ToEnd, "last event; again to follow new events"),

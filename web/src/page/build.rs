@@ -126,7 +126,6 @@ impl Building {
         if let Some(text) = self.base.get_value().filter(|_| !self.is_kept.get_value()) {
             self.store().send(Request::Define { text });
         }
-        self.store().definitions.set(None);
     }
 }
 
@@ -154,6 +153,10 @@ pub(crate) fn BuildPage() -> impl IntoView {
     };
     let shown = Signal::derive(move || building.name());
     let keep = move |_| {
+        // On a server, keeping it is a release.
+        if store.is_server() {
+            return store.add_to_draft(building.name(), building.text.get_untracked());
+        }
         building.is_kept.set_value(true);
         let view = store.address.get_untracked().on(Page::View(building.name()));
         store.go(&Address { sort: building.sort(), ..view });
@@ -362,7 +365,7 @@ fn Words(building: Building, shown: Signal<String>) -> impl IntoView {
         })?;
         Some(match troubles {
             0 => (true, "No event was refused.".to_owned()),
-            count => (false, format!("{} could not be used.", counted(count, "event"))),
+            count => (false, format!("{} refused.", counted(count, "event"))),
         })
     };
     let checks = move || {

@@ -1,119 +1,187 @@
-//! The editor of the definitions, which are applied to the open log.
+//! The draft of the definitions, what a replay with it changes, and its release.
 
-use everview_protocol::session::BuildingState;
+mod cause;
+mod drafting;
+mod effect;
+mod release;
+
 use leptos::prelude::*;
 
-use crate::component::badge::{Badge, Tone};
-use crate::component::editor::Editor;
+use crate::component::badge::Tone;
+use crate::component::editor::CodeEditor;
+use crate::component::icon::Icon;
+use crate::dom::{focus, save};
 use crate::model::address::Page;
-use crate::model::format::{counted, grouped, percent};
-use crate::reactive::{When, part, react};
-use crate::store::{Applied, Store};
+use crate::model::release::{changed_lines, spoken};
+use crate::reactive::{When, part};
+use crate::store::Store;
+use drafting::Drafting;
 
 #[component]
 pub(crate) fn DefinitionsPage() -> impl IntoView {
     let store = expect_context::<Store>();
-    let applied = RwSignal::new(None::<Applied>);
-    let generation = Memo::new(move |_| {
-        store.session.with(|session| session.as_ref().map(|session| session.generation))
+    let source = Memo::new(move |_| {
+        store.session.with(|open| open.as_ref().map(|open| open.source.clone()))
     });
-    react(move || {
-        let _ = generation.get();
-        if store.definitions.with(Option::is_none) {
-            store.load_definitions();
-        }
-    });
-    let building = Memo::new(move |_| {
-        store.session.with(|session| session.as_ref().and_then(|session| session.building))
-    });
-    let is_building = Memo::new(move |_| building.with(Option::is_some));
-    let can_go_back = Memo::new(move |_| {
-        store.session.with(|session| session.as_ref().is_some_and(|session| session.can_go_back))
-    });
-    let text = move || store.definitions.get().unwrap_or_default();
-    let apply = move || store.apply_definitions(applied);
-    let views = move || store.address.with(|address| address.on(Page::Views).to_string());
-    view! {
-        <div class="page page-fills definitions">
-            <div class="page-head">
-                <h1>
-                    <a href=Signal::derive(views)>"Views"</a>
-                    <span aria-hidden="true">" / "</span>
-                    "Definitions"
-                </h1>
-                <button type="button" class="button button-strong" on:click=move |_| apply()>
-                    "Apply"
-                </button>
-                <button type="button" class="button" on:click=move |_| store.load_definitions()>
-                    "Discard changes"
-                </button>
-                <When is_true=move || can_go_back.get()>
-                    <button type="button" class="button" on:click=move |_| store.undo_definitions(applied)>
-                        "Restore the previous views"
-                    </button>
-                </When>
-                <span class="hint">"Ctrl+Enter applies"</span>
-            </div>
-            <div class="definitions-result" role="status">
-                {part(move || if is_building.get() { Some(computing()) } else { applied.get().map(result) })}
-            </div>
-            <Building state=building on_cancel=move |()| store.cancel_definitions(applied) />
-            <Editor
-                label="Definitions of the views, in TOML"
-                text=Signal::derive(text)
-                on_write=move |text| store.definitions.set(Some(text))
-                on_done=move |()| apply()
-            />
-            <p class="hint">
-                "A table view folds events by key; a derived view is a SELECT over other views. The views change only once the text is valid."
-            </p>
-        </div>
-    }
-}
-
-/// The progress of the views that are being built, and a button to cancel.
-#[component]
-fn Building(
-    /// The progress, if views are being built.
-    #[prop(into)]
-    state: Signal<Option<BuildingState>>,
-    /// Called to cancel.
-    #[prop(into)]
-    on_cancel: Callback<()>,
-) -> impl IntoView {
-    let shown = move || {
-        state.get().map(|BuildingState { done, total }| {
+    part(move || {
+        source.track();
+        untrack(|| {
+            let drafting = Drafting::begin(store);
             view! {
-                <div class="progress" role="group" aria-label="Building the views">
-                    <progress aria-label="Built so far" max="100" value=percent(done, total)></progress>
-                    <span class="progress-numbers">
-                        {format!("{} of {}", grouped(done), counted(total, "event"))}
-                    </span>
-                    <button type="button" class="button" on:click=move |_| on_cancel.run(())>
-                        "Cancel"
-                    </button>
+                <div class="definitions">
+                    {head(drafting)}
+                    {text(drafting)}
+                    <div class="draft-effect">
+                        {effect::result(drafting)}
+                        {effect::rebuilt(drafting)}
+                        {release::publish(drafting)}
+                        {release::versions(drafting)}
+                    </div>
                 </div>
             }
         })
+    })
+}
+
+/// Draws a button with a word.
+fn button(class: &'static str, word: impl Into<String>, act: impl Fn() + 'static) -> AnyView {
+    let (word, act): (String, Box<dyn Fn()>) = (word.into(), Box::new(act));
+    view! { <button type="button" class=class on:click=move |_| act()>{word}</button> }.into_any()
+}
+
+/// Draws the title of a section, a note, and what can be done there.
+fn caption(title: String, note: String, actions: AnyView) -> AnyView {
+    view! {
+        <div class="draft-caption">
+            <h2>{title}</h2>
+            <span class="draft-note">{note}</span>
+            <span class="space"></span>
+            {actions}
+        </div>
+    }
+    .into_any()
+}
+
+fn head(drafting: Drafting) -> AnyView {
+    let store = drafting.store();
+    let views = move || store.address.with(|address| address.on(Page::Views).to_string());
+    let edited = Memo::new(move |_| {
+        let refusing = || Some(drafting.refused.get()?.view);
+        store.address.with(|address| {
+            address.edited.clone().or_else(|| address.refused.and_then(|_| refusing()))
+        })
+    });
+    let title = move || {
+        edited
+            .get()
+            .map_or_else(|| "Definitions".into(), |view| format!("Change “{}”", spoken(&view)))
     };
-    view! { {part(shown)} }
-}
-
-fn computing() -> AnyView {
-    let word = "computing; the previous views are shown until it is done".to_owned();
-    view! { <Badge tone=Signal::stored(Tone::Info) word=Signal::stored(word) /> }.into_any()
-}
-
-fn result(applied: Applied) -> AnyView {
-    let (tone, word, problem) = match applied {
-        Applied::Asked => (Tone::Info, "checking", None),
-        Applied::Valid => (Tone::Ok, "applied to every event that is open", None),
-        Applied::Cancelled => (Tone::Info, "cancelled; the views have not changed", None),
-        Applied::Invalid(problem) => (Tone::Crit, "not applied", Some(problem)),
+    let state = move || {
+        drafting.has_draft.get().then(|| {
+            let (pill, note) = if drafting.is_server {
+                let note = format!("The server and everyone else still use {}.", drafting.name());
+                ("Draft, only in this tab", note)
+            } else {
+                ("Draft, not applied", "The views of this tab have not changed yet.".into())
+            };
+            view! {
+                <p class="draft-pill">{Tone::Idle.sign()} {pill}</p>
+                <p class="draft-state">{note}</p>
+            }
+        })
+    };
+    let save_text = move |_| {
+        let text = drafting.text();
+        let is_json = text.trim_start().starts_with('{');
+        save(if is_json { "views.json" } else { "views.toml" }, text.as_bytes());
+    };
+    let can_go_back = Memo::new(move |_| {
+        !drafting.is_server
+            && store.session.with(|open| open.as_ref().is_some_and(|it| it.can_go_back))
+    });
+    let actions = move || {
+        let quiet = "button button-quiet";
+        let has_draft = drafting.has_draft.get();
+        let back = (can_go_back.get() && !has_draft)
+            .then(|| button(quiet, "Restore the previous views", move || drafting.apply(None)));
+        let undo = drafting.discarded.with(Option::is_some);
+        let undo =
+            undo.then(|| button(quiet, "Bring my draft back", move || drafting.bring_back()));
+        let discard =
+            has_draft.then(|| button(quiet, "Discard draft", move || drafting.replace(None)));
+        (back, undo, discard)
     };
     view! {
-        <Badge tone=Signal::stored(tone) word=Signal::stored(word.to_owned()) />
-        {problem.map(|problem| view! { <pre class="problem">{problem}</pre> })}
+        <div class="page-head">
+            <h1>
+                <a href=Signal::derive(views)>"Views"</a>
+                <span aria-hidden="true">" / "</span>
+                {part(title)}
+            </h1>
+            {part(state)}
+            <div class="page-actions">
+                <button type="button" class="button button-quiet draft-save" on:click=save_text>
+                    {Icon::Save.draw()} "Save as a file"
+                </button>
+                {part(actions)}
+            </div>
+        </div>
+    }
+    .into_any()
+}
+
+fn text(drafting: Drafting) -> AnyView {
+    let (store, annotations) = (drafting.store(), drafting.annotations);
+    let title = move || match (drafting.has_draft.get(), drafting.is_server) {
+        (true, _) => format!("Draft against {}", drafting.name()),
+        (false, true) => format!("The text of {}", drafting.name()),
+        (false, false) => "The text in use".into(),
+    };
+    let tab = move |folds: bool, word: &'static str| {
+        view! {
+            <button
+                type="button"
+                class="tab"
+                aria-pressed=Signal::derive(move || (annotations.folds.get() == folds).to_string())
+                on:click=move |_| annotations.folds.set(folds)
+            >
+                {word}
+            </button>
+        }
+    };
+    let builder = move || store.address.with(|address| address.on(Page::Build).to_string());
+    let on_write = Callback::new(move |text| drafting.write(text));
+    let on_done = Callback::new(move |()| {
+        if drafting.is_server {
+            focus(release::REASON_ID);
+        } else {
+            drafting.release();
+        }
+    });
+    let is_loaded = move || drafting.in_use.with(Option::is_some);
+    view! {
+        <section class="draft-text" aria-label="The draft">
+            <div class="draft-caption">
+                <h2>{part(title)}</h2>
+                <span class="draft-note">{part(move || annotations.counts.with(|it| changed_lines(it)))}</span>
+                <span class="space"></span>
+                <div class="tabs" role="group" aria-label="Show">
+                    {tab(true, "Changes")}
+                    {tab(false, "All text")}
+                    <a class="tab" href=Signal::derive(builder)>"Builder"</a>
+                </div>
+            </div>
+            <When is_true=is_loaded>
+                <CodeEditor
+                    label="Definitions of the views, in TOML"
+                    text=Signal::derive(move || drafting.text())
+                    on_write
+                    on_done
+                    annotations
+                />
+            </When>
+            {cause::refused_event(drafting)}
+        </section>
     }
     .into_any()
 }

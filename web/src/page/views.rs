@@ -59,12 +59,19 @@ fn row(known: &ViewSummary, at: u64, store: Store) -> impl IntoView + use<> {
     let href = move || store.address.with(|address| address.on(page.clone()).to_string());
     let (tone, word) = match known.troubles {
         0 => (Tone::Ok, "current".to_owned()),
-        troubles => (Tone::Warn, format!("{} not computed", grouped(troubles))),
+        troubles => (Tone::Warn, format!("{} refused", grouped(troubles))),
+    };
+    let state = view! { <Badge tone=Signal::stored(tone) word=Signal::stored(word) /> };
+    let repair = store.address.with_untracked(|address| address.on_draft(&known.name).to_string());
+    let state = if tone == Tone::Ok {
+        state.into_any()
+    } else {
+        view! { <a href=repair>{state}</a> }.into_any()
     };
     view! {
         <tr>
             <th scope="row"><a href=Signal::derive(href)>{known.name.clone()}</a></th>
-            <td><Badge tone=Signal::stored(tone) word=Signal::stored(word) /></td>
+            <td>{state}</td>
             <td class="number">{grouped(known.rows)}</td>
             <td class="number">{position(at)}</td>
         </tr>

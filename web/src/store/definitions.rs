@@ -1,67 +1,87 @@
-//! The definitions in the editor.
+//! The draft of the definitions. The tab keeps it for its source, also through a reload.
 
-use everview_protocol::session::{Reply, Request};
+use everview_protocol::release::Releases;
+use everview_protocol::session::{DraftRequest, Reply, Request};
+use gloo::storage::{SessionStorage, Storage as _};
 use leptos::prelude::*;
+use wasm_bindgen_futures::spawn_local;
 
 use super::Store;
+use super::publishing::{InUse, editable};
+use crate::model::address::SourceLink;
+use crate::model::release::line_of_view;
 
-/// The result of applying a text.
+/// Definitions that are not in use.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Applied {
-    /// It is not known yet.
-    Asked,
-    /// The text is valid, and its views are built.
-    Valid,
-    /// The user cancelled. The views are as they were.
-    Cancelled,
-    /// The text is invalid, with the reason. The views are as they were.
-    Invalid(String),
+pub(crate) struct DraftText {
+    pub(crate) text: String,
+    /// The text that was in use when the draft began.
+    pub(crate) base: String,
+    /// The reason for the change, for the list of versions.
+    pub(crate) reason: String,
+}
+
+/// The draft and the versions of the open source.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Editing {
+    pub(crate) draft: RwSignal<Option<DraftText>>,
+    /// The node's versions, while their page is shown.
+    pub(crate) releases: RwSignal<Option<Releases>>,
 }
 
 impl Store {
-    /// Loads the applied definitions into the editor.
-    pub(crate) fn load_definitions(self) {
-        let before = self.definitions.get_untracked();
-        self.ask(Request::Definitions, move |reply| {
-            // Text that the user typed in the meantime stays.
-            if let Reply::Definitions(text) = reply
-                && self.definitions.with_untracked(|now| *now == before)
-            {
-                self.definitions.set(Some(text));
-            }
-        });
+    /// Returns the draft and the versions.
+    pub(crate) fn editing(self) -> Editing {
+        self.editing.get_value()
     }
 
-    /// Applies the text of the editor, and sets `applied` to the result.
-    pub(crate) fn apply_definitions(self, applied: RwSignal<Option<Applied>>) {
-        let Some(text) = self.definitions.get_untracked() else { return };
-        applied.set(Some(Applied::Asked));
-        self.ask(Request::Define { text }, move |reply| conclude(applied, reply));
+    fn draft_key(self) -> Option<String> {
+        let source =
+            self.session.with_untracked(|open| Some(SourceLink::of(&open.as_ref()?.source)));
+        Some(format!("everview-draft:{}", source?))
     }
 
-    /// Cancels the views that are being built.
-    pub(crate) fn cancel_definitions(self, applied: RwSignal<Option<Applied>>) {
-        self.send(Request::CancelDefine);
-        applied.set(Some(Applied::Cancelled));
-    }
-
-    /// Restores the previous definitions, and loads them into the editor.
-    pub(crate) fn undo_definitions(self, applied: RwSignal<Option<Applied>>) {
-        applied.set(Some(Applied::Asked));
-        self.ask(Request::UndoDefine, move |reply| {
-            conclude(applied, reply);
-            self.load_definitions();
-        });
-    }
-}
-
-/// Shows the reply, which comes when the build is over. The page may be gone by then.
-fn conclude(applied: RwSignal<Option<Applied>>, reply: Reply) {
-    applied.try_update(|applied| match reply {
-        Reply::Invalid(problem) | Reply::Impossible(problem) => {
-            *applied = Some(Applied::Invalid(problem));
+    /// Loads the draft that the tab has kept, unless it has one already.
+    pub(crate) fn restore_draft(self) {
+        let kept: Option<[String; 3]> =
+            self.draft_key().and_then(|key| SessionStorage::get(key).ok());
+        if let (Some([text, base, reason]), None) = (kept, self.editing().draft.get_untracked()) {
+            self.editing().draft.set(Some(DraftText { text, base, reason }));
         }
-        _ if *applied == Some(Applied::Cancelled) => {}
-        _ => *applied = Some(Applied::Valid),
-    });
+    }
+
+    /// Replaces or discards the draft.
+    pub(crate) fn keep_draft(self, draft: Option<DraftText>) {
+        match (self.draft_key(), &draft) {
+            // If the browser stores nothing, the draft lasts until the page is closed.
+            (Some(key), Some(DraftText { text, base, reason })) => {
+                drop(SessionStorage::set(key, [text, base, reason]));
+            }
+            (Some(key), None) => SessionStorage::delete(key),
+            (None, _) => {}
+        }
+        self.editing().draft.set(draft);
+    }
+
+    /// Adds the definition of a view to the node's draft, and opens that.
+    pub(crate) fn add_to_draft(self, view: String, definition: String) {
+        spawn_local(async move {
+            let InUse { text, .. } = match self.definitions_in_use().await {
+                Ok(in_use) => in_use,
+                Err(error) => return self.notice.set(Some(format!("No draft was made: {error}."))),
+            };
+            self.restore_draft();
+            let new = || DraftText { base: text.clone(), text, reason: String::new() };
+            let draft = self.editing().draft.get_untracked().unwrap_or_else(new);
+            let request = DraftRequest::Add { text: draft.text.clone(), addition: definition };
+            self.ask(Request::Draft(request), move |reply| {
+                let Reply::Definitions(text) = reply else { return };
+                // A view of that name is shown as it is.
+                if line_of_view(&draft.text, &view).is_none() {
+                    self.keep_draft(Some(DraftText { text: editable(text), ..draft }));
+                }
+                self.go(&self.address.get_untracked().on_draft(&view));
+            });
+        });
+    }
 }

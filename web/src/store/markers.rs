@@ -240,7 +240,7 @@ impl Stop {
     fn words(&self) -> String {
         match self {
             Self::Breakpoint(breakpoint) => words(breakpoint),
-            Self::Aside => "a view could not use the event".into(),
+            Self::Aside => "a view refused the event".into(),
             Self::Conflict => "≠ regions wrote without knowing of each other".into(),
         }
     }

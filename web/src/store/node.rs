@@ -81,9 +81,21 @@ impl Store {
         headers: &[(&str, &str)],
         body: Option<&str>,
     ) -> Result<NodeAnswer, NodeError> {
+        self.call_until(None, (method, path), headers, body).await
+    }
+
+    /// Sends a request like [`Store::call`], and hangs up at a signal.
+    pub(super) async fn call_until(
+        self,
+        signal: Option<&web_sys::AbortSignal>,
+        (method, path): (&str, &str),
+        headers: &[(&str, &str)],
+        body: Option<&str>,
+    ) -> Result<NodeAnswer, NodeError> {
         let node = self.connection().with_untracked(|now| now.as_ref().map(|now| now.url.clone()));
         let address = format!("{}{path}", node.ok_or(NodeError::Unreachable)?);
-        fetch(method, &address, headers, body).await.map_err(|_| NodeError::Unreachable)?.accepted()
+        let answer = fetch(method, &address, headers, (body, signal)).await;
+        answer.map_err(|_| NodeError::Unreachable)?.accepted()
     }
 
     /// Returns true if the user may change definitions, hand over and retry.
@@ -105,7 +117,8 @@ impl Store {
         react(move || {
             let Some((url, _)) = followed.get() else { return self.login.set(Login::Unknown) };
             spawn_local(async move {
-                let Ok(answer) = fetch("GET", &format!("{url}/cluster"), &[], None).await else {
+                let Ok(answer) = fetch("GET", &format!("{url}/cluster"), &[], (None, None)).await
+                else {
                     return;
                 };
                 let name = answer.header(USER_HEADER);
@@ -127,12 +140,13 @@ async fn fetch(
     method: &str,
     address: &str,
     headers: &[(&str, &str)],
-    body: Option<&str>,
+    (body, signal): (Option<&str>, Option<&web_sys::AbortSignal>),
 ) -> Result<NodeAnswer, JsValue> {
     let (init, sent) = (RequestInit::new(), Headers::new()?);
     headers.iter().try_for_each(|(name, value)| sent.set(name, value))?;
     init.set_method(method);
     init.set_headers(&sent);
+    init.set_signal(signal);
     init.set_cache(RequestCache::NoStore);
     if let Some(body) = body {
         init.set_body(&body.into());

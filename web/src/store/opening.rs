@@ -115,7 +115,7 @@ impl Store {
         self.travel().outcome.set(None);
         self.travel().tour.update(|tour| *tour = tour.filter(|(door, _)| *door == Door::Events));
         self.sent.set(Vec::new());
-        self.definitions.set(None);
+        self.editing().draft.set(None);
         self.connection().set(None);
         self.simulated().cluster.set(None);
         self.simulated().regions.set(None);

@@ -4,6 +4,7 @@ mod answer;
 mod arriving;
 mod boards;
 mod defining;
+mod drafting;
 mod followed;
 mod forks;
 mod noticed;
@@ -62,6 +63,7 @@ pub(super) struct Session {
     builder: Option<u32>,
     /// The previous definitions.
     previous: Option<String>,
+    dry_run: Option<Box<drafting::DraftReplay>>,
     is_following: bool,
     /// True while the rest of the open file is read.
     is_arriving: bool,
@@ -110,6 +112,7 @@ impl Session {
             building: None,
             builder: None,
             previous: None,
+            dry_run: None,
             is_following: true,
             is_arriving: false,
             generation: 0,
@@ -141,6 +144,7 @@ impl Session {
         self.boards.text = opened.boards;
         (self.building, self.previous) = (None, None);
         self.end_build(Reply::Done);
+        self.end_dry_run();
         (self.cluster, self.server) = (None, None);
         (self.is_following, self.is_arriving) = (true, false);
         self.generation += 1;
@@ -241,6 +245,7 @@ impl Session {
         }
         let is_busy = self.is_building() || searches_here && self.list.is_busy(log);
         let is_busy = self.draw_curves(is_due) || is_busy;
+        let is_busy = self.replay_draft(is_due) || is_busy;
         self.study_on(is_due) || is_busy
     }
 

@@ -1,6 +1,7 @@
 //! A definitions file as a tree, read from TOML or JSON. Each value knows its place in the text.
 
 mod json;
+mod place;
 mod toml;
 
 use alloc::borrow::{Cow, ToOwned as _};
@@ -9,6 +10,7 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use super::DefinitionsError;
+pub(crate) use place::line_and_column;
 
 /// A value, and its offset in the text in bytes.
 #[derive(Debug)]
@@ -87,13 +89,8 @@ impl Wrong {
         match self {
             Self::Meaning { place, problem } => DefinitionsError::Meaning { place, problem },
             Self::Shape { at, problem } => {
-                let before = text.get(..at).unwrap_or(text);
-                let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
-                DefinitionsError::Shape {
-                    line: before.matches('\n').count() + 1,
-                    column: before[line_start..].chars().count() + 1,
-                    problem,
-                }
+                let (line, column) = line_and_column(text, at);
+                DefinitionsError::Shape { line, column, problem }
             }
         }
     }

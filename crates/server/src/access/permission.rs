@@ -117,10 +117,17 @@ impl Need {
             | ("POST", "/slice") => (Read, Target::Slice),
             (
                 "GET",
-                "/events" | "/conflicts" | "/snapshot" | "/openapi.json" | "/status/followers"
-                | "/status/history" | "/boards",
+                "/events"
+                | "/conflicts"
+                | "/snapshot"
+                | "/openapi.json"
+                | "/status/followers"
+                | "/status/history"
+                | "/boards"
+                | "/definitions/versions"
+                | "/definitions/versions/{version}",
             )
-            | ("POST", "/boards/answer") => (Read, Target::Everything),
+            | ("POST", "/boards/answer" | "/definitions/dry-run") => (Read, Target::Everything),
             ("POST", "/events") => (Write, Target::Everything),
             ("POST", "/commands/{type}") => match Query::try_from_uri(address) {
                 Ok(Query(StreamQuery { stream })) => (Write, Target::Command(stream)),

@@ -125,6 +125,10 @@ impl From<ReplaceError> for Error {
             ReplaceError::Share(error) => error.into(),
             ReplaceError::Stopped(error) => error.into(),
             ReplaceError::App(error) => ServeError::App(error.to_string()).into(),
+            // A program expects no version.
+            ReplaceError::Stale(_) | ReplaceError::Overtaken => {
+                std::io::Error::other(error.to_string()).into()
+            }
         }
     }
 }

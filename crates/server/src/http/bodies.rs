@@ -75,11 +75,16 @@ pub(super) async fn receive(
         let problem = Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "encoding-unknown", detail);
         return ([(header::ACCEPT_ENCODING, "identity")], problem).into_response();
     }
+    let is_dry_run = about.uri.path() == "/definitions/dry-run";
     let answer = async move {
         // Other bodies wait for this memory until the request is done.
         let _place = place;
         next.run(Request::from_parts(about, bytes.into())).await
     };
+    // A dry run changes nothing, and the next one should not wait for a client that is gone.
+    if is_dry_run {
+        return answer.await;
+    }
     // A task completes what the request began, even if its client hangs up.
     tokio::spawn(answer.with_current_context()).await.unwrap_or_else(|error| {
         let (status, detail) = (StatusCode::INTERNAL_SERVER_ERROR, error.to_string());

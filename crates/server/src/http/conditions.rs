@@ -29,14 +29,19 @@ const HEADERS: [(&str, bool); 6] = [
 pub(super) async fn check(route: Option<MatchedPath>, request: Request, next: Next) -> Response {
     let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
     let is_versioned = route.is_some_and(|route| VERSIONED.contains(&route.as_str()));
+    // Only definitions and modules are put.
+    let is_put = request.method() == Method::PUT;
     let unchecked = HEADERS.into_iter().find(|&(name, spares)| {
-        let is_met = is_read && spares || is_versioned && [IF_MATCH, IF_NONE_MATCH].contains(&name);
+        let is_met = is_read && spares
+            || is_put && name == IF_MATCH
+            || is_versioned && [IF_MATCH, IF_NONE_MATCH].contains(&name);
         !is_met && request.headers().contains_key(name)
     });
     let Some((name, _)) = unchecked else { return next.run(request).await };
     let detail = format!(
         "expected no {name} here: the only conditions are {IF_MATCH} and {IF_NONE_MATCH} with the \
-         version of a stream, at /streams/STREAM/events and for commands"
+         version of a stream, at /streams/STREAM/events and for commands, and {IF_MATCH} with \
+         the version of the definitions when they are replaced"
     );
     Problem::bad_request("version-unexpected", detail).into_response()
 }

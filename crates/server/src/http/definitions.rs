@@ -4,23 +4,28 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::{Query, State};
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_core::Progress;
+use everview_protocol::release::{Mistake, Release};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use utoipa::IntoParams;
 
+use super::conditions::precondition;
 use super::guard::{Caller, Limited, NoOperator};
 use super::views::progress;
 use super::{Problem, to_its_end};
 use crate::command_line::eprint_line;
-use crate::node::{Node, ReplaceError};
+use crate::node::{Node, Publication, ReplaceError, for_viewers};
 use crate::rules::{AppModule, RulesError};
 use crate::writer::WriteError;
 
 /// How long a request waits for its views, so that it can tell whether they could be built.
 const BUILD_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The most characters of the reason for a version.
+const REASON_LENGTH: usize = 500;
 
 /// The query of the address that returns the definitions.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -39,7 +44,7 @@ pub(super) struct DefinitionsQuery {
     get,
     path = "/definitions",
     params(DefinitionsQuery),
-    responses((status = 200, description = "The definitions, in TOML or JSON", body = String, content_type = "application/toml"))
+    responses((status = 200, description = "The definitions, in TOML or JSON. `ETag` is their version", body = String, content_type = "application/toml"))
 )]
 pub(super) async fn definitions(
     State(node): State<Arc<Node>>,
@@ -47,29 +52,64 @@ pub(super) async fn definitions(
     Limited(is_limited): Limited,
     NoOperator(is_no_operator): NoOperator,
 ) -> Response {
-    let text = if !original || is_limited {
-        node.told_definitions(is_limited).await
-    } else if is_no_operator {
-        node.definitions_for_viewers().await
-    } else {
-        node.definitions().await
-    };
+    let (text, version) = node.versioned_definitions(original, is_limited).await;
+    as_file(if original && is_no_operator { for_viewers(text) } else { text }, version)
+}
+
+/// Returns the answer with a text of definitions.
+pub(super) fn as_file(text: String, version: Option<u64>) -> Response {
     let is_json = text.trim_start().starts_with('{');
     let kind = if is_json { "application/json" } else { "application/toml" };
-    ([(header::CONTENT_TYPE, kind)], text).into_response()
+    ([(header::CONTENT_TYPE, kind)], tag(version), text).into_response()
+}
+
+fn tag(version: Option<u64>) -> Option<[(header::HeaderName, String); 1]> {
+    version.map(|version| [(header::ETAG, format!("\"{version}\""))])
+}
+
+/// The query of the addresses that make a version.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ReasonQuery {
+    /// The reason for the change, in at most 500 characters. `/definitions/versions` lists it.
+    #[serde(default)]
+    #[param(example = "Keep the region of each order")]
+    reason: String,
+}
+
+/// Returns the origin and the condition of a request for a new version.
+fn publication(
+    by: Option<String>,
+    via: &'static str,
+    reason: &str,
+    headers: &HeaderMap,
+) -> Result<Publication, Problem> {
+    let length = reason.chars().count();
+    if REASON_LENGTH < length {
+        let detail =
+            format!("expected a reason of at most {REASON_LENGTH} characters, found {length}");
+        return Err(Problem::bad_request("reason-too-long", detail));
+    }
+    let expected = precondition(headers)?.one_of;
+    Ok(Publication { expected, ..Publication::new(by, via, reason.trim()) })
 }
 
 /// Replaces the definitions. The old views answer until the new ones are complete.
 #[utoipa::path(
     put,
     path = "/definitions",
+    params(
+        ReasonQuery,
+        ("If-Match" = Option<String>, Header, description = "The version that is to be replaced, as in the `ETag` of `/definitions`"),
+    ),
     request_body(
         content = String,
         content_type = "application/toml",
         example = "[views.orders]\nkey = \"subject\"\n[views.orders.on.OrderPlaced]\nset = { region = \"data.region\" }\n",
     ),
     responses(
-        (status = 202, description = "The new views are built, or being built. `/views` has their progress", body = Value),
+        (status = 202, description = "The new views are built as `version`, or being built. `/views` has their progress", body = Value),
+        (status = 412, description = "Another version is in use or being built"),
         (status = 413, description = "The body is too large"),
         (status = 422, description = "The definitions are invalid, or a view outgrows its budget: `detail` says where and why"),
     )
@@ -77,16 +117,27 @@ pub(super) async fn definitions(
 pub(super) async fn define(
     State(node): State<Arc<Node>>,
     Caller(by): Caller,
+    Query(ReasonQuery { reason }): Query<ReasonQuery>,
+    headers: HeaderMap,
     text: String,
-) -> Result<(StatusCode, axum::Json<Value>), Problem> {
-    let building = to_its_end(replace(node, text, by)).await??;
-    Ok((StatusCode::ACCEPTED, axum::Json(json!({ "building": building.map(progress) }))))
+) -> Result<Response, Problem> {
+    // Browsers name the origin of the page.
+    let via = if headers.contains_key(header::ORIGIN) { "dashboard" } else { "http" };
+    let publication = publication(by, via, &reason, &headers)?;
+    let replaced = to_its_end(replace(node, text.clone(), publication)).await?;
+    let (building, version) = replaced.map_err(|error| placed(error, &text))?;
+    let body = json!({ "building": building.map(progress), "version": version });
+    Ok((StatusCode::ACCEPTED, tag(version), axum::Json(body)).into_response())
 }
 
 /// Replaces the module of the application, and the definitions by those that it has.
 #[utoipa::path(
     put,
     path = "/app",
+    params(
+        ReasonQuery,
+        ("If-Match" = Option<String>, Header, description = "The version that is to be replaced, as in the `ETag` of `/definitions`"),
+    ),
     request_body(
         content = String,
         content_type = "text/javascript",
@@ -94,6 +145,7 @@ pub(super) async fn define(
     ),
     responses(
         (status = 202, description = "The module decides as soon as its views are built. `app` is its hash", body = Value),
+        (status = 412, description = "Another version is in use or being built"),
         (status = 413, description = "The body is too large"),
         (status = 422, description = "The module or its views are invalid, and the old ones go on: `detail` says where and why"),
     )
@@ -101,28 +153,32 @@ pub(super) async fn define(
 pub(super) async fn replace_app(
     State(node): State<Arc<Node>>,
     Caller(by): Caller,
+    Query(ReasonQuery { reason }): Query<ReasonQuery>,
+    headers: HeaderMap,
     text: String,
 ) -> Result<(StatusCode, axum::Json<Value>), Problem> {
+    let publication = publication(by, "module", &reason, &headers)?;
     let module = AppModule::new("app.js".into(), text);
     let app = module.hash.clone();
     let replacing = async move {
         let definitions = node.prepare_app(module).await?;
-        replace(node, definitions, by).await
+        replace(node, definitions, publication).await
     };
-    let building = to_its_end(replacing).await??.map(progress);
-    Ok((StatusCode::ACCEPTED, axum::Json(json!({ "app": app, "building": building }))))
+    let (building, version) = to_its_end(replacing).await??;
+    let body = json!({ "app": app, "building": building.map(progress), "version": version });
+    Ok((StatusCode::ACCEPTED, axum::Json(body)))
 }
 
-/// Replaces the definitions. Returns the progress if the views are not built soon; the build goes on
-/// then.
+/// Replaces the definitions. Returns the progress of their views, and their version if these are
+/// built soon. Otherwise the build goes on.
 async fn replace(
     node: Arc<Node>,
     text: String,
-    by: Option<String>,
-) -> Result<Option<Progress>, ReplaceError> {
-    let begun = node.begin_define(&text).await?;
+    publication: Publication,
+) -> Result<(Option<Progress>, Option<u64>), ReplaceError> {
+    let begun = node.begin_define(&text, &publication).await?;
     let views = node.views.clone();
-    let mut finishing = Box::pin(async move { node.finish_define(text, by).await });
+    let mut finishing = Box::pin(async move { node.finish_define(text, publication).await });
     let finished = match tokio::time::timeout(BUILD_TIMEOUT, &mut finishing).await {
         Ok(finished) => finished,
         Err(_) => match views.state().building {
@@ -130,18 +186,52 @@ async fn replace(
             None => finishing.await,
             Some(Progress { done, total }) => {
                 tokio::spawn(finish_later(finishing));
-                return Ok(Some(Progress { done: done.min(total.saturating_sub(1)), total }));
+                let done = done.min(total.saturating_sub(1));
+                return Ok((Some(Progress { done, total }), None));
             }
         },
     };
-    finished.map(|()| begun.map(|Progress { total, .. }| Progress { done: total, total }))
+    Ok((begun.map(|Progress { total, .. }| Progress { done: total, total }), finished?))
 }
 
 /// Finishes a replacement whose request is answered.
-async fn finish_later(finishing: impl Future<Output = Result<(), ReplaceError>>) {
+async fn finish_later(finishing: impl Future<Output = Result<Option<u64>, ReplaceError>>) {
     // A view that cannot be built is among the notices.
-    if let Err(error @ (ReplaceError::Store(_) | ReplaceError::Share(_))) = finishing.await {
+    if let Err(error) = finishing.await
+        && !matches!(error, ReplaceError::Define(_) | ReplaceError::Stopped(_))
+    {
         eprint_line(&format!("everview: the new definitions are not kept: {error}"));
+    }
+}
+
+/// Returns the problem of an error, with its line and column if it is about a part of the text.
+pub(super) fn placed(error: ReplaceError, text: &str) -> Problem {
+    match &error {
+        ReplaceError::Parse(error) => Mistake::of_reading(text, error).into(),
+        ReplaceError::Define(error) => Mistake::of_defining(text, error, None).into(),
+        _ => error.into(),
+    }
+}
+
+impl From<Mistake> for Problem {
+    fn from(mistake: Mistake) -> Self {
+        Self::new(StatusCode::UNPROCESSABLE_ENTITY, "definitions-invalid", mistake.to_string())
+            .with("line", mistake.line)
+            .with("column", mistake.column)
+    }
+}
+
+impl Problem {
+    fn of_stale(found: &Release) -> Self {
+        let Release { version, by, reason, .. } = found;
+        let by = by.as_ref().map(|by| format!(" by {by}")).unwrap_or_default();
+        let reason = if reason.is_empty() { String::new() } else { format!(" (\"{reason}\")") };
+        let detail = format!(
+            "expected the version in If-Match, found version {version}{by}{reason}. Make your change \
+             to the text of /definitions?original=true, and send that with If-Match: \"{version}\""
+        );
+        Self::new(StatusCode::PRECONDITION_FAILED, "version-conflict", detail)
+            .with("found", *version)
     }
 }
 
@@ -159,6 +249,13 @@ impl From<ReplaceError> for Problem {
                 Self::new(StatusCode::UNPROCESSABLE_ENTITY, "app-invalid", detail)
             }
             ReplaceError::App(RulesError::Unavailable(_)) => WriteError::Rules(detail).into(),
+            ReplaceError::Stale(found) => Self::of_stale(&found),
+            ReplaceError::Overtaken => {
+                let detail = format!(
+                    "{detail}: wait until /views has no `building`, and read /definitions again"
+                );
+                Self::new(StatusCode::PRECONDITION_FAILED, "version-conflict", detail)
+            }
             ReplaceError::Share(error) => error.into(),
             ReplaceError::Stopped(stopped) => stopped.into(),
         }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use everview_protocol::definitions::{DefinitionsError, NO_APP, app_of};
+use everview_protocol::release::check_keeps_rules;
 
 use super::{Node, ReplaceError};
 use crate::rules::{AppDescription, AppModule, RulesError, head_memo};
@@ -12,17 +13,6 @@ use crate::writer::WriteError;
 /// Returns the hash of the module that definitions name.
 pub(crate) fn module_of(definitions: &str) -> Option<String> {
     app_of(definitions).filter(|app| app != NO_APP)
-}
-
-/// Returns an error if definitions would end the rules of the current ones without saying so.
-pub(crate) fn check_keeps_rules(current: &str, next: &str) -> Result<(), DefinitionsError> {
-    let (Some(hash), None) = (module_of(current), app_of(next)) else { return Ok(()) };
-    let problem = format!(
-        "the node has the rules of a module, and these definitions do not name it. Change the \
-         module's views instead, or add app = \"{hash}\" to keep its rules, or app = \"{NO_APP}\" to \
-         end them"
-    );
-    Err(DefinitionsError::Meaning { place: "app".into(), problem })
 }
 
 impl Node {

@@ -11,8 +11,9 @@ use everview_core::{DefineError, Definitions, Digest, Position, Progress, text_o
 use everview_protocol::definitions::slices::is_about_rights;
 use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError, reactions, to_toml};
 use everview_protocol::proposal::propose;
+use everview_protocol::release::Release;
 
-use super::{Action, Node, module_of};
+use super::{Action, Node, Publication, module_of};
 use crate::cluster::Cluster;
 use crate::command_line::eprint_line;
 use crate::log::{LogError, LogKeys};
@@ -29,8 +30,12 @@ const PROPOSED: &str = "views.proposed.toml";
 #[derive(Debug, Default)]
 pub(crate) struct DefinitionsText {
     text: String,
-    /// True if nobody chose them.
+    /// True if nobody chose them, or has begun to replace them.
     are_proposed: bool,
+    /// True if somebody chose this text.
+    is_chosen: bool,
+    /// Their version, once it was looked up.
+    pub(super) version: Option<u64>,
     /// The texts that followers get, each with its digest: of the whole log, and of a slice.
     told: [(String, Digest); 2],
 }
@@ -50,6 +55,11 @@ pub(crate) enum ReplaceError {
     Share(#[from] WriteError),
     #[error(transparent)]
     App(#[from] RulesError),
+    /// Another version is in use than the request expects.
+    #[error("version {} is in use", .0.version)]
+    Stale(Box<Release>),
+    #[error("other definitions are being built")]
+    Overtaken,
 }
 
 impl DefinitionsText {
@@ -64,7 +74,7 @@ impl DefinitionsText {
             let digest = Digest::of(text.as_bytes());
             (text, digest)
         });
-        Self { text, are_proposed, told }
+        Self { text, are_proposed, is_chosen: !are_proposed, version: None, told }
     }
 
     /// Returns the definitions for the start of a node: those of a given file, or else the last ones, or
@@ -102,6 +112,11 @@ impl DefinitionsText {
         &self.text
     }
 
+    /// Returns the text, unless the node has proposed it.
+    pub(super) fn chosen(&self) -> Option<&str> {
+        self.is_chosen.then_some(&self.text)
+    }
+
     /// Returns the text for followers, and its digest, by which they notice other definitions. A
     /// limited one is told neither the comments nor who sees what.
     pub(crate) fn told(&self, is_limited: bool) -> &(String, Digest) {
@@ -118,6 +133,14 @@ impl DefinitionsText {
 /// addresses may have secrets.
 fn is_for_operators(text: &str) -> bool {
     definitions::app_of(text).is_some() || reactions::parse(text).is_ok_and(|it| it.is_some())
+}
+
+/// Returns a text as it was sent, or as followers get it if it is for operators.
+pub(crate) fn for_viewers(text: String) -> String {
+    if !is_for_operators(&text) {
+        return text;
+    }
+    to_toml(&definitions::parse(&text).unwrap_or_default())
 }
 
 /// Returns an error for definitions that two regions cannot have.
@@ -148,25 +171,57 @@ impl Node {
         self.definitions.lock().await.text.clone()
     }
 
-    /// Returns the definitions as they were sent, or as followers get them if they are for operators.
-    pub(crate) async fn definitions_for_viewers(&self) -> String {
-        let current = self.definitions.lock().await;
-        if is_for_operators(&current.text) { &current.told(false).0 } else { &current.text }.clone()
-    }
-
     /// Returns the definitions as followers get them.
     pub(crate) async fn told_definitions(&self, is_limited: bool) -> String {
         self.definitions.lock().await.told(is_limited).0.clone()
     }
 
+    /// Returns the definitions as they were sent or else as followers get them, and their version.
+    /// Limited callers get neither the first nor the last.
+    pub(crate) async fn versioned_definitions(
+        &self,
+        is_original: bool,
+        is_limited: bool,
+    ) -> (String, Option<u64>) {
+        let mut current = self.definitions.lock().await;
+        let version = if is_limited { None } else { self.version_of(&mut current).await };
+        let told = &current.told(is_limited).0;
+        (if is_original && !is_limited { &current.text } else { told }.clone(), version)
+    }
+
+    /// Returns an error if the node would refuse definitions for another reason than their views.
+    pub(crate) async fn check_draft(&self, text: &str) -> Result<(), ReplaceError> {
+        self.check_beside_views(&self.definitions().await, text).await
+    }
+
+    async fn check_beside_views(&self, current: &str, text: &str) -> Result<(), ReplaceError> {
+        // A text that cannot be read names no module either, and the first is the better reason.
+        let parsed = definitions::parse(text)?;
+        if self.region.is_some() {
+            check_for_regions(&parsed)?;
+        }
+        self.check_module(current, text).await?;
+        Ok(self.check_reactions(text).await??)
+    }
+
     /// Begins to build the views of other definitions, while the old views answer.
     /// [`Node::finish_define`] must follow.
-    pub(crate) async fn begin_define(&self, text: &str) -> Result<Option<Progress>, ReplaceError> {
+    pub(crate) async fn begin_define(
+        &self,
+        text: &str,
+        publication: &Publication,
+    ) -> Result<Option<Progress>, ReplaceError> {
         let mut current = self.definitions.lock().await;
-        // A text that cannot be read names no module either, and the first is the better reason.
-        definitions::parse(text)?;
-        self.check_module(&current.text, text).await?;
-        self.check_reactions(text).await??;
+        self.check_version(&current, publication).await?;
+        self.check_beside_views(&current.text, text).await?;
+        if publication.is_conditional() {
+            // Its author has not seen the definitions whose build it would end.
+            let coming = self.views.run_on_latest(|engine| engine.coming().cloned()).await?;
+            let known = [&*current.text, text].map(|text| definitions::parse(text).ok());
+            if coming.is_some() && !known.contains(&coming) {
+                return Err(ReplaceError::Overtaken);
+            }
+        }
         let building = self.build(text).await?;
         // A proposal would take the place of this build.
         current.are_proposed = false;
@@ -174,12 +229,13 @@ impl Node {
     }
 
     /// Waits until the views are built, and only then shares their definitions and stores them for
-    /// the next start. Nothing is stored if other definitions took their place meanwhile.
+    /// the next start. Nothing is stored if other definitions took their place meanwhile. Returns
+    /// their version if they are stored.
     pub(crate) async fn finish_define(
         &self,
         text: String,
-        by: Option<String>,
-    ) -> Result<(), ReplaceError> {
+        publication: Publication,
+    ) -> Result<Option<u64>, ReplaceError> {
         let parsed = Arc::new(definitions::parse(&text)?);
         let mut states = self.views.states();
         let mut current = loop {
@@ -193,27 +249,39 @@ impl Node {
             });
             match outcome.await?.transpose()? {
                 Some(true) => break current,
-                Some(false) => return Ok(()),
+                Some(false) if publication.is_conditional() => {
+                    self.check_version(&current, &publication).await?;
+                    return Err(ReplaceError::Overtaken);
+                }
+                Some(false) => return Ok(None),
                 None => drop(current),
             }
             states.wait_for(|state| state.building.is_none()).await.map_err(|_| Stopped)?;
         };
         let shared = async {
             self.begin_reactions(&text).await?;
-            self.writer.in_cluster(ClusterJob::Define(text.clone())).await
+            self.put_to_use(&current, &text, &publication).await
         };
-        if let Err(error) = shared.await {
-            self.build(&current.text).await?;
-            self.declare_reactions(&current.text).await;
-            return Err(error.into());
+        let version = match shared.await {
+            Ok(version) => version,
+            Err(error) => {
+                self.build(&current.text).await?;
+                self.declare_reactions(&current.text).await;
+                return Err(error);
+            }
+        };
+        let (by, definitions) = (publication.by.clone(), blake3::hash(text.as_bytes()).to_string());
+        let stored = self.store(CHOSEN, &text);
+        if stored.is_ok() {
+            self.record_release(version, &text, publication).await;
         }
-        let definitions = blake3::hash(text.as_bytes()).to_string();
         let app = module_of(&text);
         self.audit.record(&Action::DefinitionsReplaced { by, definitions, app }).await;
-        self.store(CHOSEN, &text)?;
+        stored?;
         self.declare_reactions(&text).await;
         *current = DefinitionsText::new(text, false);
-        Ok(())
+        current.version = Some(version);
+        Ok(Some(version))
     }
 
     async fn build(&self, text: &str) -> Result<Option<Progress>, ReplaceError> {
@@ -232,20 +300,27 @@ impl Node {
 
     /// Puts the node's definitions into the shared log, if they come from a changed file or the log
     /// has none. Returns false if that fails.
-    pub(crate) async fn share_definitions(&self, cluster: &Cluster, is_changed: bool) -> bool {
+    pub(crate) async fn share_definitions(
+        &self,
+        cluster: &Cluster,
+        is_changed: bool,
+        publication: Publication,
+    ) -> bool {
         let shared = cluster.definitions.subscribe();
         let own = self.definitions.lock().await;
         let is_new = |known: &String| is_changed && *known != own.text;
         while !own.are_proposed && shared.borrow().as_ref().is_none_or(is_new) {
-            match self.writer.in_cluster(ClusterJob::Define(own.text.clone())).await {
-                Err(WriteError::Log(error)) if matches!(*error, LogError::Unavailable(_)) => {
+            match self.put_to_use(&own, &own.text, &publication).await {
+                Err(ReplaceError::Share(WriteError::Log(error)))
+                    if matches!(*error, LogError::Unavailable(_)) =>
+                {
                     continue;
                 }
                 Err(error) => {
                     eprint_line(&format!("everview: the definitions are not shared: {error}"));
                     return false;
                 }
-                Ok(()) => {}
+                Ok(version) => self.record_release(version, &own.text, publication).await,
             }
             break;
         }
@@ -265,7 +340,13 @@ impl Node {
     /// no other change is under way.
     pub(crate) async fn take_over(&self, latest: impl FnOnce() -> Option<String>) {
         let mut current = self.definitions.lock().await;
-        let Some(text) = latest().filter(|text| *text != current.text) else { return };
+        // The same text may have come back as a later version.
+        current.version = None;
+        let Some(text) = latest() else { return };
+        if text == current.text {
+            current.is_chosen = true;
+            return;
+        }
         match self.build(&text).await {
             Ok(_) => {
                 if self.cluster.is_none() {

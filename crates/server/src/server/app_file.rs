@@ -67,7 +67,7 @@ impl AppFile {
                 continue;
             }
             let replaced = match module {
-                Ok(module) => replace(&node, module, &folder).await,
+                Ok(module) => replace(&node, module, (&self.path, &folder)).await,
                 Err(error) => Err(RulesError::Failed(error.to_string()).into()),
             };
             match replaced {
@@ -92,12 +92,17 @@ fn refused(error: impl std::fmt::Display) -> ServeError {
     ServeError::App(printable(&error.to_string()))
 }
 
-async fn replace(node: &Node, module: AppModule, folder: &Path) -> Result<(), ReplaceError> {
+async fn replace(
+    node: &Node,
+    module: AppModule,
+    (path, folder): (&Path, &Path),
+) -> Result<(), ReplaceError> {
     let text = node.prepare_app(module).await?;
     // Another node may have had the same file first.
     if node.definitions().await != text {
-        node.begin_define(&text).await?;
-        node.finish_define(text.clone(), Some(views_file::by_flag("--app", node))).await?;
+        let publication = views_file::publication(path, true, node);
+        node.begin_define(&text, &publication).await?;
+        node.finish_define(text.clone(), publication).await?;
     }
     views_file::remember(folder, &text);
     Ok(())

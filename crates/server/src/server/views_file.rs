@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use everview_core::{Concern, Warning};
+use everview_protocol::release::check_keeps_rules;
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 
@@ -15,7 +16,7 @@ use super::app_file::AppFile;
 use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
 use crate::log::{LogError, LogKeys, write_for_owner};
-use crate::node::{Action, CHOSEN, DefinitionsText, Node, check_keeps_rules, module_of};
+use crate::node::{Action, CHOSEN, DefinitionsText, Node, Publication, module_of};
 use crate::rules::AppModule;
 use crate::writer::{ClusterJob, NodeLog, WriteError};
 
@@ -94,12 +95,16 @@ impl ViewsFile {
         None
     }
 
+    fn publication(&self, node: &Node) -> Publication {
+        publication(&self.path, self.module.is_some(), node)
+    }
+
     /// Records that the definitions of the file are stored.
     async fn record(self, node: &Node) {
         remember(&self.folder, &self.text);
         if self.replaced.is_some() {
             eprint_line(&format!("everview: {} has replaced the definitions", self.path.display()));
-            let by = Some(by_flag(if self.module.is_some() { "--app" } else { "--views" }, node));
+            let by = self.publication(node).by;
             let (definitions, app) = (digest(&self.text), module_of(&self.text));
             node.audit.record(&Action::DefinitionsReplaced { by, definitions, app }).await;
         }
@@ -127,10 +132,13 @@ fn digest(definitions: &str) -> String {
     blake3::hash(definitions.as_bytes()).to_string()
 }
 
-/// Returns the name that the audit has for a file of this node.
-pub(super) fn by_flag(flag: &str, node: &Node) -> String {
+/// Returns the origin that the audit and the versions have for a file of this node.
+pub(super) fn publication(path: &Path, is_module: bool, node: &Node) -> Publication {
+    let (flag, via) = if is_module { ("--app", "module") } else { ("--views", "file") };
     let name = node.cluster.as_ref().map(|cluster| cluster.members().own.node.clone());
-    name.map_or(flag.into(), |name| format!("{flag} of {name}"))
+    let by = name.map_or(flag.into(), |name| format!("{flag} of {name}"));
+    let file = path.file_name().unwrap_or_default().display();
+    Publication::new(Some(by), via, format!("Read from {file}"))
 }
 
 /// Notes in the data folder that the node has read a file with these definitions.
@@ -170,10 +178,12 @@ pub(super) fn keep_definitions(
             Some(file) => file.unless_failed(&node).await,
             None => None,
         };
+        let at_start = || Publication::new(None, "start", "In use when the node started");
+        let publication = file.as_ref().map_or_else(at_start, |file| file.publication(&node));
         if let Some(cluster) = &node.cluster {
             let is_changed = file.as_ref().is_some_and(|file| file.replaced.is_some());
             if can_share
-                && node.share_definitions(cluster, is_changed).await
+                && node.share_definitions(cluster, is_changed, publication).await
                 && let Some(file) = file
             {
                 file.record(&node).await;
@@ -182,7 +192,10 @@ pub(super) fn keep_definitions(
             node.follow_definitions(cluster).await;
         } else if let Some(file) = file {
             match node.store_definitions().await {
-                Ok(()) => file.record(&node).await,
+                Ok(()) => {
+                    node.record_first_release(file.replaced.as_deref(), publication).await;
+                    file.record(&node).await;
+                }
                 // A full disk must not keep the node from starting.
                 Err(error) => eprint_line(&format!(
                     "everview: the definitions are not stored for the next start: {error}"
@@ -190,6 +203,8 @@ pub(super) fn keep_definitions(
             }
         } else if are_proposed {
             node.propose_views().await;
+        } else {
+            node.record_first_release(None, publication).await;
         }
     });
     // So a node that is stopped at once has stored them.

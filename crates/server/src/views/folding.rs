@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 use everview_core::{Engine, Position};
 use tokio::sync::watch;
 
+use super::dry_run::DryRuns;
 use super::far_past::FarPast;
 use super::scans::Scans;
 use super::second::{CATCHING_UP, SecondEngine};
@@ -63,6 +64,7 @@ pub(super) struct Folding {
     state: watch::Sender<ViewsState>,
     relations: Relations,
     scans: Scans,
+    dry_runs: DryRuns,
     /// The time at which the views noticed that the node has stopped.
     stopped: OnceCell<Instant>,
 }
@@ -104,6 +106,7 @@ impl Folding {
             state,
             relations,
             scans: Scans::default(),
+            dry_runs: DryRuns::default(),
             stopped: OnceCell::new(),
         };
         folding.fold_pages(tail);
@@ -218,6 +221,9 @@ impl Folding {
                 self.run_in_past(task);
             }
             Message::Query(query) => self.scans.begin(&mut self.current.folded.engine, query),
+            Message::DryRun(request) => {
+                self.dry_runs.begin(request, &mut self.current.folded.engine);
+            }
             Message::Commit(commit) if self.goes_on() => {
                 let (start, spans) = (Instant::now(), commit.spans.begin_below("fold"));
                 let goes_on = || !must_stop(&self.state, &self.stopped);
@@ -234,6 +240,7 @@ impl Folding {
             Message::Defined => self.state.send_modify(|_| {}),
             Message::FoldAgain(history, head) => {
                 self.archive.set_history(history);
+                self.dry_runs.give_up();
                 self.fold_again(head);
             }
         }

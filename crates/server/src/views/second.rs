@@ -29,6 +29,8 @@ pub(super) enum Purpose {
     Past,
     /// New definitions.
     Build,
+    /// A draft, which leaves nothing on disk.
+    DryRun,
 }
 
 /// A second engine, and how far it is.
@@ -37,6 +39,8 @@ pub(super) struct SecondEngine {
     pub(super) purpose: Purpose,
     stage: SecondStage,
     has_derived: bool,
+    /// The most events of its next step.
+    pub(super) pace: usize,
 }
 
 enum SecondStage {
@@ -51,7 +55,13 @@ impl SecondEngine {
         let definitions = engine.definitions().clone();
         let reader = ImageReader::new(engine.blank_tables(&definitions).ok()?);
         let stage = SecondStage::Copying((engine.image()?, reader).into());
-        Some(Self { definitions, purpose: Purpose::Renewal, stage, has_derived: false })
+        Some(Self {
+            definitions,
+            purpose: Purpose::Renewal,
+            stage,
+            has_derived: false,
+            pace: STEP_EVENTS,
+        })
     }
 
     /// Begins with the last snapshot up to a position, and may take so many bytes.
@@ -65,14 +75,20 @@ impl SecondEngine {
         blank.set_memory_budget(bytes);
         let stage =
             SecondStage::Loading(SnapshotReader::new(blank, &archive.snapshots, position).into());
-        Ok(Self { definitions: definitions.clone(), purpose, stage, has_derived: false })
+        Ok(Self {
+            definitions: definitions.clone(),
+            purpose,
+            stage,
+            has_derived: false,
+            pace: STEP_EVENTS,
+        })
     }
 
     /// Keeps an engine that has answered for questions about its events.
     pub(super) fn retired(engine: Engine) -> Self {
         let definitions = engine.definitions().clone();
         let stage = SecondStage::Folding(Windowed::new(engine, None).into());
-        Self { definitions, purpose: Purpose::Past, stage, has_derived: true }
+        Self { definitions, purpose: Purpose::Past, stage, has_derived: true, pace: STEP_EVENTS }
     }
 
     /// Returns the engine, once it has rows.
@@ -136,11 +152,11 @@ impl SecondEngine {
             }
         };
         let spacing = match self.purpose {
-            Purpose::Renewal | Purpose::Whole(_) => None,
+            Purpose::Renewal | Purpose::Whole(_) | Purpose::DryRun => None,
             Purpose::Past => Some(MENDING),
             Purpose::Build => Some(CATCHING_UP),
         };
-        if self.purpose != Purpose::Build {
+        if !matches!(self.purpose, Purpose::Build | Purpose::DryRun) {
             engine.fail_like(original);
         }
         let mut windowed = Windowed::new(engine, spacing);
@@ -164,7 +180,7 @@ impl SecondEngine {
             return Ok(false);
         }
         if windowed.engine().head() < target {
-            windowed.folded.read_up_to(&mut *archive.log, target, STEP_EVENTS)?;
+            windowed.folded.read_up_to(&mut *archive.log, target, self.pace)?;
             // The events up to a position of the past are about to be asked for.
             if windowed.engine().head() < target || self.purpose != Purpose::Past {
                 windowed.tend(archive);
@@ -174,13 +190,13 @@ impl SecondEngine {
         let engine = &mut windowed.folded.engine;
         if !self.has_derived && !has_chore && target <= engine.head() {
             engine.begin_derive(&self.definitions).map_err(|error| error.to_string())?;
-            if self.purpose != Purpose::Build {
+            if !matches!(self.purpose, Purpose::Build | Purpose::DryRun) {
                 engine.fail_like(original);
             }
             self.has_derived = true;
         }
         if engine.building().is_some() {
-            engine.build_step(STEP_EVENTS);
+            engine.build_step(self.pace);
         }
         if let Some(failure) = engine.failure() {
             return Err(failure.to_string());
@@ -200,7 +216,7 @@ pub(super) fn has_more_failures(engine: &Engine, original: &Engine) -> bool {
     engine.views().any(|view| view.failure().is_some() && is_sound(view.name()))
 }
 
-fn no_room(archive: &Archive) -> String {
+pub(super) fn no_room(archive: &Archive) -> String {
     let mebibytes = archive.budget.bytes >> 20;
     format!("a second copy of the views does not fit into {mebibytes} MiB: raise --memory")
 }

@@ -7,6 +7,9 @@ use super::group::Group;
 use super::{Job, WriteError, Writer, WriterThread};
 use crate::log::{EventLog, LogError};
 
+/// Returns the text of the memo with a name.
+type MemoReader<'a> = dyn FnMut(&str) -> Result<Option<String>, LogError> + 'a;
+
 /// Returns the key under which a memo is stored. No header can hold it.
 fn key_of(name: &str) -> String {
     format!("\nmemo\n{name}")
@@ -28,8 +31,15 @@ impl Writer {
         &self,
         names: Vec<String>,
     ) -> Result<Vec<Option<String>>, WriteError> {
-        let texts = self.aside(move |_, log| names.iter().map(|name| read(log, name)).collect());
-        Result::map_err(texts.await?, LogError::into)
+        self.with_memos(move |memo| names.iter().map(|name| memo(name)).collect()).await
+    }
+
+    /// Runs a closure that reads memos by their names. The log does not change meanwhile.
+    pub(crate) async fn with_memos<T: Send + 'static>(
+        &self,
+        task: impl FnOnce(&mut MemoReader<'_>) -> Result<T, LogError> + Send + 'static,
+    ) -> Result<T, WriteError> {
+        Ok(self.aside(|_, log| task(&mut |name| read(log, name))).await??)
     }
 }
 

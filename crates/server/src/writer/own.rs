@@ -96,7 +96,7 @@ impl WriterThread<OwnLog> {
                 // The client may have hung up.
                 let _ = answer.send(erased);
             }
-            Job::Cluster(ClusterJob::Define(text), answer) => {
+            Job::Cluster(ClusterJob::Define(text) | ClusterJob::Replace { text, .. }, answer) => {
                 self.define(&text);
                 drop(answer.send(Ok(())));
             }

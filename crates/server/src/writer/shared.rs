@@ -12,7 +12,7 @@ use everview_core::command::Outcome;
 use everview_protocol::wire::MemberRole;
 use opentelemetry::Context;
 
-use super::{Appended, Job, MAX_GROUP_EVENTS, Request, WriteError, WriterThread};
+use super::{Appended, Job, MAX_GROUP_EVENTS, Request, WriteError, WriterThread, memo};
 use crate::cluster::{Change, Replica};
 use crate::log::{ERASED_STREAM, Erasure, EventLog as _, LogError, OWN_SOURCE};
 use crate::traces::Spans;
@@ -34,6 +34,9 @@ pub(crate) enum ClusterJob {
     HandOver,
     /// Give all nodes these definitions.
     Define(String),
+    /// Do the same if the log still has these definitions, and lacks the memo of the next version.
+    /// Otherwise the answer is [`WriteError::Precondition`].
+    Replace { text: String, replaced: Option<String>, next_memo: String },
     /// Give all nodes the JSON of an incident.
     Report(String),
 }
@@ -156,6 +159,14 @@ impl WriterThread<Replica> {
                 }
             }
             Job::Cluster(ClusterJob::Define(text), _) => {
+                (Change::Definitions(text.clone()), Done::Cluster)
+            }
+            Job::Cluster(ClusterJob::Replace { text, replaced, next_memo }, _) => {
+                let has_changed = *self.log.cluster.definitions.borrow() != *replaced;
+                if has_changed || memo::read(&mut self.log.copy, next_memo)?.is_some() {
+                    let stream = next_memo.clone();
+                    return Ok(vec![Err(WriteError::Precondition { stream, found: 1 })]);
+                }
                 (Change::Definitions(text.clone()), Done::Cluster)
             }
             Job::Cluster(ClusterJob::Report(json), _) => {

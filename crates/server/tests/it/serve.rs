@@ -20,6 +20,7 @@ mod memory;
 mod odd_events;
 mod origins;
 mod reactions;
+mod releases;
 mod rows;
 mod rules;
 mod scans;

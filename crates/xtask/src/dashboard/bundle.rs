@@ -12,7 +12,10 @@ use wasm_bindgen_cli_support::Bindgen;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::build::Build;
-use crate::{npm, project, shell};
+use crate::{node, npm, project, shell};
+
+/// The folder of the editor. Its script `build` bundles it, also for trunk.
+pub(crate) const EDITOR: &str = "web/editor";
 
 const MARK: &str = "<link data-trunk ";
 
@@ -23,6 +26,7 @@ pub(crate) fn bundle(build: Build) -> Result<PathBuf> {
         Build::Quick => "dashboard-quick",
         Build::Published => "dashboard",
     })?;
+    shell::run(node::command(EDITOR, "npm")?.args(["--silent", "run", "build"]))?;
     let page = project::read("index.html")?;
     let (first, links) = page.split_once(MARK).context("index.html names nothing to build")?;
     let mut finished = first.to_owned();

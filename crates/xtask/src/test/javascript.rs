@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::{Result, ensure};
 
 use super::gate::Gate;
-use crate::{bench, node, npm, project, shell, tracker};
+use crate::{bench, dashboard, node, npm, project, shell, tracker};
 
 /// The folder whose `package.json` has the versions of Biome and TypeScript.
 const TOOLS: &str = "tests/analysis";
@@ -33,6 +33,7 @@ pub(super) fn run(_: &mut Gate) -> Result<()> {
         return Ok(());
     }
     node::install(bench::visit::FOLDER)?;
+    node::install(dashboard::EDITOR)?;
     check_host()?;
     let mut compiler = tool("typescript/bin/tsc");
     compiler.args(["--strict", "--noEmit", "--target", "es2022", "--module", "preserve"]);

@@ -55,6 +55,8 @@ fn some_address(rng: &mut Rng) -> Address {
         pane: [None, Some(Pane::Why), Some(Pane::History)][usize::try_from(rng.below(3)).unwrap()],
         bookmarks,
         breakpoints,
+        edited: (rng.below(2) == 0).then(|| some_text(rng)),
+        refused: (rng.below(2) == 0).then(|| rng.next_u64()),
         at: (rng.below(2) == 0).then(|| rng.next_u64()),
         fork: (rng.below(2) == 0).then(|| rng.next_u64()),
         marks: Marks {

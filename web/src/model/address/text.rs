@@ -64,6 +64,8 @@ impl Address {
         let form = ViewForm::ALL.into_iter().find(|(form, ..)| *form == self.form);
         let form = form.filter(|_| self.form != ViewForm::default());
         add("incident", self.incident.map(|at| at.to_string()));
+        add("view", self.edited.clone());
+        add("refused", self.refused.map(|at| at.to_string()));
         add("as", form.map(|(_, name, _)| name.to_owned()));
         fields
     }
@@ -94,6 +96,8 @@ impl Address {
             "sort" => self.sort = Some(sort_from_text(&value)),
             "rows" => self.rows = value,
             "incident" => self.incident = value.parse().ok(),
+            "view" => self.edited = Some(value),
+            "refused" => self.refused = value.parse().ok(),
             "as" => {
                 let form = ViewForm::ALL.into_iter().find(|(_, name, _)| *name == value);
                 self.form = form.map_or_else(ViewForm::default, |(form, ..)| form);

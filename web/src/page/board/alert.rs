@@ -14,16 +14,12 @@ use crate::store::Store;
 
 /// Adds an alert to the server's definitions. Returns the name of its reaction.
 async fn publish(store: Store, alert: &Alert, reason: &str) -> Result<String, String> {
-    let now = store.get("/definitions?original=true").await.map_err(|error| error.to_string())?;
+    let now = store.definitions_in_use().await.map_err(|error| error.to_string())?;
     if now.text.trim_start().starts_with('{') {
         return Err("the definitions are JSON or come from a module; add the reaction there".into());
     }
     let (text, name) = alert.added_to(&now.text);
-    let version = now.header("etag");
-    let headers: Vec<(&str, &str)> =
-        version.iter().map(|version| ("if-match", version.trim_start_matches("W/"))).collect();
-    let path = format!("/definitions?reason={}", js_sys::encode_uri_component(reason));
-    store.call("PUT", &path, &headers, Some(&text)).await.map_err(|error| error.to_string())?;
+    store.publish(&now, &text, reason).await.map_err(|error| error.to_string())?;
     Ok(name)
 }
 

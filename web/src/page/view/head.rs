@@ -68,7 +68,7 @@ pub(super) fn ViewHead(
                 <When is_true=has_chart>
                     <div class="tabs" role="group" aria-label="Show as">{ViewForm::ALL.map(tab).collect_view()}</div>
                 </When>
-                <a class="button button-quiet" href=link(address::Page::Definitions)>"Change this view"</a>
+                <a class="button button-quiet" href=Signal::derive(move || store.address.with(|address| address.on_draft(&name.get_value()).to_string()))>"Change this view"</a>
                 <button
                     type="button"
                     class="button button-quiet"

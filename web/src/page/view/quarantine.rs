@@ -20,7 +20,7 @@ pub(super) fn Quarantine(
         let of = |view: &ViewSummary| (view.name == name.get_value()).then_some(view.troubles);
         store.session.with(|session| session.as_ref()?.views.iter().find_map(of))
     });
-    let word = move || format!("{} not computed", grouped(count.get().unwrap_or_default()));
+    let word = move || format!("{} refused", grouped(count.get().unwrap_or_default()));
     let held = Memo::new(move |_| {
         known.with(|page| page.as_ref().map_or_else(Vec::new, |page| page.quarantined.clone()))
     });
@@ -39,11 +39,17 @@ pub(super) fn Quarantine(
             .map(|event| {
                 let open =
                     move |_| store.address.update(|address| address.event = Some(event.position));
+                let at = event.position;
+                let repair = Signal::derive(move || {
+                    store.address.with(|address| address.on_repair(at).to_string())
+                });
                 view! {
                     <li>
                         "event "
                         <button type="button" class="link" on:click=open>{position(event.position)}</button>
                         {reason(&event, store)}
+                        " "
+                        <a href=repair aria-label=format!("Repair event {}", grouped(event.position))>"Repair"</a>
                     </li>
                 }
             })
@@ -64,9 +70,9 @@ pub(super) fn Quarantine(
             </section>
         </When>
         <When is_true=move || !has_failed() && (held.with(|held| !held.is_empty()) || missing.with(|rows| !rows.is_empty()))>
-            <section class="banner" aria-label="Quarantine" tabindex="0">
+            <section class="banner" aria-label="Refused" tabindex="0">
                 <Badge tone=Signal::stored(Tone::Warn) word=Signal::derive(word) />
-                <span>"What could not be computed waits in quarantine. Everything else is correct."</span>
+                <span>"The view leaves out what it has refused. Everything else is correct."</span>
                 <ul>{part(events)} {part(rows)}</ul>
             </section>
         </When>

@@ -102,6 +102,7 @@ impl Session {
                 let reply = self.define(text);
                 return self.reply_when_built(id, reply);
             }
+            Request::Draft(request) => return self.answer_draft(id, request),
             Request::CancelDefine => self.cancel_define(),
             Request::UndoDefine => {
                 let reply = self.undo_define();

@@ -1,11 +1,10 @@
 //! Defining the views of the open log anew.
 
-use everview_core::{DefineError, DefineProblem, SqlProblem};
 use everview_protocol::definitions;
+use everview_protocol::release::Mistake;
 use everview_protocol::session::Reply;
 
 use super::Session;
-use everview_protocol::proposal::fields;
 
 /// The number of events that are folded into new views between two looks at the clock.
 const BUILT: usize = 5_000;
@@ -28,7 +27,8 @@ impl Session {
             return Reply::Invalid(ASIDE.into());
         }
         if let Err(error) = self.futures.root_mut().begin_define(&parsed) {
-            return Reply::Invalid(self.explained(&error));
+            let log = Some(self.futures.root().log());
+            return Reply::Invalid(Mistake::of_defining(&text, &error, log).message);
         }
         self.begin_build(text)
     }
@@ -61,21 +61,6 @@ impl Session {
         if let Some(id) = self.builder.take() {
             self.reply(id, reply);
         }
-    }
-
-    /// Returns the error in words, with the field of the events that the user may have meant.
-    fn explained(&self, error: &DefineError) -> String {
-        if let DefineProblem::Sql(error_in_text) = &error.problem
-            && let SqlProblem::UnknownColumn { name, .. } = &error_in_text.problem
-        {
-            let types = fields(self.futures.root().log());
-            let mut paths = types.iter().flat_map(|known| &known.fields).map(|field| &field.path);
-            if let Some(path) = paths.find(|path| path.rsplit('.').next() == Some(name)) {
-                let DefineError { view, place, .. } = error;
-                return format!("view `{view}`, {place}: no `{name}`. Did you mean `{path}`?");
-            }
-        }
-        error.to_string()
     }
 
     pub(super) fn cancel_define(&mut self) -> Reply {

@@ -1,7 +1,7 @@
 //! Definitions that are wrong.
 
 use everview_protocol::inquiry::rows::ALL_ROWS;
-use everview_protocol::session::{Reply, Request, Told};
+use everview_protocol::session::{DraftRequest, Reply, Request, Told};
 
 use super::{file, opened, orders, page, reply};
 use crate::worker::session::Session;
@@ -63,4 +63,40 @@ fn a_view_that_outgrows_its_budget_is_not_applied_or_says_that_it_failed() {
     reply(&mut session, Request::Follow);
     assert_eq!(page(&mut session, "a", None, "").missing[0].key, ALL_ROWS);
     assert_eq!(page(&mut session, "t", None, "").total, 6_000);
+}
+
+#[test]
+fn a_dry_run_replays_the_whole_log_and_leaves_the_views_and_the_playhead() {
+    let mut session = file(&orders(6));
+    let in_use = "views.sums = { key = 'subject', on.ItemAdded.add.n = '10 / (position - 4)' }";
+    assert_eq!(reply(&mut session, Request::Define { text: in_use.into() }), Reply::Done);
+    reply(&mut session, Request::Seek { position: 2 });
+    let before = session.state();
+    let dry_run = |text: &str| {
+        Request::Draft(DraftRequest::DryRun {
+            in_use: in_use.into(),
+            text: text.into(),
+            event: None,
+        })
+    };
+
+    session.answer(1, dry_run(&in_use.replace("10", "20")));
+    session.answer(2, dry_run(&in_use.replace("- 4", "+ 4")));
+    assert!(!session.work(&mut || false));
+
+    let told = session.drain();
+    let [
+        Told::Reply { id: 1, reply: Reply::Done },
+        Told::Reply { reply: Reply::DryRun(Ok(run)), .. },
+    ] = &told[..]
+    else {
+        panic!("{told:?}")
+    };
+    assert_eq!(
+        (run.position, run.repaired, run.views[0].added, run.views[0].changed),
+        (6, 1, 1, 2)
+    );
+    assert_eq!(session.state(), before);
+    let wrong = reply(&mut session, dry_run(&in_use.replace("10", ")")));
+    assert!(matches!(&wrong, Reply::DryRun(Err(it)) if it.column == 55), "{wrong:?}");
 }

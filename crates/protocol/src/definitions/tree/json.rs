@@ -2,10 +2,10 @@
 
 use alloc::borrow::Cow;
 use alloc::format;
-use alloc::string::ToString as _;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use everview_core::json::Json;
+use everview_core::json::{Json, quote};
 
 use super::{Form, Name, Node, Table, Value, Wrong};
 
@@ -57,4 +57,48 @@ fn table<'t>(json: Json<'t>, whole: &'t str) -> Result<Table<'t>, Wrong> {
 /// Returns the offset of a part of a text.
 fn offset(part: Json<'_>, whole: &str) -> usize {
     part.text().as_ptr().addr() - whole.as_ptr().addr()
+}
+
+impl Node<'_> {
+    /// Adds the parts of another table that this one lacks.
+    pub(crate) fn add(&mut self, other: Self) {
+        let (Value::Table(own), Value::Table(other)) = (&mut self.value, other.value) else {
+            return;
+        };
+        for (name, node) in other.entries {
+            match own.entries.iter_mut().find(|(known, _)| known.text == name.text) {
+                Some((_, known)) => known.add(node),
+                None => own.entries.push((name, node)),
+            }
+        }
+    }
+
+    /// Writes it as one line of JSON.
+    pub(crate) fn write_json(&self, out: &mut String) {
+        let comma = |at: usize| if at == 0 { "" } else { "," };
+        match &self.value {
+            Value::Null => out.push_str("null"),
+            Value::Bool(_) | Value::Integer(_) => out.extend(self.as_plain()),
+            Value::Text(text) => quote(text, out),
+            Value::Other(_, written) => out.push_str(written),
+            Value::List(nodes) => {
+                out.push('[');
+                for (at, node) in nodes.iter().enumerate() {
+                    out.push_str(comma(at));
+                    node.write_json(out);
+                }
+                out.push(']');
+            }
+            Value::Table(table) => {
+                out.push('{');
+                for (at, (name, node)) in table.entries.iter().enumerate() {
+                    out.push_str(comma(at));
+                    quote(&name.text, out);
+                    out.push(':');
+                    node.write_json(out);
+                }
+                out.push('}');
+            }
+        }
+    }
 }

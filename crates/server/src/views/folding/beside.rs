@@ -59,6 +59,7 @@ impl Folding {
     pub(super) fn has_work(&self) -> bool {
         self.current.has_chore()
             || self.past.has_work()
+            || self.dry_runs.has_work()
             || self.lacking().is_some()
             || self.current.engine().building().is_some()
     }
@@ -78,6 +79,11 @@ impl Folding {
             if !self.past.has_work() {
                 give_back_memory();
             }
+        }
+        // A dry run gets the memory that all other work leaves.
+        let bytes = if self.dry_runs.has_work() { self.room(0) } else { 0 };
+        if self.dry_runs.work(self.current.engine(), bytes, &mut self.archive) {
+            give_back_memory();
         }
         if let Some(position) = self.lacking() {
             self.work_on_whole(position);

@@ -30,7 +30,8 @@ fn definitions_that_outgrow_the_budget_are_refused_and_not_stored() {
     // On a busy machine the answer may come before the end of the build.
     let (status, answer) = node.put("/definitions", &with_join("a.g = b.g"));
     let reason = "view `a`, sql: it needs more memory than its budget of 1 MiB";
-    assert!(status == 202 || (status, &answer["detail"]) == (422, &json!(reason)), "{answer}");
+    let placed = json!(format!("line 5, column 7: {reason}"));
+    assert!(status == 202 || (status, &answer["detail"]) == (422, &placed), "{answer}");
     while !node.get("/views").1["building"].is_null() {}
     assert!(node.get("/views").1["notices"][0].as_str().unwrap().ends_with(reason));
     assert_eq!(node.text("/definitions"), TABLE);

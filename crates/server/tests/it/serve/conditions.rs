@@ -98,6 +98,7 @@ fn a_condition_that_is_not_checked_is_refused() {
         let paths = document["paths"].as_object().unwrap().iter();
         for (path, _) in paths.filter(|(_, item)| item.get(method).is_some()) {
             let path = path.replace("{type}", "PlaceOrder?stream=o-1").replace("{stream}", "o-1");
+            let path = path.replace("{version}", "1");
             let request = format!("{} {}", method.to_uppercase(), path.replace("{view}", "orders"));
             for header in &unchecked {
                 let (status, problem) = send(&node, &request, &[*header], "");

@@ -84,6 +84,7 @@ fn every_address_needs_a_key_with_the_right_role() {
     for (path, item) in document["paths"].as_object().unwrap() {
         let address =
             path.replace("{stream}", "o-1").replace("{view}", "none").replace("{type}", "None");
+        let address = address.replace("{version}", "1");
         // With a valid cursor, the answer would not end.
         let address = address.replace("/slice", "/slice?after=none");
         for method in ["GET", "POST", "PUT", "DELETE"] {
@@ -102,7 +103,8 @@ fn every_address_needs_a_key_with_the_right_role() {
                 || method == "POST" && path == "/boards"
                 || path.starts_with("/reactions")
                 || matches!(&**path, "/metrics" | "/cluster/leader");
-            let reads = method == "GET" || matches!(&**path, "/slice" | "/boards/answer");
+            let reads = method == "GET"
+                || matches!(&**path, "/slice" | "/boards/answer" | "/definitions/dry-run");
             let expected = [!reads || operates, operates, erases, false];
             let refused = [&viewer, &writer, &operator, &admin].map(|key| status(key) == 403);
             assert_eq!(refused, expected, "{method} {path}");

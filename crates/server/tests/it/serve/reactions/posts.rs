@@ -144,6 +144,8 @@ fn only_operators_are_told_the_addresses_of_reactions() {
         ("/definitions", [false, false]),
         ("/views", [false, false]),
         ("/definitions?original=true", [false, true]),
+        ("/definitions/versions", [false, false]),
+        ("/definitions/versions/1", [false, true]),
     ] {
         assert_eq!(keys.each_ref().map(|key| is_told(path, key)), told, "{path}");
     }

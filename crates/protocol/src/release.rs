@@ -1,0 +1,165 @@
+//! A change of definitions as a release: the mistakes of a draft, its dry run, and the versions.
+//!
+//! A node and the dashboard's worker compute them with the same functions. The types are the JSON
+//! of `/definitions/dry-run` and `/definitions/versions`.
+
+mod comparison;
+mod mistake;
+mod refusals;
+#[cfg(test)]
+mod tests;
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
+
+pub use comparison::Comparison;
+pub use mistake::{Mistake, check, check_keeps_rules};
+
+/// The effect that a draft would have on the views. Nothing was changed.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct DryRun {
+    /// The position at which the views were compared.
+    pub position: u64,
+    /// The views of the draft, and then those that it removes.
+    pub views: Vec<ViewChange>,
+    /// The number of refused events that the draft no longer refuses.
+    pub repaired: u64,
+    /// The number of events that only the draft refuses.
+    pub newly_refused: u64,
+    /// The number of events that both refuse.
+    pub still_refused: u64,
+    /// The first events of each of these kinds, and the one that was asked for, in order.
+    pub refused: Vec<RefusedEvent>,
+    /// The names in the draft that no event has.
+    pub warnings: Vec<Mistake>,
+}
+
+/// The effect of a draft on a view.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ViewChange {
+    /// The view's name.
+    pub name: String,
+    /// The reason why it is built again, if it is.
+    pub change: ViewFate,
+    /// The views that it reads and that are built again.
+    pub reads: Vec<String>,
+    /// Its columns with the draft.
+    pub columns: Vec<String>,
+    /// The columns that it gains.
+    pub added_columns: Vec<String>,
+    /// The columns that it loses.
+    pub removed_columns: Vec<String>,
+    /// The number of its rows now.
+    pub rows_before: u64,
+    /// The number of its rows with the draft.
+    pub rows_after: u64,
+    /// The number of rows that it gains.
+    pub added: u64,
+    /// The number of rows that it loses.
+    pub removed: u64,
+    /// The number of rows that stay, with other cells.
+    pub changed: u64,
+    /// The number of those cells.
+    pub cells: u64,
+    /// The number of rows that the draft leaves out, since they cannot be computed.
+    pub left_out: u64,
+    /// The first rows that differ.
+    pub rows: Vec<ChangedRow>,
+}
+
+/// The reason why a view is built again.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum ViewFate {
+    /// It stays as it is.
+    #[default]
+    Same,
+    /// It is new.
+    Added,
+    /// Its definition differs.
+    Edited,
+    /// A view that it reads differs, or an upcaster.
+    Rebuilt,
+    /// The draft lacks it.
+    Removed,
+}
+
+/// A row that differs.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ChangedRow {
+    /// Its key, as in [`ViewPage::keys`](crate::session::ViewPage::keys).
+    pub key: String,
+    /// True if only the draft has it.
+    pub is_added: bool,
+    /// True if the draft lacks it.
+    pub is_removed: bool,
+    /// The first cells that differ.
+    pub cells: Vec<ChangedCell>,
+}
+
+/// A cell that differs. A text is none for NULL, and if there is no such row or column.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ChangedCell {
+    /// Its column.
+    pub column: String,
+    /// Its text before, or the beginning of that.
+    pub before: Option<String>,
+    /// Its text after, or the beginning of that.
+    pub after: Option<String>,
+}
+
+/// An event that a view refuses now, or with the draft.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RefusedEvent {
+    /// The event's position.
+    pub position: u64,
+    /// The view.
+    pub view: String,
+    /// The reason why it is refused now, if it is.
+    pub before: Option<String>,
+    /// The reason why the draft refuses it, if it does.
+    pub after: Option<String>,
+    /// The expression of the draft that refuses it, or that has the place of the one that does now.
+    pub expression: Option<Mistake>,
+    /// The cells that it changes with the draft, if the engine still has the event and takes it.
+    pub effect: Option<Vec<ChangedCell>>,
+}
+
+/// A version of a node's definitions.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Release {
+    /// Its number, from 1. The views that the node proposed have 0.
+    pub version: u64,
+    /// The name of the key or token that sent it, or the flag of the node that read it.
+    pub by: Option<String>,
+    /// The way it came: `dashboard`, `http`, `file`, `module`, `program`, `start`, `proposal` or
+    /// `unknown`.
+    pub via: String,
+    /// Its time in RFC 3339, if that is known.
+    pub time: Option<String>,
+    /// The last position of the log at that time.
+    pub position: Option<u64>,
+    /// The reason that its author gave.
+    pub reason: String,
+    /// The BLAKE3 hash of its text, as in the audit.
+    pub hash: String,
+}
+
+/// The latest versions of a node's definitions.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Releases {
+    /// The number of the version in use.
+    pub in_use: u64,
+    /// The versions, the latest first.
+    pub versions: Vec<Release>,
+}

@@ -1,0 +1,156 @@
+//! A dry run of a draft, in short steps between the tasks of the views.
+//!
+//! Two second engines stop at the position at which it began, one with the definitions in use and one
+//! with the draft. The engine that answers goes on meanwhile.
+
+use std::time::{Duration, Instant};
+
+use everview_core::{Definitions, Engine, Position};
+use everview_protocol::release::{Comparison, DryRun, Mistake, check};
+use tokio::sync::oneshot;
+
+use super::Archive;
+use super::second::{Purpose, STEP_EVENTS, SecondEngine, has_more_failures, no_room};
+
+/// The most rows that are compared in a step.
+const STEP_ROWS: usize = 10_000;
+
+/// How long a step should take. Everybody who reads all events may send a draft, however slow.
+const STEP_TIME: Duration = Duration::from_millis(25);
+
+/// The longest time of a dry run.
+const TIME_LIMIT: Duration = Duration::from_mins(10);
+
+/// The reason why a dry run has no result.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DryRunError {
+    #[error(transparent)]
+    Mistake(#[from] Mistake),
+    #[error("another dry run is under way, and a node makes one at a time: send it again")]
+    Busy,
+    #[error("the dry run was given up: {0}")]
+    GivenUp(String),
+}
+
+/// A request for a dry run.
+pub(super) struct DryRunRequest {
+    pub(super) text: String,
+    /// An event that is to be listed if it is refused.
+    pub(super) event: Option<u64>,
+    pub(super) answer: oneshot::Sender<Result<DryRun, DryRunError>>,
+}
+
+/// The dry run that is under way, if there is one.
+#[derive(Default)]
+pub(super) struct DryRuns(Option<Box<Replaying>>);
+
+struct Replaying {
+    request: DryRunRequest,
+    begun: Instant,
+    position: Position,
+    /// The definitions in use and the draft, each with its engine and true once that has arrived.
+    sides: [(Definitions, Option<SecondEngine>, bool); 2],
+    comparison: Option<Comparison>,
+}
+
+impl DryRuns {
+    pub(super) const fn has_work(&self) -> bool {
+        self.0.is_some()
+    }
+
+    /// Begins a dry run. A mistake is answered at once, also while another one is under way.
+    pub(super) fn begin(&mut self, request: DryRunRequest, engine: &mut Engine) {
+        self.0.take_if(|run| run.request.answer.is_closed());
+        let outcome = match check(engine, &request.text) {
+            Err(mistake) => Err(mistake.into()),
+            Ok(draft) if draft == *engine.definitions() => {
+                Ok(Comparison::of_same(engine, &request.text, request.event))
+            }
+            Ok(_) if self.has_work() => Err(DryRunError::Busy),
+            Ok(draft) => {
+                let sides = [engine.definitions().clone(), draft].map(|it| (it, None, false));
+                let (begun, position) = (Instant::now(), engine.head());
+                let run = Replaying { request, begun, position, sides, comparison: None };
+                self.0 = Some(run.into());
+                return;
+            }
+        };
+        // The client may have hung up.
+        let _ = request.answer.send(outcome);
+    }
+
+    /// Ends the dry run, since events of the past have changed.
+    pub(super) fn give_up(&mut self) {
+        if let Some(run) = self.0.take() {
+            let reason = "events of the past have changed meanwhile. Send it again";
+            // The client may have hung up.
+            let _ = run.request.answer.send(Err(DryRunError::GivenUp(reason.into())));
+        }
+    }
+
+    /// Takes a step with so many bytes. Returns true if that ended a dry run.
+    pub(super) fn work(&mut self, engine: &Engine, bytes: u64, archive: &mut Archive) -> bool {
+        let Some(mut run) = self.0.take() else { return false };
+        if run.request.answer.is_closed() {
+            return true;
+        }
+        match run.step(engine, bytes / 2, archive).transpose() {
+            None => self.0 = Some(run),
+            Some(outcome) => drop(run.request.answer.send(outcome)),
+        }
+        self.0.is_none()
+    }
+}
+
+impl Replaying {
+    fn step(
+        &mut self,
+        original: &Engine,
+        bytes: u64,
+        archive: &mut Archive,
+    ) -> Result<Option<DryRun>, DryRunError> {
+        if TIME_LIMIT < self.begun.elapsed() {
+            let minutes = TIME_LIMIT.as_secs() / 60;
+            return Err(DryRunError::GivenUp(format!("it takes more than {minutes} minutes")));
+        }
+        let mut sides = self.sides.iter_mut().zip([Purpose::Past, Purpose::DryRun]);
+        if let Some(((definitions, slot, has_arrived), purpose)) =
+            sides.find(|((.., has_arrived), _)| !*has_arrived)
+        {
+            let (views, start) = ((original, &*definitions), (self.position, bytes));
+            let begin = || {
+                let mut second = SecondEngine::new(views, purpose, start, archive)?;
+                second.pace = 1;
+                Ok(second)
+            };
+            let second = slot.take().map_or_else(begin, Ok).map_err(DryRunError::GivenUp)?;
+            let second = slot.insert(second);
+            second.limit(bytes);
+            let clock = Instant::now();
+            let step = second.step(original, self.position, archive);
+            let pace = if clock.elapsed() < STEP_TIME { 2 * second.pace } else { second.pace / 2 };
+            second.pace = pace.clamp(1, STEP_EVENTS);
+            *has_arrived = step.map_err(DryRunError::GivenUp)?;
+            let Some(engine) = second.engine() else { return Ok(None) };
+            if purpose == Purpose::Past && has_more_failures(engine, original) {
+                return Err(DryRunError::GivenUp(no_room(archive)));
+            }
+            return match engine.failed_definition().filter(|_| purpose == Purpose::DryRun) {
+                Some(error) => Err(Mistake::of_defining(&self.request.text, &error, None).into()),
+                None => Ok(None),
+            };
+        }
+        let [Some(before), Some(after)] =
+            self.sides.each_mut().map(|(_, second, _)| second.as_mut()?.engine())
+        else {
+            return Ok(None);
+        };
+        let mut comparison =
+            self.comparison.take().unwrap_or_else(|| Comparison::new(before, after));
+        if !comparison.step(before, after, STEP_ROWS) {
+            self.comparison = Some(comparison);
+            return Ok(None);
+        }
+        Ok(Some(comparison.finish((before, after), &self.request.text, self.request.event)))
+    }
+}

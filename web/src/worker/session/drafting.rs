@@ -1,0 +1,121 @@
+//! Dry runs of drafts, on two forks of the open log. The log itself goes on meanwhile.
+
+use everview_core::{DefineError, Definitions, Engine};
+use everview_protocol::definitions::{self, with_toml};
+use everview_protocol::release::{Comparison, Mistake, check, check_keeps_rules};
+use everview_protocol::session::{DraftRequest, Reply};
+
+use super::Session;
+
+/// The events that are folded between two looks at the clock, and the rows that are compared. A
+/// draft may be slow, and the next edit must not wait for it.
+const STEP: (usize, usize) = (256, 5_000);
+
+/// A dry run that is under way.
+pub(super) struct DraftReplay {
+    /// The request that waits for it.
+    id: u32,
+    text: String,
+    event: Option<u64>,
+    before: Engine,
+    after: Engine,
+    comparison: Option<Comparison>,
+}
+
+impl Session {
+    pub(super) fn answer_draft(&mut self, id: u32, request: DraftRequest) {
+        let reply = match request {
+            DraftRequest::DryRun { in_use, text, event } => {
+                self.end_dry_run();
+                let Err(reply) = self.begin_dry_run(id, &in_use, text, event) else { return };
+                *reply
+            }
+            DraftRequest::Add { text, addition } => Reply::Definitions(with_toml(&text, &addition)),
+            _ => {
+                self.end_dry_run();
+                Reply::Done
+            }
+        };
+        self.reply(id, reply);
+    }
+
+    pub(super) fn end_dry_run(&mut self) {
+        if let Some(replay) = self.dry_run.take() {
+            self.reply(replay.id, Reply::Done);
+        }
+    }
+
+    /// Begins a dry run, or returns the reply if it needs no replay.
+    fn begin_dry_run(
+        &mut self,
+        id: u32,
+        in_use: &str,
+        text: String,
+        event: Option<u64>,
+    ) -> Result<(), Box<Reply>> {
+        let impossible = |error: &dyn ToString| Box::new(Reply::Impossible(error.to_string()));
+        let wrong = |mistake| Box::new(Reply::DryRun(Err(mistake)));
+        let engine = self.futures.root_mut();
+        let draft = check(engine, &text).map_err(wrong)?;
+        if self.server.is_some() {
+            check_keeps_rules(in_use, &text)
+                .map_err(|it| wrong(Mistake::of_reading(&text, &it)))?;
+        }
+        let in_use = definitions::parse(in_use).map_err(|error| impossible(&error))?;
+        if draft == in_use && draft == *engine.definitions() && engine.position() == engine.head() {
+            return Err(Reply::DryRun(Ok(Comparison::of_same(engine, &text, event).into())).into());
+        }
+        let mut fork = |definitions: &Definitions| {
+            let mut fork = engine.fork(&[]).map_err(|error| impossible(&error))?;
+            fork.seek(fork.head());
+            if fork.definitions() != definitions {
+                fork.begin_define(definitions).map_err(|error| impossible(&error))?;
+            }
+            Ok::<_, Box<Reply>>(fork)
+        };
+        let (before, after) = (fork(&in_use)?, fork(&draft)?);
+        self.dry_run =
+            Some(DraftReplay { id, text, event, before, after, comparison: None }.into());
+        Ok(())
+    }
+
+    /// Goes on with the dry run until `is_due` returns true. Returns true if there is more to do.
+    pub(super) fn replay_draft(&mut self, is_due: &mut dyn FnMut() -> bool) -> bool {
+        while let Some(replay) = self.dry_run.as_mut().filter(|_| !is_due()) {
+            if let Some(reply) = replay.step() {
+                let id = replay.id;
+                self.dry_run = None;
+                self.reply(id, reply);
+            }
+        }
+        self.dry_run.is_some()
+    }
+}
+
+impl DraftReplay {
+    /// Takes a step, and returns the reply after the last.
+    fn step(&mut self) -> Option<Reply> {
+        let Self { before, after, text, .. } = self;
+        if let Some(error) = before.failure().or(after.failure()) {
+            return Some(Reply::Impossible(error.to_string()));
+        }
+        if let Some(error) = before.build_error().map(DefineError::to_string) {
+            return Some(Reply::Impossible(error));
+        }
+        if let Some(error) = after.build_error() {
+            return Some(Reply::DryRun(Err(Mistake::of_defining(text, error, None))));
+        }
+        if before.building().is_some() || after.building().is_some() {
+            before.build_step(STEP.0);
+            after.build_step(STEP.0);
+            return None;
+        }
+        let mut comparison =
+            self.comparison.take().unwrap_or_else(|| Comparison::new(before, after));
+        if !comparison.step(before, after, STEP.1) {
+            self.comparison = Some(comparison);
+            return None;
+        }
+        Some(Reply::DryRun(Ok(comparison.finish((before, after), text, self.event).into())))
+    }
+}
