@@ -235,6 +235,7 @@ test.describe(() => {
     await server.kill();
     await page.reload();
     await expect(page.locator("#server-awaited")).toContainText(`Waiting for ${new URL(server.url).host}`);
+    await expect(where(page)).not.toHaveText(/Live/);
     await server.start();
     await expect(rows(page)).toHaveText([/o-1/]);
     await expect(page.locator("#server-awaited")).toBeEmpty();

@@ -123,6 +123,9 @@ fn preview(store: Store, pointed: RwSignal<Option<u64>>) -> Signal<Option<String
 
 /// Returns what the playhead stands at: an event, the present, or something that is wrong there.
 fn whereabouts(store: Store, terms: Memo<Vec<TermState>>, zone: Zone) -> Whereabouts {
+    if store.session.with(Option::is_none) {
+        return Whereabouts::default();
+    }
     let at = store.playhead.get();
     let (head, is_live) = (store.head(), store.is_following() && store.goes_on());
     let fork = store.fork();

@@ -86,7 +86,10 @@ pub(super) fn Summary() -> impl IntoView {
         store.session.with(|open| open.as_ref().map(|open| days + &facts(open)))
     };
     let kept = move || {
-        store.session.with(|open| open.as_ref().and_then(|open| keeping_badge(&open.keeping)))
+        // A server's log is kept again and again, and is there after a reload anyway.
+        store.session.with(|open| {
+            keeping_badge(&open.as_ref().filter(|open| !open.source.goes_on())?.keeping)
+        })
     };
     view! {
         <div class="board-summary">
@@ -108,7 +111,10 @@ fn facts(session: &SessionState) -> String {
     let intake = session.intake;
     let all =
         [(intake.duplicates, "repeated and counted once"), (intake.gaps, "gaps in the numbers")];
-    let streams = format!("{} streams", grouped(session.streams));
+    // The node does not count streams.
+    let (count, what) =
+        if session.is_remote { (session.head, "events") } else { (session.streams, "streams") };
+    let streams = format!("{} {what}", grouped(count));
     let rest = all.into_iter().filter(|(count, _)| 0 < *count);
     let rest = rest.map(|(count, words)| format!("{} {words}", grouped(count)));
     [streams].into_iter().chain(rest).collect::<Vec<_>>().join(" · ")

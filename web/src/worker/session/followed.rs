@@ -91,7 +91,10 @@ impl Session {
         (head, now): (Option<(String, LogHead)>, Timestamp),
     ) -> Result<(), FollowError> {
         let mut engine = blank_engine();
-        engine.define(&definitions::parse(&definitions)?)?;
+        // A key for some views gets no definitions, and never any events.
+        if head.as_ref().is_none_or(|(_, head)| head.node.is_some()) {
+            engine.define(&definitions::parse(&definitions)?)?;
+        }
         let source = Source::Server { url: url.into() };
         self.open(Opened {
             source,
