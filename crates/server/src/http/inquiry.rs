@@ -67,7 +67,7 @@ pub(super) async fn inquire(
         let detail = format!("expected a question of this version's dashboard: {error}");
         Problem::bad_request("question-invalid", detail)
     })?;
-    let asked = Asked { node, at: at.map(Position::new) };
+    let asked = Inquired { node, at: at.map(Position::new) };
     Ok(Json(match reach {
         Some(reach) => asked.answer_within(question, &reach.views).await?,
         None => asked.answer(question).await?,
@@ -75,12 +75,12 @@ pub(super) async fn inquire(
 }
 
 /// A node, and the position at which its views are asked for.
-struct Asked {
+struct Inquired {
     node: Arc<Node>,
     at: Option<Position>,
 }
 
-impl Asked {
+impl Inquired {
     async fn answer(&self, question: Question) -> Result<Finding, Problem> {
         Ok(match question {
             Question::Head { after } => {

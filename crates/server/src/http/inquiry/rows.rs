@@ -8,7 +8,7 @@ use everview_protocol::inquiry::rows::{RowCache, definition, has_text, page_of};
 use everview_protocol::inquiry::saved::saved;
 use everview_protocol::session::{DiffPage, DiffQuery, RowsQuery, ViewPage, ViewQuery};
 
-use super::{Asked, unanswerable};
+use super::{Inquired, unanswerable};
 use crate::http::Problem;
 use crate::views::PointInTime;
 
@@ -24,7 +24,7 @@ enum PagePlan {
     Scan(Read),
 }
 
-impl Asked {
+impl Inquired {
     pub(super) async fn page(&self, mut query: ViewQuery) -> Result<Option<ViewPage>, Problem> {
         query.count = query.count.min(MOST_ASKED.try_into().unwrap_or(u32::MAX));
         let (asked, is_latest) = (query.clone(), self.at.is_none());
