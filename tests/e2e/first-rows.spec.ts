@@ -188,6 +188,13 @@ test("a kept log is one user's, and a key for one view sees its live rows", asyn
   }
   expect(asked).toEqual([0, 0]);
 
+  await page.getByLabel("Logged in as bo").click();
+  await page.getByRole("button", { name: "Log out" }).click();
+  await expect(page.locator("[name=key]")).toBeVisible();
+  expect(await kept(page)).toEqual([]);
+  await logIn(page, bo);
+  await expect.poll(() => kept(page)).toEqual(SEALED);
+
   await logIn(page, wall);
   await expect(page.locator("#log-absent")).toContainText("only the rows of some views");
   await expect(rows(page)).toHaveText([/o-1/]);

@@ -1,5 +1,6 @@
 //! The user's name and role in the header, and logging out.
 
+use everview_protocol::session::Request;
 use leptos::html;
 use leptos::prelude::*;
 use wasm_bindgen_futures::spawn_local;
@@ -17,10 +18,12 @@ pub(super) fn LoginMenu() -> impl IntoView {
     let menu = NodeRef::<html::Details>::new();
     close_elsewhere(menu);
     let log_out = move |_| {
+        // The next user of this browser must not find the log.
+        let forget = Request::Forget { name: store.server().unwrap_or_default() };
         spawn_local(async move {
             match store.call("DELETE", "/login", &[], None).await {
                 // The node now asks for a key, and then leads back to this place.
-                Ok(_) => drop(location().reload()),
+                Ok(_) => store.ask(forget, |_| drop(location().reload())),
                 Err(error) => store.notice.set(Some(format!("You are still logged in: {error}."))),
             }
         });
