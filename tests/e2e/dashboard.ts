@@ -5,8 +5,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
 /**
- * A test that also fails if the page or its worker reports an error. If a test causes errors on
- * purpose, it names them: `test.use({ expectedErrors: /…/ })`.
+ * A test that also fails if the page or its worker reports an error, or warns of a reactive read. If a
+ * test causes errors on purpose, it names them: `test.use({ expectedErrors: /…/ })`.
  */
 export const test = base.extend<{ expectedErrors: RegExp; errors: void }>({
   // The page itself reports failed requests.
@@ -16,10 +16,12 @@ export const test = base.extend<{ expectedErrors: RegExp; errors: void }>({
       const errors: string[] = [];
       context.on("weberror", (error) => errors.push(String(error.error())));
       context.on("console", (message) => {
-        if (message.type() === "error") errors.push(message.text());
+        // A debug build of Leptos warns of a signal that is read where no change of it is followed.
+        const isReactive = message.type() === "warning" && /reactive/.test(message.text());
+        if (message.type() === "error" || isReactive) errors.push(message.text());
       });
       await use();
-      expect(errors.filter((error) => !expectedErrors.test(error))).toEqual([]);
+      expect([...new Set(errors)].filter((error) => !expectedErrors.test(error))).toEqual([]);
     },
     { auto: true },
   ],
