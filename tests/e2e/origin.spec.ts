@@ -90,6 +90,7 @@ test("the simulation has its frame at every width, and a way back that outlives 
     await simulate(page);
     await expect(page).toHaveURL(/src=sim:42/);
     await page.reload();
+    await expect(source(page)).toHaveText("A made-up shop");
     for (const width of [1440, 800, 390, 320]) {
       await page.setViewportSize({ width, height: 700 });
       await expect(frame(page).getByRole("link")).toBeInViewport({ ratio: 1 });

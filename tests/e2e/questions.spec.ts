@@ -84,7 +84,7 @@ test("Why has dates and an axis, and gives the focus back", async ({ page }) => 
   await expect(source(page)).toHaveText("years.ndjson");
   await goToView(page, "streams");
   await expect(page.locator("#view-digest code")).toBeHidden();
-  await page.getByRole("gridcell", { name: "3", exact: true }).click();
+  await page.getByRole("gridcell").last().click();
   await expect(page.locator("#why-causes .part-time")).toHaveText([
     "4 Mar 2023, 05:06",
     "4 Mar 2020, 05:06",

@@ -5,16 +5,17 @@ import { expect, type Page } from "@playwright/test";
 import { event, Server } from "../../crates/wasm/npm/test/server.mjs";
 import { open, source, test, visit } from "./dashboard.js";
 
-// The parts of the cluster's page share a heading. Other pages lie between them, so that each step changes it.
+// The cluster's parts and a server's board share a heading. Other pages lie between them, so that each step changes it.
 const places = [
-  ["cluster", "streams"],
+  ["settings", ""],
+  ["views", "cluster", "streams"],
   ["cluster/nodes", "views"],
   ["cluster/beliefs", "definitions"],
   ["cluster/failovers", "build"],
   ["cluster/conflicts", "commands"],
   ["cluster/study", "chaos"],
   ["cluster/sla", "settings"],
-  ["cluster/balancer", ""],
+  ["cluster/balancer"],
 ].flat();
 
 /** Goes to every page without a reload, and then to a view with rows. */
