@@ -30,7 +30,7 @@ export const test = base.extend<{ expectedErrors: RegExp; errors: void }>({
 /** Opens the dashboard at a place, and waits until a session is open. */
 export async function visit(page: Page, place = "#/"): Promise<void> {
   await page.goto(`/${place}`);
-  await expect(page.locator(".page")).toBeVisible({ timeout: 30_000 });
+  await expect(page.locator(".page, .definitions")).toBeVisible({ timeout: 30_000 });
   await expect(source(page)).not.toHaveText("…", { timeout: 30_000 });
 }
 

@@ -202,7 +202,7 @@ test("every page works under the server's content security policy", async ({ pag
       await page.goto("about:blank");
       await page.goto(`${server.url}/#/${place}?src=${from}`);
       await expect(source(page)).not.toHaveText("…");
-      await expect(page.locator(".page h1")).toBeVisible();
+      await expect(page.locator("main h1")).toBeVisible();
     }
   }
 });

@@ -28,7 +28,7 @@ async function tour(page: Page, view: string): Promise<void> {
     }, place);
   for (const place of [...places, `views/${view}`]) {
     await test.step(`#/${place}`, async () => {
-      const heading = page.locator(".page h1");
+      const heading = page.locator("main h1");
       const before = await heading.innerText();
       await go(place);
       await expect(heading).not.toHaveText(before);
