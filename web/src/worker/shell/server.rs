@@ -108,8 +108,11 @@ async fn open(
 ) {
     let url = &connection.url;
     let node = connection.client.borrow().node().unwrap_or(url).to_owned();
-    let found = inquire(&node, &Question::Head { after: None }, None).await;
-    let is_lost = matches!(found, Err(InquiryError::Lost(_)));
+    // The node would refuse a slice, and note that in its audit.
+    let has_slice = connection.client.borrow().identity().has_slice;
+    let question = Question::Head { after: None };
+    let found = if has_slice { None } else { Some(inquire(&node, &question, None).await) };
+    let is_lost = matches!(found, Some(Err(InquiryError::Lost(_))));
     if is_lost {
         TimeoutFuture::new(RETRY_MS).await;
     }
@@ -117,7 +120,7 @@ async fn open(
         return;
     }
     // A slice has no head, nor has a node of the first release.
-    let head = if let Ok(Finding::Head(head)) = found { Some(*head) } else { None };
+    let head = if let Some(Ok(Finding::Head(head))) = found { Some(*head) } else { None };
     let (definitions, commands) = match opened {
         _ if is_lost => return connection.start_again(&shell, url.clone()),
         Ok(opened) => opened,
