@@ -6,6 +6,7 @@ use everview_protocol::board::{
     Board, BoardAnswer, BoardReply, BoardRequest, Question, SavedBoards, check,
 };
 use everview_protocol::session::{Reply, Request, Source};
+use everview_protocol::wire::SLICE_HEADER;
 use gloo::timers::future::sleep;
 use js_sys::JSON;
 use leptos::prelude::*;
@@ -135,7 +136,14 @@ impl Store {
             return;
         }
         let asked = (source.get_value(), saved.with_untracked(|saved| saved.version));
-        let found = self.get("/boards").await.and_then(|answer| answer.json::<SavedBoards>());
+        // The node would refuse a slice, and note that in its audit.
+        let has_slice = all.with_untracked(Option::is_none)
+            && self.get("/cluster").await.is_ok_and(|it| it.header(SLICE_HEADER).is_some());
+        let found = if has_slice {
+            Err(NodeError::Refused { status: 403, code: String::new(), detail: String::new() })
+        } else {
+            self.get("/boards").await.and_then(|answer| answer.json::<SavedBoards>())
+        };
         let is_idle = saving.with_untracked(|now| matches!(now, Saving::Done | Saving::Unread(_)));
         if !is_idle || asked != (source.get_value(), saved.with_untracked(|saved| saved.version)) {
             return;
