@@ -76,6 +76,7 @@ test("a user's page follows their slice, and says what they cannot see", async (
     expect((await node.ask("/streams/$audit/events")).text).not.toContain("änn");
 
     await logIn(page, node.url, token("otto", { role: "operator" }));
+    await go(page, "Cluster");
     await expect(page.locator("#server-check")).toHaveText(/Views are right/);
     await expect(page.locator("#slice-said")).toHaveCount(0);
     await goToView(page, "slices.members");
