@@ -159,7 +159,9 @@ test("a single node shows nothing simulated, retries a reaction, and is missed w
     await expect.poll(async () => (await node.ask("/status")).reactions.length).toBe(1);
     await node.append("o-1", "1", {});
 
-    for (const place of ["cluster/conflicts", "chaos", "cluster/study", "cluster/beliefs"]) {
+    await page.goto(`${node.url}/#/cluster/study`);
+    await expect(page.locator("main h1")).toHaveText("Designs are compared in the simulation.");
+    for (const place of ["cluster/conflicts", "chaos", "cluster/beliefs"]) {
       await page.goto(`${node.url}/#/${place}`);
       await expect(page.getByRole("main")).toContainText(/no second region|causes no faults|The server runs/);
       await expect(page.getByRole("main")).not.toContainText(/simulat|scenario|takes writes/i);
