@@ -55,9 +55,8 @@ test("regions that are cut off both write, have conflicts, and agree afterwards"
   await part(page, "Map");
   await expect(page.locator("#links")).not.toContainText("cut");
   await expect(page.locator("#digest-check")).toContainText("All views are correct");
-  await expect
-    .poll(async () => new Set(await page.locator(".zone code").allTextContents()).size)
-    .toBe(1);
+  const digests = page.locator(".zone [title^='Digest']");
+  await expect.poll(() => digests.evaluateAll((all) => new Set(all.map((it) => it.getAttribute("title"))).size)).toBe(1);
   await go(page, "Overview");
   await expect(page.locator(".overview")).toContainText("3 regions, all accept");
   await expect(page.locator(".overview")).toContainText("Views are right");
