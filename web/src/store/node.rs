@@ -14,7 +14,7 @@ use web_sys::{Headers, RequestCache, RequestInit, Response};
 use super::Store;
 use crate::reactive::react;
 
-/// Who the node takes the page's user for.
+/// The page's user, as the node knows them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) enum Login {
     /// No server is the source, or it has not said it yet.

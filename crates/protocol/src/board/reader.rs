@@ -39,7 +39,7 @@ const MOST_PLACES: usize = 20_000;
 pub enum Effort {
     /// Any: the engine has one user.
     Unbounded,
-    /// That of reading so many rows: others wait for the engine.
+    /// At most so many rows are read, since others wait for the engine.
     Rows(u64),
 }
 

@@ -18,7 +18,7 @@ use crate::store::Turn;
 /// The number of a tile that is to be explained.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Explained {
-    /// That of a group, or of all rows.
+    /// The number for a group, or for all rows.
     Group(Option<String>),
     /// The column that begins at a time.
     Column(i64),
