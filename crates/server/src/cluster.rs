@@ -11,7 +11,7 @@ mod entry;
 mod incident;
 mod members;
 mod replica;
-mod store;
+pub(crate) mod store;
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -141,11 +141,6 @@ impl SharedLog {
     pub fn skip_entry(mut self, number: u64) -> Self {
         self.skipped.push(number);
         self
-    }
-
-    /// Returns the file with the trusted certificates.
-    pub(crate) const fn trusted(&self) -> Option<&PathBuf> {
-        self.log_trust.as_ref()
     }
 
     /// Returns the file with the certificates of the other nodes.

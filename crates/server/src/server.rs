@@ -382,14 +382,11 @@ impl Server {
         let keys = self.log_keys.map(|file| open_keys(&file, &self.folder)).transpose()?;
         let mut first = self.first_definitions;
         let mut log = if let Some(shared) = self.shared_log {
-            let tls = shared
-                .trusted()
-                .map(|file| tls::client::config(file, entrance.certificate.clone()));
             let replica = Replica::open(
                 shared,
                 &self.folder,
                 keys.clone(),
-                (tls.transpose()?, self.is_unguarded),
+                (entrance.certificate.clone(), self.is_unguarded),
                 entrance.listen_while_copying()?,
             )?;
             first = replica.cluster.definitions.borrow().clone().or(first);

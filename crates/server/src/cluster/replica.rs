@@ -17,7 +17,6 @@ use bytes::Bytes;
 use everview_core::Epoch;
 use everview_protocol::wire::MemberRole;
 use tokio::sync::watch;
-use tokio_rustls::rustls::ClientConfig;
 
 use super::entry::{Change, Entry, EntryHash, Wrapping, hash, read_or_skip};
 use super::members::{Members, Notice, timing};
@@ -28,6 +27,7 @@ use crate::command_line::eprint_line;
 use crate::log::{
     Draft, ErasedStreams, EventLog, LogError, LogKeys, Remembered, SqliteLog, new_term,
 };
+use crate::tls::Certificate;
 use crate::traces::Spans;
 use crate::writer::Publish;
 use apply::Mark;
@@ -100,7 +100,7 @@ impl Replica {
         settings: SharedLog,
         folder: &Path,
         keys: Option<Arc<LogKeys>>,
-        (tls, is_unguarded): (Option<ClientConfig>, bool),
+        (own, is_unguarded): (Option<Arc<Certificate>>, bool),
         progress: watch::Sender<Copied>,
     ) -> Result<Self, LogError> {
         if SqliteLog::is_in(folder) {
@@ -110,6 +110,7 @@ impl Replica {
                 folder.display()
             )));
         }
+        let address = StoreAddress::new(&settings, own, is_unguarded)?;
         let mut members = Members::new(settings.mode, Instant::now());
         members.own.node = settings.name.unwrap_or_default();
         members.own.address = settings.advertise.map(|url| url.trim_end_matches('/').into());
@@ -118,7 +119,6 @@ impl Replica {
         let definitions = watch::Sender::new(None);
         let cluster =
             Arc::new(Cluster { members: members.into(), definitions, writer: OnceLock::new() });
-        let address = StoreAddress { url: settings.log, tls, is_unguarded };
         let mut store = StoreConnection::new(address, Wrapping(keys.clone()), &cluster)?;
         let (name, caveats) = patiently(|| {
             store.connect()?;

@@ -14,7 +14,10 @@ use everview_protocol::wire::StoreStatus;
 use serde::{Deserialize, Serialize};
 use tokio_rustls::rustls::ClientConfig;
 
-use crate::log::LogError;
+use super::SharedLog;
+use super::entry::{Wrapping, read_or_skip};
+use crate::log::{LogError, LogKeys};
+use crate::tls::{self, Certificate};
 
 /// The most entries that are read at once. They end with the one that exceeds the bytes.
 const PAGE_ENTRIES: u32 = 256;
@@ -23,12 +26,21 @@ const PAGE_BYTES: u32 = 4 << 20;
 /// How long a server may take to accept a connection, before the next one is tried.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// How long a check waits for the store.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// One connection to the store. It never reconnects by itself, since it might find another history.
 #[async_trait]
 pub(super) trait Store: Send + Sync {
-    /// Creates what is missing in the store, and checks its version and settings. Returns its name
-    /// and version, and the promises that do not hold with it.
-    async fn set_up(&self) -> Result<(String, Vec<String>), LogError>;
+    /// Checks the store's version and settings, and the rights of the node. Changes nothing unless
+    /// it `may_create` what is missing.
+    async fn examine(&self, may_create: bool) -> Result<Findings, LogError>;
+
+    /// Creates what is missing in the store, and checks it. Returns its name and version, and the
+    /// promises that do not hold with it.
+    async fn set_up(&self) -> Result<(String, Vec<String>), LogError> {
+        self.examine(true).await.map(|found| (found.name, found.caveats))
+    }
 
     /// Returns the most bytes of an entry.
     fn most_bytes(&self) -> usize;
@@ -62,6 +74,54 @@ pub(super) trait Store: Send + Sync {
 
     /// Sends bytes to all nodes that are connected now.
     async fn announce(&self, notice: Bytes) -> Result<(), LogError>;
+}
+
+/// The result of examining a store.
+#[derive(Debug)]
+pub(crate) struct Findings {
+    /// The name and the version of the store.
+    pub(crate) name: String,
+    /// The promises that do not hold with it, a sentence each.
+    pub(crate) caveats: Vec<String>,
+    /// False if the first node has yet to create the log.
+    pub(crate) has_log: bool,
+}
+
+/// Connects as a node would, and checks the store and the keys of its log without changing anything.
+/// `own` is the certificate of `--tls`. The call blocks.
+#[expect(dead_code, reason = "for `serve --check`")]
+pub(crate) fn check(
+    settings: &SharedLog,
+    keys: Option<Arc<LogKeys>>,
+    (own, is_unguarded): (Option<Arc<Certificate>>, bool),
+) -> Result<Findings, LogError> {
+    let (address, wrapping) = (StoreAddress::new(settings, own, is_unguarded)?, Wrapping(keys));
+    let examine = async |attempt| {
+        let store = address.connect(attempt, Arc::new(|_: &[u8]| {})).await?;
+        let found = store.examine(false).await?;
+        for (number, bytes) in if found.has_log { store.read(0).await? } else { Vec::new() } {
+            if read_or_skip((number, &bytes), &wrapping, &settings.skipped)?.is_some() {
+                break;
+            }
+        }
+        Ok(found)
+    };
+    let silent = || LogError::Unavailable(format!("no answer within {CHECK_TIMEOUT:?}"));
+    let each_server = async {
+        let mut attempt = 0;
+        loop {
+            match examine(attempt).await {
+                Err(LogError::Unavailable(_)) if attempt < settings.log.matches(',').count() => {}
+                result => return result,
+            }
+            attempt += 1;
+        }
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let result = runtime.block_on(async { tokio::time::timeout(CHECK_TIMEOUT, each_server).await });
+    // A name that is still being looked up would keep the runtime from ending.
+    runtime.shutdown_background();
+    result.map_err(|_| silent())?
 }
 
 /// The answer of the store to an entry.
@@ -106,13 +166,24 @@ pub(super) type Hear = Arc<dyn Fn(&[u8]) + Send + Sync>;
 
 /// The way to a store.
 pub(super) struct StoreAddress {
-    pub(super) url: String,
-    pub(super) tls: Option<ClientConfig>,
+    url: String,
+    tls: Option<ClientConfig>,
     /// True if connections to other machines need no TLS.
-    pub(super) is_unguarded: bool,
+    is_unguarded: bool,
 }
 
 impl StoreAddress {
+    /// `own` is the certificate of `--tls`.
+    pub(super) fn new(
+        settings: &SharedLog,
+        own: Option<Arc<Certificate>>,
+        is_unguarded: bool,
+    ) -> Result<Self, LogError> {
+        let tls = settings.log_trust.as_ref().map(|file| tls::client::config(file, own));
+        let tls = tls.transpose().map_err(|error| LogError::Unsuitable(error.to_string()))?;
+        Ok(Self { url: settings.log.clone(), tls, is_unguarded })
+    }
+
     /// Connects. Each `attempt` begins with another server.
     pub(super) async fn connect(
         &self,

@@ -18,7 +18,8 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use super::{
-    CONNECT_TIMEOUT, Hear, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, StoreAddress, unavailable,
+    CONNECT_TIMEOUT, Findings, Hear, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, StoreAddress,
+    unavailable,
 };
 use crate::log::LogError;
 
@@ -189,7 +190,7 @@ fn reason(error: &Value) -> String {
 
 #[async_trait]
 impl Store for JetStream {
-    async fn set_up(&self) -> Result<(String, Vec<String>), LogError> {
+    async fn examine(&self, may_create: bool) -> Result<Findings, LogError> {
         let (name, version) = (&self.name, self.client.server_info().version);
         if !self.client.is_server_compatible(2, 12, 0) {
             return Err(LogError::Unsuitable(format!(
@@ -200,6 +201,12 @@ impl Store for JetStream {
             return Err(LogError::Unsuitable(
                 "JetStream is off: start NATS with --jetstream".into(),
             ));
+        }
+        let title = format!("NATS JetStream {version}");
+        let info = || self.call(format!("STREAM.INFO.{name}"), json!({}), NO_STREAM);
+        let secrets = || self.call(format!("STREAM.INFO.{name}_secrets"), json!({}), NO_STREAM);
+        if !may_create && (info().await?.is_none() || secrets().await?.is_none()) {
+            return Ok(Findings { name: title, caveats: Vec::new(), has_log: false });
         }
         let log = json!({
             "subjects": [format!("{name}.log")], "max_msgs_per_subject": -1, "discard": "new",
@@ -219,7 +226,7 @@ impl Store for JetStream {
             caveats
                 .push("The log has fewer than 3 replicas: it stops when a server is lost".into());
         }
-        Ok((format!("NATS JetStream {version}"), caveats))
+        Ok(Findings { name: title, caveats, has_log: true })
     }
 
     fn most_bytes(&self) -> usize {

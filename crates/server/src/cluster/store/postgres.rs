@@ -14,7 +14,7 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
 
-use super::{PAGE_BYTES, PAGE_ENTRIES, Placing, Store, Timeline, unavailable};
+use super::{Findings, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, Timeline, unavailable};
 use crate::log::LogError;
 pub(super) use hosts::connect;
 
@@ -100,7 +100,7 @@ fn numbered(row: &Row) -> Result<(u64, Bytes), LogError> {
 
 #[async_trait]
 impl Store for Postgres {
-    async fn set_up(&self) -> Result<(String, Vec<String>), LogError> {
+    async fn examine(&self, may_create: bool) -> Result<Findings, LogError> {
         let settings = self.client.query_one(SETTINGS, &[]).await.map_err(unavailable)?;
         let name = format!("PostgreSQL {}", settings.get::<_, &str>(0));
         if !settings.get::<_, bool>(1) {
@@ -108,13 +108,16 @@ impl Store for Postgres {
                 "expected version 15 or later, found {name}"
             )));
         }
-        self.client.batch_execute(TABLES).await.map_err(unavailable)?;
+        if may_create {
+            self.client.batch_execute(TABLES).await.map_err(unavailable)?;
+        }
+        let has_log = may_create || self.head().await.is_ok();
         let caveats = [
             (2, "A crash loses answered writes, since fsync or synchronous_commit is off"),
             (3, "No replica is synchronous: promoting one may lose answered writes"),
         ];
         let caveats = caveats.into_iter().filter(|(column, _)| settings.get::<usize, _>(*column));
-        Ok((name, caveats.map(|(_, caveat)| caveat.into()).collect()))
+        Ok(Findings { name, caveats: caveats.map(|(_, caveat)| caveat.into()).collect(), has_log })
     }
 
     fn most_bytes(&self) -> usize {
