@@ -142,6 +142,14 @@ pub(super) async fn check(
             Problem::new(StatusCode::MISDIRECTED_REQUEST, "host-unknown", detail),
         );
     }
+    if request.method() == Method::OPTIONS
+        && request.headers().contains_key("webhook-request-origin")
+    {
+        let detail = "the node does not take part in the handshake of CloudEvents webhooks: let a \
+                      proxy answer it, and add the key as `Authorization`";
+        let problem = Problem::new(StatusCode::METHOD_NOT_ALLOWED, "handshake-unknown", detail);
+        return ([(header::ALLOW, "GET, POST")], refuse(&request, problem)).into_response();
+    }
     let Some(origin) = origin else { return guarded(next.run(request).await) };
     // The dashboard of a lost node goes on with the others.
     let is_member = || cluster.is_some_and(|cluster| cluster.members().has_origin(&origin));

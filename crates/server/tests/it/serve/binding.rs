@@ -89,3 +89,14 @@ fn an_event_has_one_name_and_one_stream() {
     assert_eq!(node.post("/streams/8/events", &numbered).1["code"], "stream-differs");
     assert_eq!(node.post("/streams/7/events", &numbered).0, 201);
 }
+
+#[test]
+fn the_handshake_of_webhooks_is_refused_with_a_way_out() {
+    let node = Node::start();
+    let request = node.agent.options(node.address("/events"));
+
+    let answer = request.header("webhook-request-origin", "events.example").call().unwrap();
+
+    let (status, problem) = super::read(answer);
+    assert_eq!((status, problem["code"].as_str()), (405, Some("handshake-unknown")));
+}
