@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -86,6 +86,23 @@ test("an encrypted data folder does so with its keys, and its erased subject sta
 test("a backup does so after it is restored", () => {
   everview("restore", join(folder, "plain.backup"), "--data", join(folder, "restored"));
   return opens(expected.backup, ["--data", "restored", "--views", "views.toml"]);
+});
+
+test("data folders and a backup do so after an import, also to new keys", async () => {
+  const at = (name) => join(folder, name);
+  const fresh = at("fresh");
+  mkdirSync(fresh);
+  execFileSync("tar", ["-xzf", join(fixtures, "disks.tar.gz"), "-C", fresh]);
+  everview("import", at("fresh/plain"), "--data", at("of-plain"));
+  everview("import", at("fresh/plain.backup"), "--data", at("of-backup"));
+  everview("log-key", at("new.keys"), "--retire", at("fresh/log.keys"));
+  const keys = ["--log-keys", at("new.keys")];
+  everview("import", at("fresh/encrypted"), "--from-keys", at("fresh/log.keys"), "--data", at("of-encrypted"), ...keys);
+
+  await opens(expected.plain, ["--data", "of-plain"]);
+  await opens(expected.backup, ["--data", "of-backup", "--views", "views.toml"]);
+  const options = ["--data", "of-encrypted", ...keys, "--access", "access.toml"];
+  await opens(expected.encrypted, options, readFileSync(at("admin"), "utf8").trim());
 });
 
 test("a shared log does so on a new node", async (context) => {

@@ -30,7 +30,10 @@ pub(crate) use members::{Heard, Members};
 pub(crate) use replica::{Copied, Replica};
 
 /// The folder in a data folder that has the copy of the shared log.
-const COPY: &str = "copy";
+pub(crate) const COPY: &str = "copy";
+
+/// The file in that folder with the secrets of the subjects.
+pub(crate) const SECRETS: &str = "subjects";
 
 /// Which nodes take writes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
@@ -164,10 +167,15 @@ impl Cluster {
         self.members.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Listens for a heartbeat of every other node, and returns an error if one has this node's name.
-    pub(crate) fn meet_others(&self) -> Result<(), LogError> {
+    /// Waits until every other node has had the time for a heartbeat.
+    fn listen(&self) {
         let end = self.members().listening + members::timing(|of| of.heartbeat_ms * 6 / 5);
         thread::sleep(end.saturating_duration_since(Instant::now()));
+    }
+
+    /// Listens for a heartbeat of every other node, and returns an error if one has this node's name.
+    pub(crate) fn meet_others(&self) -> Result<(), LogError> {
+        self.listen();
         let (mut members, now) = (self.members(), Instant::now());
         members.check_name(now)?;
         if let Some(other) = members.in_other_mode(now) {

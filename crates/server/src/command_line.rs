@@ -4,6 +4,7 @@ mod backup;
 mod budget;
 mod capsule;
 mod erase;
+mod import;
 mod input;
 mod mapping;
 pub(crate) mod output;
@@ -12,7 +13,10 @@ mod replay;
 mod report;
 mod selection;
 mod serve;
+mod source;
+mod store;
 mod study;
+mod verify;
 
 use std::io::Write as _;
 use std::process::ExitCode;
@@ -39,10 +43,14 @@ enum Command {
     Certificate(tls::NewCertificate),
     LogKey(backup::NewLogKey),
     Erase(erase::EraseOptions),
-    /// Copy the log of a node to one file, also while the node runs
+    /// Copy the log of a node and its definitions to one file, also while the node runs
     Backup(backup::Backup),
     /// Create a log from a backup
     Restore(backup::Restore),
+    /// Add event files, a backup or the log of a node to a node or a store
+    Import(Box<import::ImportOptions>),
+    /// Check a log or a backup to its end
+    Verify(Box<verify::VerifyOptions>),
     /// Replay event files into views and write the views to standard output
     Replay(replay::ReplayOptions),
     /// Replay a capsule and check that its views are the same, or make one
@@ -80,6 +88,12 @@ pub fn main() -> ExitCode {
         Command::Erase(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Backup(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Restore(options) => options.run().map_err(|error| (error.to_string(), 1)),
+        Command::Import(options) => match options.run() {
+            Ok(replay::ReplayOutcome::Clean) => Ok(()),
+            Ok(replay::ReplayOutcome::SomeRefused) => return ExitCode::from(4),
+            Err(error) => Err((error.to_string(), error.exit_code())),
+        },
+        Command::Verify(options) => options.run().map_err(|error| (error.to_string(), 1)),
         Command::Replay(options) => match replay::run(&options) {
             Ok(replay::ReplayOutcome::Clean) => Ok(()),
             Ok(replay::ReplayOutcome::SomeRefused) => return ExitCode::from(4),

@@ -9,12 +9,15 @@ mod sqlite;
 
 use std::fmt;
 use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use everview_cluster::{History, Lineage, Term};
 use everview_core::{Epoch, NewEvent, Position, RefuseReason, Timestamp};
 
 pub(crate) use memory::MemoryLog;
 pub(crate) use private::{close_to_others, create_folder_for_owner, for_owner, write_for_owner};
+pub(crate) use sqlite::definitions::{CHOSEN, LAST_READ, PROPOSED, REPLACED, StoredDefinitions};
+pub(crate) use sqlite::{Arrival, MovedAnswer, MovedEvent, MovedRows, SourceLog};
 pub(crate) use sqlite::{ERASED_SECRET, ErasedStreams, GroupRows, SLOT_BYTES};
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
 
@@ -375,6 +378,11 @@ fn whole_stream(log: &mut (impl LogReader + ?Sized), name: &str) -> Result<Vec<R
         }
         records.extend(page);
     }
+}
+
+/// Returns an epoch above that of any log, which grows by one with each start: the seconds since 1970.
+pub(crate) fn epoch_of_clock() -> Epoch {
+    Epoch::new(SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs()))
 }
 
 /// Creates a term with a new lineage and the next epoch, which begins after `head`.

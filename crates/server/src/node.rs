@@ -32,9 +32,7 @@ use crate::writer::{LogChange, NodeLog, Writer, WriterSetup};
 pub use ahead::TimeAhead;
 pub(crate) use app::module_of;
 pub(crate) use audit::{Action, Audit, RefusedRequest};
-pub(crate) use definitions::{
-    CHOSEN, DefinitionsText, ReplaceError, check_for_regions, for_viewers,
-};
+pub(crate) use definitions::{DefinitionsText, ReplaceError, check_for_regions, for_viewers};
 pub(crate) use erasure::ErasureError;
 pub(crate) use readers::{BlockingReader, Readers};
 pub(crate) use releases::{KEPT_BYTES, Publication};

@@ -3,6 +3,8 @@
 mod apply;
 mod connection;
 mod erasure;
+mod import;
+mod kept;
 mod lease;
 mod secrets;
 mod start;
@@ -60,6 +62,8 @@ pub(crate) struct Replica {
     /// The numbers of unreadable entries that have no effect.
     skipped: Vec<u64>,
     erased_streams: ErasedStreams,
+    /// The number of secrets that the file beside the copy is known to have.
+    kept_secrets: usize,
     /// The number of writes in a row that a term has shown not to have arrived.
     setbacks: u8,
     /// False until the copy is known to be a beginning of the log that this connection leads to.
@@ -149,6 +153,7 @@ impl Replica {
             mark: Mark::default(),
             skipped: settings.skipped,
             erased_streams: ErasedStreams::default(),
+            kept_secrets: 0,
             setbacks: 0,
             is_verified: false,
             needs_term: true,
@@ -338,6 +343,8 @@ fn open_copy(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<SqliteLog, Log
         Err(LogError::Corrupt { .. } | LogError::Foreign { .. }) => {
             let aside = folder.join(format!("unreadable-{}", clock::now().millis()));
             fs::rename(&copy, &aside)?;
+            // No erasure would reach them there. A log that is not encrypted has none.
+            let _ = fs::remove_file(aside.join(super::SECRETS));
             eprint_line(&format!(
                 "everview: the log is copied anew; the old copy is in {}",
                 aside.display()

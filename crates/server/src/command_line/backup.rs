@@ -1,13 +1,14 @@
 //! `everview backup` and `everview restore`: copies the log of a node to one file, and back.
 
+use std::fs;
 use std::path::PathBuf;
 
 use everview_core::Position;
 
-use super::eprint_line;
 use super::serve::usual_folder;
+use super::{eprint_line, source};
 use crate::cluster::check_not_in_cluster;
-use crate::log::{LogError, LogKeys, RestoreOptions, SqliteLog};
+use crate::log::{CHOSEN, LogError, LogKeys, REPLACED, RestoreOptions, SqliteLog};
 
 /// The options of `everview backup`.
 #[derive(Debug, clap::Args)]
@@ -25,7 +26,7 @@ impl Backup {
     /// Runs `everview backup`.
     pub(crate) fn run(self) -> Result<(), LogError> {
         let folder = self.data.unwrap_or_else(usual_folder);
-        SqliteLog::read(&folder)?.back_up(&self.file)?;
+        source::open(&folder)?.back_up(&self.file)?;
         eprint_line(&format!(
             "everview: copied the log in {} to {}",
             folder.display(),
@@ -66,6 +67,8 @@ impl Restore {
         check_not_in_cluster(&folder)?;
         let options =
             RestoreOptions { replace: self.replace, until: self.until.map(Position::new) };
+        let definitions = || fs::read(folder.join(CHOSEN)).ok();
+        let before = definitions();
         let restored = match &self.log_keys {
             Some(keys) => {
                 SqliteLog::restore_with(&self.file, &folder, &options, &LogKeys::read(keys)?)?
@@ -80,6 +83,10 @@ impl Restore {
         if let Some(kept) = restored.replaced {
             eprint_line(&format!("everview: the old log is in {}", kept.display()));
         }
+        if before.is_some() && before != definitions() {
+            let kept = folder.join(REPLACED);
+            eprint_line(&format!("everview: the old definitions are in {}", kept.display()));
+        }
         Ok(())
     }
 }
@@ -90,11 +97,26 @@ pub(crate) struct NewLogKey {
     /// The file; keep it outside of the data folder, and a copy of it elsewhere
     #[arg(value_name = "FILE")]
     file: PathBuf,
+
+    /// Make a new file that takes the place of this one, as after a leak; `everview import` then moves
+    /// the log to it
+    #[arg(long, value_name = "OLD")]
+    retire: Option<PathBuf>,
 }
 
 impl NewLogKey {
     /// Runs `everview log-key`.
     pub(crate) fn run(&self) -> Result<(), LogError> {
+        if let Some(old) = &self.retire {
+            LogKeys::read(old)?.retire(&self.file)?;
+            eprint_line(&format!(
+                "everview: wrote a key to {0}. The log has its old keys until it has moved: everview \
+                 import FOLDER --from-keys {1} --log-keys {0}, with a new --data or --log",
+                self.file.display(),
+                old.display()
+            ));
+            return Ok(());
+        }
         let count = LogKeys::add(&self.file)?;
         eprint_line(&format!(
             "everview: wrote key {count} to {0}. Without this file and {0}.subjects, which the node \

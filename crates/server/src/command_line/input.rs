@@ -30,12 +30,20 @@ pub(crate) struct Input {
 impl Input {
     /// Opens a file, or standard input if the path is `-`. Gzip is recognised by its first bytes.
     pub(crate) fn open(path: &Path) -> Result<Self, InputError> {
+        Self::open_with(path, |bytes| bytes)
+    }
+
+    /// Opens a file like [`Input::open`], and reads its packed bytes through what `wrap` returns.
+    pub(crate) fn open_with(
+        path: &Path,
+        wrap: impl FnOnce(Box<dyn Read>) -> Box<dyn Read>,
+    ) -> Result<Self, InputError> {
         if path == Path::new("-") {
-            return Self::unpack("standard input".to_owned(), Box::new(io::stdin()));
+            return Self::unpack("standard input".to_owned(), wrap(Box::new(io::stdin())));
         }
         let name = path.display().to_string();
         match File::open(path) {
-            Ok(file) => Self::unpack(name, Box::new(file)),
+            Ok(file) => Self::unpack(name, wrap(Box::new(file))),
             Err(error) => Err(InputError { name, error }),
         }
     }

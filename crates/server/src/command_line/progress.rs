@@ -1,7 +1,9 @@
 //! Shows the progress of a command on standard error.
 
-use std::io::{IsTerminal as _, Write as _, stderr};
+use std::io::{IsTerminal as _, Read, Write as _, stderr};
 use std::time::{Duration, Instant};
+
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 /// A progress display. A terminal shows one line that changes often; other outputs get a new line
 /// every 10 s.
@@ -51,4 +53,68 @@ impl Progress {
         let rate = u128::from(count) * 1_000 / millis;
         format!("{count} {what} in {:.1} s ({rate} a second)", elapsed.as_secs_f64())
     }
+}
+
+/// The progress of a task whose size is mostly known. A terminal shows a bar; other outputs get a line
+/// every 10 s.
+pub(crate) struct Bar {
+    bar: ProgressBar,
+    /// None if there is a terminal, or nothing is to be shown.
+    lines: Option<Progress>,
+}
+
+impl Bar {
+    pub(crate) fn new(is_quiet: bool) -> Self {
+        let target =
+            if is_quiet { ProgressDrawTarget::hidden() } else { ProgressDrawTarget::stderr() };
+        let lines = Some(Progress::start()).filter(|lines| !is_quiet && !lines.is_terminal);
+        Self { bar: ProgressBar::with_draw_target(None, target), lines }
+    }
+
+    /// Begins at 0, with the name of what is counted and the total.
+    pub(crate) fn begin(&mut self, unit: &'static str, total: Option<u64>) {
+        let template = match total {
+            Some(_) => "{wide_bar} {human_pos} of {human_len} {msg}, {eta} left",
+            None => "{spinner} {human_pos} {msg}",
+        };
+        if let Ok(style) = ProgressStyle::with_template(template) {
+            self.bar.set_style(style);
+        }
+        match total {
+            Some(total) => self.bar.set_length(total),
+            None => self.bar.unset_length(),
+        }
+        self.bar.reset();
+        self.bar.set_message(unit);
+    }
+
+    /// Shows how much is done.
+    pub(crate) fn show(&mut self, done: u64) {
+        self.bar.set_position(done);
+        self.tick();
+    }
+
+    /// Returns a reader whose bytes count as done. [`Bar::tick`] has to follow.
+    pub(crate) fn counting(&self, bytes: Box<dyn Read>) -> Box<dyn Read> {
+        Box::new(self.bar.wrap_read(bytes))
+    }
+
+    /// Writes a line, if one is due.
+    pub(crate) fn tick(&mut self) {
+        let Self { bar, lines: Some(lines) } = self else { return };
+        lines.show(|_| {
+            let total = bar.length().map(|total| format!(" of {total}")).unwrap_or_default();
+            format!("everview: {}{total} {}", bar.position(), bar.message())
+        });
+    }
+
+    /// Hides the bar while other lines are written.
+    pub(crate) fn suspend<T>(&self, write: impl FnOnce() -> T) -> T {
+        self.bar.suspend(write)
+    }
+}
+
+/// Returns a number with the word for so many.
+pub(crate) fn counted(count: u64, one: &str, several: &str) -> String {
+    format!("{count} {}", if count == 1 { one } else { several })
 }

@@ -7,7 +7,7 @@ use std::sync::mpsc::sync_channel;
 use std::{panic, thread};
 
 use everview_core::{
-    AppendError, DefineError, DefineProblem, Definitions, Engine, Format, Limits, LogHalf, Mapping,
+    AppendError, DefineError, DefineProblem, Definitions, Engine, Format, Limits, LogHalf,
     MappingError, Position, ReadError as QueryError, Reader, RefuseReason, SqlProblem, TimeFormat,
     ViewsHalf,
 };
@@ -19,8 +19,7 @@ use super::mapping::{self, FieldAssignment, MappingNeeded};
 use super::output::{self, Listing};
 use super::report::Report;
 use super::selection::Selection;
-use crate::log::SqliteLog;
-use crate::node::CHOSEN;
+use crate::log::{CHOSEN, SqliteLog};
 use crate::views::{LogEngine, NotInLog, PointInTime};
 
 const MAP_HELP: &str = "\
@@ -73,6 +72,20 @@ pub(crate) struct Sources {
     #[arg(long, value_name = "DEFS")]
     views: Option<PathBuf>,
 
+    #[command(flatten)]
+    reading: FileOptions,
+
+    #[command(flatten)]
+    budget: BudgetOption,
+
+    /// Report only problems, without progress and totals
+    #[arg(long, short)]
+    quiet: bool,
+}
+
+// The options for event files.
+#[derive(Debug, clap::Args)]
+pub(crate) struct FileOptions {
     #[arg(long = "map", value_name = "FIELD=PATH", help = MAP_HELP)]
     assignments: Vec<FieldAssignment>,
 
@@ -82,18 +95,11 @@ pub(crate) struct Sources {
 
     /// Sort the events by time, for files that are newest first or unsorted
     #[arg(long)]
-    by_time: bool,
+    pub(super) by_time: bool,
 
     /// The longest record in bytes. A file may have any number of records
     #[arg(long, value_name = "BYTES", default_value_t = Limits::default().record_bytes)]
-    max_record: usize,
-
-    #[command(flatten)]
-    budget: BudgetOption,
-
-    /// Report only problems, without progress and totals
-    #[arg(long, short)]
-    quiet: bool,
+    pub(super) max_record: usize,
 }
 
 /// The result of a replay that wrote its views.
@@ -232,14 +238,14 @@ impl Sources {
         limits: Limits,
         goes_back: bool,
     ) -> Result<(Engine, Report), ReplayError> {
-        let mut engine = Engine::new(Limits { record_bytes: self.max_record, ..limits });
+        let mut engine = Engine::new(Limits { record_bytes: self.reading.max_record, ..limits });
         if let Some(bytes) = self.budget.bytes() {
             engine.set_view_budget(bytes);
         }
         let mut report = Report::new(self.quiet);
         // Definitions may use attributes that only some events have. Then they wait for the events.
         let is_early = match engine.clone().define(definitions) {
-            Ok(()) => !self.by_time,
+            Ok(()) => !self.reading.by_time,
             Err(error) if may_be_attribute(&error) => false,
             Err(error) => return Err(self.refused(error)),
         };
@@ -262,7 +268,7 @@ impl Sources {
                 result => result?,
             },
         };
-        if self.by_time {
+        if self.reading.by_time {
             engine.order_by_time().map_err(ReplayError::Order)?;
         }
         if !is_early {
@@ -374,15 +380,7 @@ fn read_events(
     let mut input = Input::open(path)?;
     let name = input.name().to_owned();
     let mut piece = input.next_piece()?;
-    if let Some(reason) = Format::foreign(piece) {
-        return Err(ReplayError::Foreign { file: name, reason });
-    }
-    let format = Format::detect(piece);
-    let mapping = mapping(&name, &options.assignments, format, piece)?;
-    let mut reader = Reader::new(format, &mapping, name.clone(), log.engine().limits())?;
-    if let Some(format) = options.time_format {
-        reader = reader.with_time_format(format);
-    }
+    let mut reader = options.reading.reader(&name, piece, log.engine().limits())?;
     let (before, mut size) =
         (log.engine().head().get(), path.metadata().ok().map(|file| file.len()));
     while !piece.is_empty() {
@@ -398,17 +396,33 @@ fn read_events(
     hand_on(&name, log)
 }
 
-fn mapping(
-    file: &str,
-    assignments: &[FieldAssignment],
-    format: Format,
-    start: &[u8],
-) -> Result<Mapping, ReplayError> {
-    if !assignments.is_empty() {
-        return Ok(mapping::assigned(assignments));
+impl FileOptions {
+    /// Returns the reader for a file that begins with these bytes.
+    pub(super) fn reader(
+        &self,
+        name: &str,
+        start: &[u8],
+        limits: Limits,
+    ) -> Result<Reader, ReplayError> {
+        let file = name.to_owned();
+        if let Some(reason) = Format::foreign(start) {
+            return Err(ReplayError::Foreign { file, reason });
+        }
+        let format = Format::detect(start);
+        let mapping = if self.assignments.is_empty() {
+            mapping::detected(format, start)
+                .map_err(|error| ReplayError::MappingNeeded { file, error })?
+        } else {
+            mapping::assigned(&self.assignments)
+        };
+        let reader = Reader::new(format, &mapping, name, limits)?;
+        Ok(self.time_format.into_iter().fold(reader, Reader::with_time_format))
     }
-    mapping::detected(format, start)
-        .map_err(|error| ReplayError::MappingNeeded { file: file.to_owned(), error })
+
+    /// Returns true if an option changes the events or their order.
+    pub(super) const fn changes_events(&self) -> bool {
+        !self.assignments.is_empty() || self.time_format.is_some() || self.by_time
+    }
 }
 
 fn write_views(

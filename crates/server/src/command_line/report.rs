@@ -4,7 +4,7 @@ use everview_core::{Concern, Engine, OverBudget, RefuseReason, Value};
 
 use super::eprint_line;
 use super::output::printable;
-use super::progress::Progress;
+use super::progress::{Progress, counted};
 use super::replay::ReplayOutcome;
 
 /// How many problems of each kind are listed one by one.
@@ -95,7 +95,7 @@ impl Report {
         ];
         let mut summary = vec![self.progress.described(intake.accepted, "events")];
         for (count, one, several) in counts.into_iter().filter(|(count, _, _)| *count > 0) {
-            summary.push(format!("{count} {}", if count == 1 { one } else { several }));
+            summary.push(counted(count, one, several));
         }
         if !self.is_quiet || summary.len() > 1 {
             self.print(&summary.join(", "));

@@ -14,6 +14,7 @@ mod answer;
 mod backup;
 mod checkpointer;
 mod copy;
+pub(super) mod definitions;
 mod erased;
 mod event;
 mod file;
@@ -24,12 +25,15 @@ mod indexer;
 mod insert;
 mod keys;
 mod lookups;
+mod moved;
 mod reader;
 mod rows;
+mod source;
 mod start;
 mod subjects;
 mod terms;
 mod torn;
+mod wear;
 
 use std::cell::RefCell;
 use std::fs::File;
@@ -47,12 +51,15 @@ use self::indexer::Indexer;
 use self::lookups::Lookups;
 use self::reader::{Shared, SqliteReader};
 use self::terms::End;
+use self::wear::KeyWear;
 use super::private::create_folder_for_owner;
 use super::{Draft, ERASED_STREAM, Erasure, EventLog, LogError, LogReader, Remembered, new_term};
 pub use backup::{RestoreOptions, Restored};
 pub(crate) use erased::ErasedStreams;
 pub use keys::LogKeys;
+pub(crate) use moved::{Arrival, MovedAnswer, MovedEvent, MovedRows};
 pub(crate) use rows::GroupRows;
+pub(crate) use source::SourceLog;
 pub(crate) use subjects::{ERASED_SECRET, SLOT_BYTES};
 
 /// A log in a folder. Only one process can open it for writing.
@@ -73,6 +80,7 @@ pub struct SqliteLog {
     shared: Arc<Shared>,
     indexer: Indexer,
     lookups: RefCell<Lookups>,
+    wear: KeyWear,
     most_bytes: Option<u64>,
     cut: Option<u64>,
     /// Locks the folder while the log is open.
@@ -132,6 +140,7 @@ impl SqliteLog {
             shared: Arc::new(shared),
             indexer: Indexer::new(indexed),
             lookups: RefCell::default(),
+            wear: KeyWear::default(),
             most_bytes: None,
             cut,
             _lock: lock,

@@ -16,15 +16,11 @@ use everview_protocol::release::Release;
 use super::{Action, Node, Publication, module_of};
 use crate::cluster::Cluster;
 use crate::command_line::eprint_line;
-use crate::log::{LogError, LogKeys};
+use crate::log::{CHOSEN, LogError, LogKeys, PROPOSED};
 use crate::rules::RulesError;
 use crate::server::ServeError;
 use crate::views::Stopped;
 use crate::writer::{ClusterJob, WriteError};
-
-/// The files in the data folder with chosen and with proposed definitions.
-pub(crate) const CHOSEN: &str = "views.toml";
-const PROPOSED: &str = "views.proposed.toml";
 
 /// The text of the definitions, with its comments.
 #[derive(Debug, Default)]

@@ -15,13 +15,10 @@ use super::ServeError;
 use super::app_file::AppFile;
 use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
-use crate::log::{LogError, LogKeys, write_for_owner};
-use crate::node::{Action, CHOSEN, DefinitionsText, Node, Publication, module_of};
+use crate::log::{CHOSEN, LAST_READ, LogError, LogKeys, write_for_owner};
+use crate::node::{Action, DefinitionsText, Node, Publication, module_of};
 use crate::rules::AppModule;
 use crate::writer::{ClusterJob, NodeLog, WriteError};
-
-/// The file in the data folder with the digest of the definitions file that the node read last.
-const LAST_READ: &str = "views.read";
 
 /// How long the start of a node waits for its module.
 const MODULE_PATIENCE: Duration = Duration::from_secs(15);

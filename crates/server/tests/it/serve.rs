@@ -12,6 +12,7 @@ mod events;
 mod following;
 mod guard;
 mod http2;
+mod import;
 mod inquiry;
 mod interface;
 mod limited;

@@ -42,6 +42,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
     let quick = [
         "network.test.mjs",
         "failover.test.mjs",
+        "import.test.mjs",
         "releases.test.mjs",
         "reactions.test.mjs",
         "released.test.mjs",

@@ -25,7 +25,7 @@ impl Replica {
             self.store.forget_secret(slot)?;
         }
         self.publish_erasures();
-        Ok(())
+        self.keep_secrets(0..usize::MAX)
     }
 
     /// Applies the entry of an erasure.
@@ -33,6 +33,7 @@ impl Replica {
         self.store.forget_secret(slot)?;
         self.publish_erasures();
         self.copy.note_erasure(slot)?;
+        self.keep_erasure(slot)?;
         self.store.destroy_secret(slot)
     }
 
@@ -44,7 +45,8 @@ impl Replica {
         if are_loaded || !erased.is_empty() {
             self.publish_erasures();
         }
-        Ok(())
+        self.keep_secrets(self.kept_secrets..usize::MAX)?;
+        erased.into_iter().try_for_each(|slot| self.keep_erasure(slot))
     }
 
     /// Appends the erasures whose secrets the store has again.

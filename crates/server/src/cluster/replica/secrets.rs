@@ -43,20 +43,26 @@ impl StoreConnection {
     pub(super) fn allot(&mut self, keys: &LogKeys, next: &mut u32) -> Result<u32, LogError> {
         loop {
             let slot = *next;
-            if known(keys) <= slot {
-                let mut secrets = vec![[0; SLOT_BYTES]; BLOCK as usize];
-                getrandom::fill(secrets.as_flattened_mut())
-                    .map_err(|error| LogError::Other(error.into()))?;
-                // If another node was faster, its secrets count.
-                self.set_block(slot / BLOCK, 0, &secrets)?;
-                self.need_secrets(slot + 1)?;
-            }
+            self.provide_secret(keys, slot)?;
             *next += 1;
             // After a restore of the log, a later subject may have been erased in it.
             if keys.subjects.get(slot)?.is_some() {
                 return Ok(slot);
             }
         }
+    }
+
+    /// Adds blocks of new secrets, until there is one in this slot.
+    pub(super) fn provide_secret(&mut self, keys: &LogKeys, slot: u32) -> Result<(), LogError> {
+        while known(keys) <= slot {
+            let mut secrets = vec![[0; SLOT_BYTES]; BLOCK as usize];
+            getrandom::fill(secrets.as_flattened_mut())
+                .map_err(|error| LogError::Other(error.into()))?;
+            // If another node was faster, its secrets count.
+            self.set_block(known(keys) / BLOCK, 0, &secrets)?;
+            self.need_secrets(known(keys) + 1)?;
+        }
+        Ok(())
     }
 
     /// Erases a secret in memory, and keeps it from being read again.

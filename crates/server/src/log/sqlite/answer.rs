@@ -13,9 +13,9 @@ use crate::log::{LogError, Remembered};
 /// A row of the table.
 #[derive(Debug)]
 pub(super) struct StoredAnswer {
-    key: Fingerprint,
+    pub(super) key: Fingerprint,
     /// The last event of the log when the answer was given.
-    position: Position,
+    pub(super) position: Position,
     /// A text, or a blob if it is encrypted.
     answer: SqlValue,
 }
@@ -53,12 +53,35 @@ impl StoredAnswer {
         position: Position,
         keys: Option<&LogKeys>,
     ) -> Result<Self, LogError> {
-        let answer = SqlValue::Text(remembered.answer.clone());
-        let plain = Self { key: key_of(&remembered.key), position, answer };
-        match keys {
-            Some(keys) => plain.sealed(keys),
-            None => Ok(plain),
-        }
+        Self::hidden(name_of(&remembered.key, keys), position, &remembered.answer, keys)
+    }
+
+    /// Creates the row like [`StoredAnswer::new`], from the fingerprint that the log has for its key.
+    pub(super) fn hidden(
+        key: Fingerprint,
+        position: Position,
+        text: &str,
+        keys: Option<&LogKeys>,
+    ) -> Result<Self, LogError> {
+        let answer = match keys {
+            Some(keys) => SqlValue::Blob(keys.seal_whole(position.get(), text.as_bytes())?),
+            None => SqlValue::Text(text.into()),
+        };
+        Ok(Self { key, position, answer })
+    }
+
+    /// Returns the text of the answer.
+    pub(super) fn text(&self, keys: Option<&LogKeys>) -> Result<String, LogError> {
+        let opened = match (&self.answer, keys) {
+            (SqlValue::Text(text), _) => Some(text.clone()),
+            (SqlValue::Blob(bytes), Some(keys)) => {
+                let text = keys.open_whole(self.position.get(), bytes);
+                text.and_then(|text| String::from_utf8(text).ok())
+            }
+            _ => None,
+        };
+        let detail = || "a stored answer cannot be decrypted".to_owned();
+        opened.ok_or_else(|| LogError::Corrupt { detail: detail() })
     }
 
     /// Encrypts the row.
@@ -109,8 +132,9 @@ impl StoredAnswer {
     }
 }
 
-fn key_of(key: &str) -> Fingerprint {
-    Fingerprint::of(Kind::Key, &[key.as_bytes()])
+fn name_of(key: &str, keys: Option<&LogKeys>) -> Fingerprint {
+    let name = Fingerprint::of(Kind::Key, &[key.as_bytes()]);
+    keys.map_or(name, |keys| keys.hide(name))
 }
 
 /// Returns the answer to an idempotency key.
@@ -119,21 +143,19 @@ pub(super) fn find(
     key: &str,
     keys: Option<&LogKeys>,
 ) -> Result<Option<String>, LogError> {
+    find_hidden(connection, name_of(key, keys), keys)
+}
+
+/// Returns the answer by the fingerprint that the log has for its key.
+pub(super) fn find_hidden(
+    connection: &Connection,
+    name: Fingerprint,
+    keys: Option<&LogKeys>,
+) -> Result<Option<String>, LogError> {
     let select = "SELECT key, position, checksum, answer FROM answers WHERE key = ?1";
     let mut statement = connection.prepare_cached(select)?;
-    let name = keys.map_or(key_of(key), |keys| keys.hide(key_of(key)));
     let found = statement.query_row([name], StoredAnswer::from_row).optional()?;
-    let Some(found) = found.map(StoredAnswer::checked).transpose()? else { return Ok(None) };
-    let opened = match (found.answer, keys) {
-        (SqlValue::Text(text), _) => Some(text),
-        (SqlValue::Blob(bytes), Some(keys)) => {
-            let text = keys.open_whole(found.position.get(), &bytes);
-            text.and_then(|text| String::from_utf8(text).ok())
-        }
-        _ => None,
-    };
-    let detail = || "a stored answer cannot be decrypted".to_owned();
-    opened.map(Some).ok_or_else(|| LogError::Corrupt { detail: detail() })
+    found.map(|found| StoredAnswer::checked(found)?.text(keys)).transpose()
 }
 
 /// Checks the answers that were given up to `head`, and passes each to `take`.

@@ -7,11 +7,11 @@ use std::collections::HashMap;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use everview_cluster::History;
-use everview_core::{Epoch, Position};
+use everview_core::Position;
 
+use super::definitions::StoredDefinitions;
 use super::event::{self, StoredEvent};
 use super::fingerprint::Fingerprint;
 use super::index::RecentEntries;
@@ -20,7 +20,7 @@ use super::keys::LogKeys;
 use super::reader::{PAGE, SqliteReader};
 use super::terms::{self, End};
 use super::{answer, file};
-use crate::log::{LogError, create_folder_for_owner, for_owner, new_term};
+use crate::log::{LogError, create_folder_for_owner, epoch_of_clock, for_owner, new_term};
 
 /// Options for [`SqliteLog::restore`](super::SqliteLog::restore).
 #[derive(Debug, Clone, Default)]
@@ -41,7 +41,7 @@ pub struct Restored {
     pub replaced: Option<PathBuf>,
 }
 
-/// Copies a log to a new file. Until the copy is complete, its name ends with `.part`.
+/// Copies a log and its definitions to a new file. Until the copy is complete, its name ends with `.part`.
 pub(super) fn back_up(from: &SqliteReader, to: &Path) -> Result<(), LogError> {
     let mut part = to.as_os_str().to_owned();
     part.push(".part");
@@ -49,11 +49,16 @@ pub(super) fn back_up(from: &SqliteReader, to: &Path) -> Result<(), LogError> {
     if to.exists() {
         return Err(exists(to));
     }
+    // Before the answers are read, so that these have the module that the definitions name.
+    let definitions = StoredDefinitions::of(&from.connection)?;
     for_owner().write(true).create_new(true).open(&part).map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => exists(&part),
         _ => error.into(),
     })?;
     let copied = copy(from, None, &part, None).and_then(|_| {
+        if let Some(definitions) = definitions {
+            definitions.insert(&file::make(&part, file::seal_of(&from.connection)?)?)?;
+        }
         File::options().write(true).open(&part)?.sync_all()?;
         fs::rename(&part, to)?;
         Ok(file::sync_folder_of(to)?)
@@ -85,15 +90,24 @@ pub(super) fn restore(
     }
     create_folder_for_owner(&new)?;
     let new_file = new.join(file::NAME);
-    let (history, end) = copy(&SqliteReader::open(backup)?, options.until, &new_file, keys)?;
+    let from = SqliteReader::open(backup)?;
+    let mut definitions = StoredDefinitions::of(&from.connection)?;
+    if let (Some(plain), Some(_), None) = (&mut definitions, keys, file::seal_of(&from.connection)?)
+    {
+        *plain = StoredDefinitions::new(&plain.text(None)?, plain.are_chosen, keys)?;
+    }
+    let (history, end) = copy(&from, options.until, &new_file, keys)?;
+    // It may be the log that is replaced.
+    drop(from);
     // The old log may have begun terms after the backup. Clients that saw them follow only a higher
-    // epoch. The seconds since 1970 are higher than the epoch of any log, which grows by one with
-    // each start.
-    let clock = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs());
-    let term = new_term(history.epoch().max(Epoch::new(clock)), end.position)?;
+    // epoch.
+    let term = new_term(history.epoch().max(epoch_of_clock()), end.position)?;
     let seal = file::seal_of(&file::open_to_read(&new_file)?)?;
     terms::begin(&file::open(&new_file, seal)?, &history, term, end)?;
     file::sync_folder_of(&new_file)?;
+    if let Some(definitions) = definitions {
+        definitions.install(folder)?;
+    }
     // If this stops after the old log was moved, `file::place` completes it at the next start.
     fs::rename(&new, folder.join(file::RESTORED))?;
     let replaced = (1..=u32::MAX)

@@ -84,6 +84,11 @@ impl StoredEvent {
         self.sealed.as_ref().map(|(slot, _)| *slot)
     }
 
+    /// Returns true if the secret of its subject is destroyed.
+    pub(super) fn is_erased(&self, keys: Option<&LogKeys>) -> Result<bool, LogError> {
+        keys.zip(self.slot()).map_or(Ok(false), |(keys, slot)| keys.subjects.is_erased(slot))
+    }
+
     /// Returns its entries of the index.
     pub(super) fn entries(&self) -> [IndexEntry; 2] {
         let position = self.record.position.get().cast_signed();

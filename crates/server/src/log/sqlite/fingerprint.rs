@@ -30,6 +30,8 @@ pub(super) enum Kind {
     Answer = 6,
     /// The number of erased subjects.
     Erasures = 7,
+    /// The definitions in a backup.
+    Definitions = 8,
 }
 
 impl Fingerprint {

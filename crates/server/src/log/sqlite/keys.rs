@@ -4,13 +4,16 @@
 //! key is replaced without writing the log anew. Names are found by fingerprints that only somebody
 //! with the first key can compute.
 //!
+//! A log does not have the names behind its fingerprints. So when it moves to new keys, each
+//! fingerprint is hashed once more, and the new file keeps what is needed for the earlier hashes.
+//!
 //! An event is encrypted with the key of its subject, which is derived from a key of the file and
 //! the subject's secret. Its outline (type and time) needs only the key of the file, so that views
 //! can still count the event when the subject is erased.
 
 use std::fmt;
 use std::fs;
-use std::io::Write as _;
+use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
 
@@ -28,12 +31,16 @@ use crate::log::{LogError, erased_json, for_owner};
 const NAMES: &str = "everview 2026 names in a log";
 const SUBJECTS: &str = "everview 2026 keys of subjects";
 
+/// The beginning of a line with the key that has hidden names before. It decrypts nothing.
+const RETIRED: &str = "retired ";
+
 /// The keys of an encrypted log.
 pub struct LogKeys {
     file: PathBuf,
     /// The last one encrypts new records.
     keys: RwLock<Vec<Arc<FileKey>>>,
-    names: [u8; 32],
+    /// The keys that hide a name, one after the other. All but the last are from retired files.
+    names: Vec<[u8; 32]>,
     pub(crate) subjects: SubjectSecrets,
 }
 
@@ -68,18 +75,51 @@ impl LogKeys {
     pub fn read(file: &Path) -> Result<Self, LogError> {
         let failed = |problem: String| LogError::Keys { file: file.display().to_string(), problem };
         let text = fs::read_to_string(file).map_err(|error| failed(error.to_string()))?;
-        let mut names = None;
+        let mut names = Vec::new();
         let mut keys = Vec::new();
         for (number, line) in (1..).zip(text.lines()) {
             let no_key = || failed(format!("expected a key of 64 digits in line {number}"));
-            let bytes = *blake3::Hash::from_hex(line.trim()).map_err(|_| no_key())?.as_bytes();
-            names.get_or_insert_with(|| blake3::derive_key(NAMES, &bytes));
+            let retired = line.strip_prefix(RETIRED).filter(|_| keys.is_empty());
+            let digits = retired.unwrap_or(line).trim();
+            let bytes = *blake3::Hash::from_hex(digits).map_err(|_| no_key())?.as_bytes();
+            if retired.is_some() {
+                names.push(bytes);
+                continue;
+            }
+            if keys.is_empty() {
+                names.push(blake3::derive_key(NAMES, &bytes));
+            }
             let cipher = RandomizedNonceKey::new(&AES_256_GCM, &bytes).map_err(|_| no_key())?;
             keys.push(Arc::new(FileKey { cipher, subjects: blake3::derive_key(SUBJECTS, &bytes) }));
         }
-        let names = names.ok_or_else(|| failed("expected a key in the first line".into()))?;
+        if keys.is_empty() {
+            return Err(failed(format!("expected a key in line {}", names.len() + 1)));
+        }
         let subjects = SubjectSecrets::read(file).map_err(|error| failed(error.to_string()))?;
         Ok(Self { file: file.into(), keys: keys.into(), names, subjects })
+    }
+
+    /// Takes the secrets of the subjects from this file.
+    pub(crate) fn with_secrets(self, file: PathBuf) -> Result<Self, LogError> {
+        Ok(Self { subjects: SubjectSecrets::at(file)?, ..self })
+    }
+
+    /// Writes a new file of keys, to which a log with these keys can be imported. It has none of them.
+    pub(crate) fn retire(&self, new: &Path) -> Result<(), LogError> {
+        let file = for_owner().write(true).create_new(true).open(new);
+        let mut file = file.map_err(|error| match error.kind() {
+            ErrorKind::AlreadyExists => LogError::Exists { file: new.display().to_string() },
+            _ => error.into(),
+        })?;
+        for names in &self.names {
+            writeln!(file, "{RETIRED}{}", blake3::Hash::from_bytes(*names))?;
+        }
+        write_new_key(file)
+    }
+
+    /// Returns true if these are the same keys as others, or have retired them.
+    pub(crate) fn follow(&self, others: &Self) -> bool {
+        self.names.starts_with(&others.names)
     }
 
     /// Reads the keys that were added to the file since. Another node may already use them.
@@ -107,11 +147,7 @@ impl LogKeys {
     /// When the file has something else than keys, or cannot be written.
     pub fn add(file: &Path) -> Result<usize, LogError> {
         let known = if file.exists() { Self::read(file)?.count() } else { 0 };
-        let mut key = [0; 32];
-        getrandom::fill(&mut key).map_err(|error| LogError::Other(error.into()))?;
-        let mut file = for_owner().create(true).append(true).open(file)?;
-        writeln!(file, "{}", blake3::Hash::from_bytes(key))?;
-        file.sync_all()?;
+        write_new_key(for_owner().create(true).append(true).open(file)?)?;
         Ok(known + 1)
     }
 
@@ -122,7 +158,17 @@ impl LogKeys {
 
     /// Returns the fingerprint that stands for a name in this log.
     pub(super) fn hide(&self, name: Fingerprint) -> Fingerprint {
-        name.keyed(&self.names)
+        self.hide_further(name, 0)
+    }
+
+    /// Returns the same for a name that the first keys have hidden already.
+    pub(super) fn hide_further(&self, name: Fingerprint, hidings: usize) -> Fingerprint {
+        self.names.iter().skip(hidings).fold(name, Fingerprint::keyed)
+    }
+
+    /// Returns the number of keys that hide a name.
+    pub(super) const fn hidings(&self) -> usize {
+        self.names.len()
     }
 
     /// Encrypts a text. It can be read only with the same `place`, so nobody can exchange texts.
@@ -159,11 +205,30 @@ impl LogKeys {
     /// Encrypts an event of the subject with this slot: its outline, then its JSON.
     pub(super) fn seal_event(
         &self,
+        place: (u64, u32),
+        event: &NewEvent,
+        json: &str,
+    ) -> Result<Sealed, LogError> {
+        self.seal_with(self.subjects.get(place.1)?.ok_or(LogError::Erased)?, place, event, json)
+    }
+
+    /// Encrypts an event of another log. If its subject is erased, nobody can read its JSON again.
+    pub(super) fn seal_moved(
+        &self,
+        place: (u64, u32),
+        event: &NewEvent,
+        json: &str,
+    ) -> Result<Sealed, LogError> {
+        self.seal_with(self.subjects.get(place.1)?.map_or_else(random, Ok)?, place, event, json)
+    }
+
+    fn seal_with(
+        &self,
+        secret: [u8; 32],
         (position, slot): (u64, u32),
         event: &NewEvent,
         json: &str,
     ) -> Result<Sealed, LogError> {
-        let secret = self.subjects.get(slot)?.ok_or(LogError::Erased)?;
         let time = event.time.map_or(i64::MIN, Timestamp::micros).to_le_bytes();
         let outline = [&slot.to_le_bytes(), &time[..], event.event_type.as_bytes()].concat();
         let Sealed { key, nonce, bytes: outline } = self.seal(position, &outline)?;
@@ -228,6 +293,17 @@ impl LogKeys {
         let sealed = Sealed { key: u32::from_le_bytes(*key), nonce: *nonce, bytes: bytes.to_vec() };
         self.open(place, &sealed)
     }
+}
+
+fn random() -> Result<[u8; 32], LogError> {
+    let mut bytes = [0; 32];
+    getrandom::fill(&mut bytes).map_err(|error| LogError::Other(error.into()))?;
+    Ok(bytes)
+}
+
+fn write_new_key(mut file: fs::File) -> Result<(), LogError> {
+    writeln!(file, "{}", blake3::Hash::from_bytes(random()?))?;
+    Ok(file.sync_all()?)
 }
 
 /// Returns the JSON of an erased event, from its outline.

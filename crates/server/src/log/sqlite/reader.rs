@@ -109,6 +109,29 @@ impl SqliteReader {
         start::read_latest((file, &connection), &shared)?;
         Ok(Self { connection, shared: Arc::new(shared) })
     }
+
+    /// Checks the whole log, and calls `checked` with the position so far.
+    pub(super) fn verify_with(
+        &self,
+        mut checked: impl FnMut(Position) -> Result<(), LogError>,
+    ) -> Result<(), LogError> {
+        let Self { connection, shared } = self;
+        let (mut after, head) = (Position::START, shared.head());
+        while after < head {
+            for event in shared.read(connection, after, PAGE)? {
+                after = event.record.position;
+                if !shared.recent.has(connection, &event)? {
+                    let detail = format!("event {after} is not found by its stream and id");
+                    return Err(LogError::Corrupt { detail });
+                }
+            }
+            checked(after)?;
+        }
+        terms::verify(connection)?;
+        answer::for_each(connection, head, |_| Ok(()))?;
+        let found: String = connection.pragma_query_value(None, "quick_check", |row| row.get(0))?;
+        if found == "ok" { Ok(()) } else { Err(LogError::Corrupt { detail: found }) }
+    }
 }
 
 impl LogReader for SqliteReader {
@@ -188,21 +211,7 @@ impl LogReader for SqliteReader {
     }
 
     fn verify(&mut self) -> Result<(), LogError> {
-        let Self { connection, shared } = self;
-        let (mut after, head) = (Position::START, shared.head());
-        while after < head {
-            for event in shared.read(connection, after, PAGE)? {
-                after = event.record.position;
-                if !shared.recent.has(connection, &event)? {
-                    let detail = format!("event {after} is not found by its stream and id");
-                    return Err(LogError::Corrupt { detail });
-                }
-            }
-        }
-        terms::verify(connection)?;
-        answer::for_each(connection, head, |_| Ok(()))?;
-        let found: String = connection.pragma_query_value(None, "quick_check", |row| row.get(0))?;
-        if found == "ok" { Ok(()) } else { Err(LogError::Corrupt { detail: found }) }
+        self.verify_with(|_| Ok(()))
     }
 
     fn back_up(&mut self, file: &Path) -> Result<(), LogError> {

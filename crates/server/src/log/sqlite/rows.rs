@@ -19,22 +19,22 @@ use crate::log::{Draft, LogError, Record, Remembered};
 /// A group as it is stored. This is part of the format of the shared log.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct GroupRows {
-    events: Vec<EventRow>,
-    answers: Vec<AnswerRow>,
+    pub(super) events: Vec<EventRow>,
+    pub(super) answers: Vec<AnswerRow>,
     /// The answers of appended groups, each with the number of events up to the end of its group.
     #[serde(skip)]
     appended: Vec<(u64, AnswerRow)>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct EventRow {
+pub(super) struct EventRow {
     /// The fingerprints of its stream, and of its source and id.
-    names: [Fingerprint; 2],
-    version: u64,
+    pub(super) names: [Fingerprint; 2],
+    pub(super) version: u64,
     /// Empty if it is encrypted.
-    json: String,
+    pub(super) json: String,
     /// The slot of its subject, and its encrypted JSON.
-    sealed: Option<(u32, Sealed)>,
+    pub(super) sealed: Option<(u32, Sealed)>,
 }
 
 /// The result of writing a group.
@@ -137,6 +137,12 @@ impl SqliteLog {
         self.indexer.begin_if_due(end);
         if let Some(connection) = &self.connection {
             self.checkpointer.after_commit(connection);
+            if let Some(events) = self.wear.check(connection, end.position) {
+                tracing::warn!(
+                    events,
+                    "the latest log key is worn: add one with `everview log-key`"
+                );
+            }
         }
         Ok(())
     }

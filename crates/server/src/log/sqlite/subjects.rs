@@ -98,7 +98,11 @@ impl Slots {
 impl SubjectSecrets {
     /// Opens the secrets that belong to a key file.
     pub(super) fn read(key_file: &Path) -> io::Result<Self> {
-        let file = key_file.with_added_extension("subjects");
+        Self::at(key_file.with_added_extension("subjects"))
+    }
+
+    /// Opens the secrets in a file, which need not exist yet.
+    pub(super) fn at(file: PathBuf) -> io::Result<Self> {
         let mut slots = Slots {
             file: None,
             count: 0,
@@ -132,6 +136,42 @@ impl SubjectSecrets {
         Ok(Some(secret).filter(|secret| secret != ERASED_SECRET))
     }
 
+    /// Returns true if the secret in a slot is destroyed.
+    pub(crate) fn is_erased(&self, slot: u32) -> Result<bool, LogError> {
+        Ok(self.get(slot)?.is_none())
+    }
+
+    /// Returns the number of slots.
+    pub(crate) fn count(&self) -> u32 {
+        self.slots().len().try_into().unwrap_or(u32::MAX)
+    }
+
+    /// Adds the secrets of another log that the file lacks, in the same slots. Returns false, and adds
+    /// none, if the file has other secrets in these slots.
+    pub(crate) fn adopt(&self, other: &Self) -> Result<bool, LogError> {
+        let (own, all) = (self.count(), other.count());
+        for slot in 0..own.min(all) {
+            if self.get(slot)?.zip(other.get(slot)?).is_some_and(|(own, other)| own != other) {
+                return Ok(false);
+            }
+        }
+        let added = (own..all).map(|slot| Ok(other.get(slot)?.unwrap_or(*ERASED_SECRET)));
+        let added = added.collect::<Result<Vec<_>, LogError>>()?;
+        let append = |slots: &mut Slots| {
+            let mut file = self.open(slots)?;
+            // Another log with the same keys may have added slots, or a crash a part of one.
+            if file.seek(SeekFrom::End(0))? != offset(slots.count) {
+                return Ok(false);
+            }
+            file.write_all(added.as_flattened())?;
+            file.sync_all()?;
+            sync_folder_of(&self.file)?;
+            file.unlock()?;
+            slots.count_added(file).map(|()| true)
+        };
+        Ok(added.is_empty() || append(&mut self.slots()).map_err(|error| self.failed(error))?)
+    }
+
     /// Changes the secrets of a cluster, which are in memory only. From then on the file is not read.
     pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Vec<Secret>) -> T) -> T {
         change(self.slots().of_cluster.get_or_insert_default())
@@ -144,7 +184,7 @@ impl SubjectSecrets {
     }
 
     /// Returns the slot for a new subject. Its secret is on disk.
-    pub(super) fn allot(&self) -> Result<u32, LogError> {
+    pub(crate) fn allot(&self) -> Result<u32, LogError> {
         let mut slots = self.slots();
         if slots.free.is_empty() {
             self.grow(&mut slots).map_err(|error| self.failed(error))?;
@@ -172,7 +212,7 @@ impl SubjectSecrets {
     }
 
     /// Overwrites the secret in a slot, on disk and in memory.
-    pub(super) fn erase(&self, slot: u32) -> Result<(), LogError> {
+    pub(crate) fn erase(&self, slot: u32) -> Result<(), LogError> {
         let overwrite = |slots: &mut Slots, slot: usize| {
             let mut file = self.open(slots)?;
             file.seek(SeekFrom::Start(offset(slot)))?;

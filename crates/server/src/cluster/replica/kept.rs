@@ -1,0 +1,49 @@
+//! The secrets of subjects in a file beside the copy. Without them, the copy of an encrypted log
+//! could not fill a store that is lost.
+
+use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
+use std::ops::Range;
+use std::path::Path;
+
+use super::Replica;
+use crate::cluster::{COPY, SECRETS};
+use crate::log::{LogError, SLOT_BYTES, for_owner};
+
+impl Replica {
+    /// Writes the secrets in these slots to the file, as far as there are any. The copy has to be a
+    /// beginning of the store's log, or its own secrets would be overwritten.
+    pub(super) fn keep_secrets(&mut self, slots: Range<usize>) -> Result<(), LogError> {
+        let Some(keys) = &self.store.wrapping.0 else { return Ok(()) };
+        // Readers need the secrets meanwhile.
+        let secrets = keys.subjects.change(|all| {
+            all.get(slots.start..slots.end.min(all.len())).unwrap_or_default().to_vec()
+        });
+        if !secrets.is_empty() {
+            let file = self.folder.join(COPY).join(SECRETS);
+            overwrite(&file, (slots.start * SLOT_BYTES) as u64, secrets.as_flattened())?;
+        }
+        if slots.start <= self.kept_secrets {
+            self.kept_secrets = self.kept_secrets.max(slots.start + secrets.len());
+        }
+        Ok(())
+    }
+
+    /// Overwrites an erased secret in the file.
+    pub(super) fn keep_erasure(&mut self, slot: u32) -> Result<(), LogError> {
+        self.keep_secrets(slot as usize..slot as usize + 1)
+    }
+}
+
+/// Writes bytes at an offset, unless they are there. No old secret is left in another place.
+fn overwrite(file: &Path, offset: u64, bytes: &[u8]) -> io::Result<()> {
+    let mut file = for_owner().read(true).write(true).create(true).open(file)?;
+    let mut known = Vec::with_capacity(bytes.len());
+    file.seek(SeekFrom::Start(offset))?;
+    (&file).take(bytes.len() as u64).read_to_end(&mut known)?;
+    if known == bytes {
+        return Ok(());
+    }
+    file.seek(SeekFrom::Start(offset))?;
+    file.write_all(bytes)?;
+    file.sync_data()
+}

@@ -1,0 +1,133 @@
+//! Sends events to a running node.
+
+use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use everview_core::Position;
+use serde_json::Value;
+use ureq::http::Response;
+use ureq::{Agent, Body};
+
+use super::{EventTarget, ImportError};
+use crate::command_line::output::printable;
+use crate::log::{Arrival, MovedEvent};
+use crate::tls::client::{self, with_key};
+
+/// How long a request may take, and for how long one that fails is repeated.
+const PATIENCE: Duration = Duration::from_mins(1);
+
+/// The pause before a request is repeated, unless the node asks for a longer one.
+const PAUSE: Duration = Duration::from_millis(250);
+
+pub(super) struct RunningNode {
+    agent: Agent,
+    /// The address that was given, and that of the events of the node that takes writes.
+    name: String,
+    events: String,
+    /// The last event before the import.
+    head: u64,
+}
+
+impl RunningNode {
+    pub(super) fn open(
+        address: &str,
+        trust: Option<&Path>,
+        own: Option<&[PathBuf]>,
+    ) -> Result<Self, ImportError> {
+        let (agent, name) = (client::agent(trust, own)?, address.trim_end_matches('/').to_owned());
+        let mut node = Self { agent, events: format!("{name}/events"), name, head: 0 };
+        let request = with_key(node.agent.head(&node.events));
+        let answer = request.config().timeout_global(Some(PATIENCE)).build().call();
+        let answer = answer.map_err(|error| node.unreachable(&error))?;
+        let cursor = header(&answer, "everview-cursor").and_then(|it| it.split_once('.'));
+        let head = cursor.and_then(|(_, position)| position.parse().ok());
+        node.head = head.ok_or_else(|| node.refused(answer.status().as_u16(), &Value::Null))?;
+        Ok(node)
+    }
+
+    fn failed(&self, problem: String) -> ImportError {
+        ImportError::Node { node: self.name.clone(), problem }
+    }
+
+    fn unreachable(&self, error: &ureq::Error) -> ImportError {
+        self.failed(format!(
+            "did not answer: {error}. Name the running node with --node, and its certificate with \
+             --trust"
+        ))
+    }
+
+    fn refused(&self, status: u16, problem: &Value) -> ImportError {
+        let detail = match status {
+            401 | 403 => {
+                "put the key of a writer that is not limited into the variable EVERVIEW_KEY"
+            }
+            _ => problem["detail"].as_str().unwrap_or("expected an Everview node that is ready"),
+        };
+        self.failed(format!("answers {status}: {}", printable(detail)))
+    }
+
+    /// Posts events until there is an answer that would not change. Returns its status and its JSON.
+    fn post(&mut self, lines: &str) -> Result<(u16, Value), ImportError> {
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            let request = with_key(self.agent.post(&self.events));
+            let has_key =
+                request.headers_ref().is_some_and(|all| all.contains_key("authorization"));
+            let request = request.content_type("application/x-ndjson").config();
+            let sent = request.timeout_global(Some(PATIENCE)).build().send(lines);
+            let answer = sent.and_then(|mut answer| Ok((answer.body_mut().read_to_vec()?, answer)));
+            let may_repeat = Instant::now() < deadline;
+            let (body, answer) = match answer {
+                Ok(answer) => answer,
+                Err(error) if !may_repeat => return Err(self.unreachable(&error)),
+                Err(_) => {
+                    self.events = format!("{}/events", self.name);
+                    thread::sleep(PAUSE);
+                    continue;
+                }
+            };
+            let asked = header(&answer, "retry-after").and_then(|seconds| seconds.parse().ok());
+            match (answer.status().as_u16(), header(&answer, "location")) {
+                // A node passes a write with a key on itself, so the key goes to no other address.
+                (307, Some(leader)) if may_repeat && !has_key => self.events = leader.into(),
+                (429 | 502..=504, _) if may_repeat => {}
+                (status, _) => {
+                    return Ok((status, serde_json::from_slice(&body).unwrap_or_default()));
+                }
+            }
+            thread::sleep(asked.map_or(PAUSE, Duration::from_secs).clamp(PAUSE, PATIENCE));
+        }
+    }
+}
+
+impl EventTarget for RunningNode {
+    fn append(&mut self, events: &[MovedEvent]) -> Result<Vec<Arrival>, ImportError> {
+        let lines: Vec<&str> = events.iter().map(|moved| moved.json.as_str()).collect();
+        let (status, answer) = self.post(&lines.join("\n"))?;
+        let detail = answer["detail"].as_str().unwrap_or("the answer is 413").to_owned();
+        let positions = answer["positions"].as_array().filter(|all| all.len() == events.len());
+        match (status, positions, events) {
+            (200 | 201, Some(positions), _) => {
+                let stored = |position: &Value| {
+                    let position = position.as_u64().unwrap_or_default();
+                    let is_new = self.head < position;
+                    Arrival::Stored { position: Position::new(position), version: 0, is_new }
+                };
+                Ok(positions.iter().map(stored).collect())
+            }
+            (409 | 410 | 413 | 422, _, [_, _, ..]) => {
+                let (first, second) = events.split_at(events.len() / 2);
+                Ok([self.append(first)?, self.append(second)?].concat())
+            }
+            (410, ..) => Ok(vec![Arrival::Erased]),
+            (409 | 422, ..) if answer["code"].is_string() => Ok(vec![Arrival::Refused(detail)]),
+            (413, _, [moved]) => Err(ImportError::too_large(moved, &detail)),
+            _ => Err(self.refused(status, &answer)),
+        }
+    }
+}
+
+fn header<'a>(answer: &'a Response<Body>, name: &str) -> Option<&'a str> {
+    answer.headers().get(name)?.to_str().ok()
+}

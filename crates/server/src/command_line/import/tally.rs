@@ -1,0 +1,92 @@
+//! Counts and reports what an import does.
+
+use std::fmt::Display;
+
+use super::ImportError;
+use crate::command_line::eprint_line;
+use crate::command_line::output::printable;
+use crate::command_line::progress::{Bar, counted};
+use crate::command_line::replay::ReplayOutcome;
+use crate::log::{Arrival, MovedEvent};
+
+/// How many refused events are listed one by one.
+const MAX_LISTED: u64 = 20;
+
+pub(super) struct ImportTally {
+    pub(super) bar: Bar,
+    /// The numbers of events that are written, and that the target had before.
+    pub(super) new: u64,
+    pub(super) known: u64,
+    /// The number of answers and memos that are written.
+    pub(super) answers: u64,
+    /// The number of events that only their node may write, such as its audit.
+    pub(super) own: u64,
+    pub(super) refused: u64,
+    erased: u64,
+    is_quiet: bool,
+}
+
+impl ImportTally {
+    pub(super) fn new(is_quiet: bool) -> Self {
+        let bar = Bar::new(is_quiet);
+        Self { bar, new: 0, known: 0, answers: 0, own: 0, refused: 0, erased: 0, is_quiet }
+    }
+
+    /// Counts the outcomes for some events.
+    pub(super) fn count(&mut self, events: &[MovedEvent], arrivals: &[Arrival]) {
+        for (moved, arrival) in events.iter().zip(arrivals) {
+            match arrival {
+                Arrival::Stored { is_new: true, .. } => self.new += 1,
+                Arrival::Stored { .. } => self.known += 1,
+                Arrival::Erased => self.erased += 1,
+                Arrival::Refused(reason) => {
+                    self.refuse(&moved.event.source, &moved.event.id, reason);
+                }
+            }
+        }
+    }
+
+    pub(super) fn refuse(&mut self, source: &str, id: &str, reason: &dyn Display) {
+        self.refused += 1;
+        if self.refused <= MAX_LISTED {
+            self.say(&format!("the event `{id}` of `{source}` is refused: {reason}"));
+        }
+    }
+
+    /// Writes a line above the progress bar.
+    pub(super) fn say(&self, line: &str) {
+        self.bar.suspend(|| eprint_line(&format!("everview: {}", printable(line))));
+    }
+
+    /// Reports the totals, also those of an import that has stopped.
+    pub(super) fn finish(
+        self,
+        done: Result<(), ImportError>,
+    ) -> Result<ReplayOutcome, ImportError> {
+        let mut totals = vec![format!("imported {}", counted(self.new, "event", "events"))];
+        let others = [
+            (self.answers, "answer or memo", "answers and memos"),
+            (self.known, "event was there already", "events were there already"),
+            (
+                self.erased,
+                "event of an erased stream left out",
+                "events of erased streams left out",
+            ),
+            (self.own, "event of a node itself left out", "events of a node itself left out"),
+            (self.refused, "refused", "refused"),
+        ];
+        let others = others.into_iter().filter(|(count, ..)| 0 < *count);
+        totals.extend(others.map(|(count, one, several)| counted(count, one, several)));
+        let totals = totals.join(", ");
+        match &done {
+            Err(_) if 0 < self.new => {
+                self.say(&format!("{totals}. The same command goes on from there"));
+            }
+            Ok(()) if !self.is_quiet || 0 < self.refused + self.erased => self.say(&totals),
+            _ => {}
+        }
+        done.map(
+            |()| if 0 < self.refused { ReplayOutcome::SomeRefused } else { ReplayOutcome::Clean },
+        )
+    }
+}

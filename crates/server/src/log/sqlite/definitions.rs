@@ -1,0 +1,123 @@
+//! The definitions that belong to a log: beside that of a node, in the notes of a copy, or in a
+//! table of a backup.
+
+use std::path::Path;
+use std::{fs, io};
+
+use everview_core::text_of;
+use rusqlite::{Connection, OptionalExtension as _, params};
+
+use super::file;
+use super::fingerprint::{Fingerprint, Kind};
+use super::keys::LogKeys;
+use crate::log::{LogError, write_for_owner};
+
+/// The files in the data folder with chosen and with proposed definitions.
+pub(crate) const CHOSEN: &str = "views.toml";
+pub(crate) const PROPOSED: &str = "views.proposed.toml";
+
+/// The file in the data folder with the digest of the definitions file that the node read last.
+pub(crate) const LAST_READ: &str = "views.read";
+
+/// The file in the data folder with the definitions before a restore or an import.
+pub(crate) const REPLACED: &str = "views.replaced.toml";
+
+const TABLE: &str =
+    "CREATE TABLE definitions (chosen INTEGER NOT NULL, checksum BLOB NOT NULL, content NOT NULL)";
+
+/// Definitions as a node has stored them. They may be encrypted.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct StoredDefinitions {
+    /// False if the node has proposed them.
+    pub(crate) are_chosen: bool,
+    bytes: Vec<u8>,
+}
+
+impl StoredDefinitions {
+    /// Creates definitions from their text, encrypted if there are keys.
+    pub(crate) fn new(
+        text: &str,
+        are_chosen: bool,
+        keys: Option<&LogKeys>,
+    ) -> Result<Self, LogError> {
+        let sealed = keys.map(|keys| keys.seal_whole(0, text.as_bytes())).transpose()?;
+        Ok(Self { are_chosen, bytes: sealed.unwrap_or_else(|| text.into()) })
+    }
+
+    /// Returns the definitions in a data folder.
+    pub(crate) fn in_folder(folder: &Path) -> Result<Option<Self>, LogError> {
+        for (name, are_chosen) in [(CHOSEN, true), (PROPOSED, false)] {
+            match fs::read(folder.join(name)) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                bytes => return Ok(Some(Self { are_chosen, bytes: bytes? })),
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the definitions that belong to an open log.
+    pub(super) fn of(log: &Connection) -> Result<Option<Self>, LogError> {
+        let path = Path::new(log.path().unwrap_or_default());
+        let is_in_folder = path.ends_with(Path::new(file::FOLDER).join(file::NAME));
+        if let Some(folder) = path.ancestors().nth(2).filter(|_| is_in_folder)
+            && let Some(found) = Self::in_folder(folder)?
+        {
+            return Ok(Some(found));
+        }
+        if log.table_exists(None, "notes")? {
+            // The note begins with the two bytes that everything in the store has.
+            let select = "SELECT substr(content, 3) FROM notes WHERE name = 'definitions'";
+            let bytes = log.query_row(select, [], |row| row.get(0)).optional()?;
+            return Ok(bytes.map(|bytes| Self { are_chosen: true, bytes }));
+        }
+        if !log.table_exists(None, "definitions")? {
+            return Ok(None);
+        }
+        let select = "SELECT chosen, checksum, content FROM definitions";
+        let found = log.query_row(select, [], |row| {
+            Ok((Self { are_chosen: row.get(0)?, bytes: row.get(2)? }, row.get(1)?))
+        });
+        let whole = found.optional()?.filter(|(found, checksum)| found.checksum() == *checksum);
+        let damaged = || LogError::Corrupt { detail: "its definitions were changed".into() };
+        whole.map(|(found, _)| Some(found)).ok_or_else(damaged)
+    }
+
+    fn checksum(&self) -> Fingerprint {
+        Fingerprint::of(Kind::Definitions, &[&[self.are_chosen.into()], &self.bytes])
+    }
+
+    /// Returns their text. Somebody may have written it into the folder of an encrypted log.
+    pub(crate) fn text(&self, keys: Option<&LogKeys>) -> Result<String, LogError> {
+        let opened = keys.and_then(|keys| keys.open_whole(0, &self.bytes));
+        text_of(opened.as_deref().unwrap_or(&self.bytes))
+            .ok_or_else(|| LogError::Corrupt { detail: "its definitions cannot be read".into() })
+    }
+
+    /// Adds them to a backup.
+    pub(super) fn insert(&self, backup: &Connection) -> rusqlite::Result<()> {
+        backup.execute(TABLE, [])?;
+        let values = params![self.are_chosen, self.checksum(), self.bytes];
+        backup.execute("INSERT INTO definitions VALUES (?1, ?2, ?3)", values).map(drop)
+    }
+
+    /// Stores them in a data folder. Chosen ones that they replace are kept in [`REPLACED`].
+    pub(crate) fn install(&self, folder: &Path) -> Result<(), LogError> {
+        let known = Self::in_folder(folder)?;
+        if known.as_ref() == Some(self) {
+            return Ok(());
+        }
+        if let Some(known) = known.filter(|known| known.are_chosen && self.are_chosen) {
+            write_for_owner(&folder.join(REPLACED), &known.bytes)?;
+            // The `--views` file would count as older than these, and no longer be used.
+            if folder.join(LAST_READ).exists() {
+                fs::remove_file(folder.join(LAST_READ))?;
+            }
+        }
+        let file = folder.join(if self.are_chosen { CHOSEN } else { PROPOSED });
+        let new = file.with_added_extension("new");
+        write_for_owner(&new, &self.bytes)?;
+        fs::File::open(&new)?.sync_all()?;
+        fs::rename(new, &file)?;
+        Ok(file::sync_folder_of(&file)?)
+    }
+}
