@@ -1,21 +1,69 @@
-//! Embeds the dashboard in the program, if it was built before.
+//! Embeds the dashboard in the program: the one that was built before, or with the feature
+//! `dashboard` a new one.
 
 use std::env;
 use std::error::Error;
 use std::fmt::Write as _;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// The variables by which cargo describes this build. They must not reach that of the dashboard.
+const OF_THIS_BUILD: [&str; 5] = [
+    "CARGO_BUILD_TARGET",
+    "CARGO_ENCODED_RUSTFLAGS",
+    "RUSTC_WORKSPACE_WRAPPER",
+    "RUSTFLAGS",
+    "TARGET",
+];
+
+/// The sources of the dashboard.
+const SOURCES: [&str; 6] =
+    ["index.html", "web", "crates/core", "crates/cluster", "crates/heap", "crates/protocol"];
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=page");
-    let folder = Path::new(&env::var("CARGO_MANIFEST_DIR")?).join("page");
+    let (own, out) = (PathBuf::from(env::var("CARGO_MANIFEST_DIR")?), env::var("OUT_DIR")?);
+    let mut folder = own.join("page");
+    if env::var_os("CARGO_FEATURE_DASHBOARD").is_some() {
+        match own.ancestors().nth(2).filter(|root| root.join("crates/xtask").is_dir()) {
+            Some(root) => folder = build_page(root, Path::new(&out))?,
+            // A published crate has its page.
+            None if folder.join("index.html.gz").exists() => {}
+            None => return Err("the feature `dashboard` needs the whole repository".into()),
+        }
+    }
     let mut list = String::from("&[\n");
     if folder.is_dir() {
         add(&folder, "", &mut list)?;
     }
     list.push(']');
-    fs::write(Path::new(&env::var("OUT_DIR")?).join("page.rs"), list)?;
+    fs::write(Path::new(&out).join("page.rs"), list)?;
     Ok(())
+}
+
+/// Builds the dashboard of the repository at `root`, and returns the folder with its files.
+fn build_page(root: &Path, out: &Path) -> Result<PathBuf, Box<dyn Error>> {
+    println!("cargo::rerun-if-env-changed=EVERVIEW_PAGE_TARGET");
+    for source in SOURCES {
+        println!("cargo::rerun-if-changed={}", root.join(source).display());
+    }
+    // The cargo that runs this has locked its own target folder.
+    let target = env::var_os("EVERVIEW_PAGE_TARGET").map_or(out.join("target"), PathBuf::from);
+    let (folder, mut page) = (out.join("page"), Command::new(env::var("CARGO")?));
+    page.current_dir(root).args(["xtask", "page", "--into"]).arg(&folder);
+    page.args((env::var("PROFILE")? == "debug").then_some("--quick"));
+    // Missing tools are installed for this build only.
+    page.env("CARGO_INSTALL_ROOT", target.join("tools"));
+    page.env("CARGO_TARGET_DIR", &target).env("CARGO_BUILD_BUILD_DIR", &target);
+    for variable in OF_THIS_BUILD {
+        page.env_remove(variable);
+    }
+    // Cargo would read its output as instructions.
+    if !page.stdout(std::io::stderr()).status()?.success() {
+        return Err("the dashboard could not be built: the lines above say why".into());
+    }
+    Ok(folder)
 }
 
 /// Adds the compressed files of a folder to `list`, each with its name in the dashboard and its

@@ -1,5 +1,7 @@
 //! `cargo xtask page`: builds the dashboard into the server.
 
+use std::path::PathBuf;
+
 use anyhow::Result;
 
 use crate::build::Build;
@@ -11,10 +13,18 @@ pub(crate) struct PageOptions {
     /// Build quickly. The dashboard is larger and slower.
     #[arg(long)]
     quick: bool,
+
+    /// Put its compressed files into this folder instead, as the server's feature `dashboard` does.
+    #[arg(long, value_name = "FOLDER", hide = true)]
+    into: Option<PathBuf>,
 }
 
 /// Builds the dashboard and puts it into the server's folder.
 pub(crate) fn run(options: &PageOptions) -> Result<()> {
     let build = if options.quick { Build::Quick } else { Build::Published };
-    dashboard::embed(build, &dashboard::build(build)?)
+    let page = dashboard::build(build)?;
+    match &options.into {
+        Some(folder) => dashboard::pack_into(build, &page, folder),
+        None => dashboard::embed(build, &page),
+    }
 }

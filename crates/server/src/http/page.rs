@@ -21,8 +21,11 @@ const INDEX: &str = "index.html";
 /// the page, it is relative: a proxy may have the node under any path.
 const CONNECTED: &str = "<head>\n    <meta name=\"everview-server\" content=\"./\">";
 
-const MISSING: &str = "<!doctype html><title>No dashboard</title><p>This program was built without its \
-                       dashboard. The README says how to install it with one.</p>";
+const MISSING: &str = "<!doctype html><title>No dashboard</title>\
+    <p>The node is running, but this program was built without its dashboard. To install it with \
+    one, have Node.js at hand, and give the address of Everview's git repository:</p>\
+    <pre>cargo install --locked --git ADDRESS everview-server --features dashboard</pre>\
+    <p>In a program of your own, turn on the feature <code>dashboard</code> of the crate.</p>";
 
 /// The content security policy. Scripts and styles come only from the dashboard's own files, so no
 /// text of an event can be one. Connections are not limited, because people open files and nodes by

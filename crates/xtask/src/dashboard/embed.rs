@@ -17,14 +17,19 @@ const FOLDER: &str = "crates/server/page";
 
 /// Compresses a built dashboard into the folder that the server's build reads.
 pub(crate) fn embed(build: Build, dashboard: &Path) -> Result<()> {
-    let (folder, packed) = (project::path(FOLDER), project::empty_target("dashboard-packed")?);
+    pack_into(build, dashboard, &project::path(FOLDER))
+}
+
+/// Compresses a built dashboard into a folder, and removes all other files there.
+pub(crate) fn pack_into(build: Build, dashboard: &Path, folder: &Path) -> Result<()> {
+    let packed = project::empty_target("dashboard-packed")?;
     let level = match build {
         Build::Quick => Compression::fast(),
         Build::Published => Compression::best(),
     };
     pack(dashboard, &packed, level)?;
-    fs::copy(folder.join(".gitignore"), packed.join(".gitignore"))?;
-    folder::mirror(&packed, &folder)
+    fs::copy(project::path(FOLDER).join(".gitignore"), packed.join(".gitignore"))?;
+    folder::mirror(&packed, folder)
 }
 
 fn pack(from: &Path, to: &Path, level: Compression) -> Result<()> {

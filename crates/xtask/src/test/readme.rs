@@ -10,7 +10,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 
 use super::gate::Gate;
 use super::packaged;
@@ -62,6 +62,31 @@ fn blocks(markdown: &str) -> Vec<&str> {
 pub(super) fn trunk(_: &mut Gate) -> Result<()> {
     tool::require(&[Tool::Trunk, Tool::WasmBindgen, Tool::WasmOpt])?;
     serve_until_it_answers("trunk serve")
+}
+
+/// Installs the last commit from its git address as the README says, and asks for the dashboard.
+pub(super) fn install(_: &mut Gate) -> Result<()> {
+    let readme = project::read("README.md")?;
+    let arguments = install_arguments(&readme).context("README.md installs from no git address")?;
+    let (root, address) = (project::empty_target("installed")?, project::root().display());
+    let mut install = shell::command("cargo");
+    install
+        .args(arguments.split(' ').map(|it| it.replace("ADDRESS", &format!("file://{address}"))));
+    // Both builds find their dependencies there. They lock the folders of different profiles.
+    install.env("CARGO_TARGET_DIR", project::target(""));
+    shell::run(install.env("EVERVIEW_PAGE_TARGET", project::target("")).arg("--root").arg(&root))?;
+    let (address, mut serve) = (http::free_address()?, Command::new(root.join("bin/everview")));
+    serve.args(["serve", "--listen", &address.to_string(), "--data"]).arg(root.join("data"));
+    let mut node = in_own_group(&mut serve).spawn()?;
+    let answer = wait_for_page(&mut node, || dashboard::is_served(address));
+    stop(&mut node)?;
+    answer
+}
+
+/// Returns the arguments of cargo in the command that installs from git.
+fn install_arguments(readme: &str) -> Option<&str> {
+    let mut commands = readme.split(['`', '\n']).filter_map(|code| code.strip_prefix("cargo "));
+    commands.find(|command| command.starts_with("install") && command.contains("--git ADDRESS"))
 }
 
 fn serves(line: &str) -> bool {
@@ -130,13 +155,21 @@ fn stop(child: &mut Child) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use super::{blocks, serves};
+    use super::{blocks, install_arguments, project, serves};
 
     #[test]
     fn only_blocks_of_commands_are_run() {
         let readme = "# A\n```sh\ncargo build\nls\n```\n```console\n$ ls\n```\n```sh\nls\n```\n";
 
         assert_eq!(blocks(readme), ["cargo build\nls", "ls"]);
+    }
+
+    #[test]
+    fn the_page_without_a_dashboard_names_the_command_of_the_readme() {
+        let readme = project::read("README.md").unwrap();
+        let page = project::read("crates/server/src/http/page.rs").unwrap();
+
+        assert!(page.contains(install_arguments(&readme).unwrap()));
     }
 
     #[test]

@@ -71,7 +71,9 @@ pub(super) fn test(gate: &mut Gate) -> Result<()> {
 
 pub(super) fn doc(_: &mut Gate) -> Result<()> {
     for crates in [
-        "--all-features --workspace --exclude xtask --exclude everview-dashboard",
+        // Not `--all-features`: the server's `dashboard` would build the page.
+        "--features everview-core/measure,everview-core/testkit,everview-protocol/javascript \
+         --workspace --exclude xtask --exclude everview-dashboard",
         // By itself, since the library of `everview-wasm` has the same name. It is no member of the
         // workspace, so cargo finds it only beside one that depends on it.
         "--package everview --package everview-lending",

@@ -79,4 +79,5 @@ pub(super) const FULL: &[Step] = &[
     step("readme", "the commands in README.md, with the packaged crates", readme::run),
     step("tutorial", "the steps of docs/tutorial.md, as they are written", e2e::tutorial),
     step("trunk", "the dashboard alone, by trunk serve", readme::trunk),
+    step("install", "the README's command installs the dashboard from git", readme::install),
 ];
