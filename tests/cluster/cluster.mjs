@@ -1,7 +1,7 @@
 // Nodes of the `everview` command (EVERVIEW) over one store, in a folder that ends with this process.
 
 import { execFileSync } from "node:child_process";
-import { chmodSync, mkdtempSync, rmSync } from "node:fs";
+import { chmodSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
@@ -13,7 +13,7 @@ process.on("exit", () => rmSync(root, { recursive: true, force: true, maxRetries
 
 export const everview = (...words) => execFileSync(process.env.EVERVIEW, words, { encoding: "utf8", stdio: "pipe" }).trim();
 
-class Node extends Machine {
+export class Node extends Machine {
   /** Returns the status and the text of an answer, with the fields of its JSON. */
   async ask(path, { body, ...options } = {}) {
     const request = { signal: AbortSignal.timeout(20_000), ...options, headers: { ...this.headers, ...options.headers } };
@@ -33,8 +33,23 @@ class Node extends Machine {
     this.links.forEach((link) => link.cut(true));
   }
 
+  /** Lets the node's clock follow a file from its next start on. Its monotonic clock stays right, as on a real machine. */
+  fakeClock(file) {
+    const LD_PRELOAD = execFileSync("faketime", ["-m", "-f", "+0", "printenv", "LD_PRELOAD"], { encoding: "utf8" }).trim();
+    const settings = { FAKETIME_TIMESTAMP_FILE: file, FAKETIME_CACHE_DURATION: "1", FAKETIME_DONT_FAKE_MONOTONIC: "1" };
+    [this.clock, this.options.env] = [file, { ...process.env, LD_PRELOAD, ...settings }];
+    this.skew(0);
+  }
+
+  /** Sets the clock so many hours ahead, within a second. */
+  skew(hours) {
+    writeFileSync(`${this.clock}.new`, `${hours < 0 ? "" : "+"}${hours}h`);
+    renameSync(`${this.clock}.new`, this.clock);
+  }
+
   mend() {
     this.links.forEach((link) => link.cut(false));
+    if (this.clock) this.skew(0);
     return super.mend();
   }
 }
@@ -46,12 +61,13 @@ export class Cluster {
   ports = [];
 
   /**
-   * Starts a store and nodes. With `hasLinks`, nodes can be cut off, and `change` rewrites what they send. `rate` is
-   * that of the shop on each node, which brings its commands and views; 0 is none. `headers` go with each request.
+   * Starts a store and nodes. With `hasLinks`, nodes can be cut off, and `change` rewrites what they send. With
+   * `hasClocks`, their clocks can be set. `rate` is that of the shop on each node, which brings its commands and views;
+   * 0 is none. `headers` go with each request.
    */
-  async start(store, { count = 3, options = [], rate = 0.01, hasLinks = false, change, headers } = {}) {
+  async start(store, { count = 3, options = [], rate = 0.01, hasLinks = false, hasClocks = false, change, headers } = {}) {
     chmodSync(this.folder, 0o711);
-    Object.assign(this, { store, rate, hasLinks, change, headers });
+    Object.assign(this, { store, rate, hasLinks, hasClocks, change, headers });
     await store.start(this.folder);
     for (let index = 0; index < count; index += 1) await this.add(...options);
     await this.mend();
@@ -67,6 +83,7 @@ export class Cluster {
     const own = [...(log ? ["--log", log, "--name", name] : []), "--listen", listen, "--data", join(this.folder, name)];
     if (this.rate) own.push("--example", this.rate);
     const node = new Node([process.env.EVERVIEW, "serve", ...own, ...options], /everview: https?:/);
+    if (this.hasClocks) node.fakeClock(join(this.folder, `${name}.clock`));
     await Object.assign(node, { name, links, headers: this.headers, url: `http://${listen}` }).start();
     this.nodes.push(node);
     return node;

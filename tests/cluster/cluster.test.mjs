@@ -35,8 +35,8 @@ function incident(node, cause) {
   return until(`${cause} is reported`, async () => (await node.ask("/cluster")).incidents.find((one) => cause.test(one.cause)));
 }
 
-test("nothing is lost or doubled when the leader, the leader of the log or both are killed or frozen", async (context) => {
-  const cluster = await started(context, new JetStream(), { options: PASSIVE });
+test("nothing is lost or doubled when leaders are killed, frozen or cut off, the store is full, or clocks jump", async (context) => {
+  const cluster = await started(context, new JetStream({ hasLinks: true }), { options: PASSIVE, hasLinks: true, hasClocks: true });
   const clients = await loaded(context, cluster);
   const sample = [["kill", "node"], ["freeze", "node"], ["kill", "log"], ["freeze", "both"]];
   for (const fault of process.env.EVERVIEW_FULL ? FAULTS : sample) await clients.round(...fault);
@@ -47,10 +47,11 @@ test("nothing is lost or doubled when the leader, the leader of the log or both 
 });
 
 for (const [name, store] of Object.entries(stores)) {
-  test(`${name}: all nodes take writes, also while one is killed, frozen, cut off or full`, async (context) => {
-    const cluster = await started(context, store(), { hasLinks: true });
+  test(`${name}: all nodes take writes, also while one is killed, frozen, cut off or full, and with wrong clocks`, async (context) => {
+    const cluster = await started(context, store(), { hasLinks: true, hasClocks: true });
     const clients = await loaded(context, cluster);
-    for (const fault of ["kill", "freeze", "isolate", "fillDisk"]) await clients.round(fault, "node");
+    for (const fault of ["kill", "freeze", "isolate", "fillDisk", "skew"]) await clients.round(fault, "node");
+    await clients.round("fill", "log");
     assert.deepEqual(await clients.violations(), []);
 
     for (let version = 0; version < 20; version += 1) {

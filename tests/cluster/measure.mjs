@@ -22,7 +22,7 @@ async function faults(rounds) {
   const times = {};
   const note = (name, ms) => ms !== false && (times[name] ??= []).push(Math.round(ms));
   for (let round = 0; round < rounds; ) {
-    const cluster = await new Cluster().start(new JetStream(), { options: ["--mode", "active-passive"] });
+    const cluster = await new Cluster().start(new JetStream({ hasLinks: true }), { options: ["--mode", "active-passive"], hasLinks: true, hasClocks: true });
     const clients = await new Clients().start(cluster);
     do {
       const [fault, start] = [FAULTS[round % FAULTS.length], Date.now()];
@@ -31,8 +31,9 @@ async function faults(rounds) {
       note(`${fault.join(" ")}: commands`, commands);
       note(`${fault.join(" ")}: JetStream's election`, election);
       note(`${fault.join(" ")}: commands after it`, election && commands - election);
-      if (fault[1] === "node") {
-        const isNew = ({ failover }) => start < failover.at_ms + failover.total_ms;
+      if (fault[1] === "node" && ["kill", "freeze"].includes(fault[0])) {
+        // A skewed clock has dated earlier ones ahead.
+        const isNew = ({ failover }) => failover && start < failover.at_ms + failover.total_ms && failover.at_ms < Date.now();
         const { failover } = await until("it is reported", async () => (await cluster.nodes[0].ask("/cluster")).incidents.find(isNew));
         failover.phases.forEach(({ name, ms }) => note(`phase ${name}`, ms));
       }

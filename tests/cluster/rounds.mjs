@@ -13,8 +13,12 @@ await init();
 
 export { connect };
 
-/** Six kinds of round: the fault, and whom it hits. */
-export const FAULTS = ["node", "log", "both"].flatMap((whom) => [["kill", whom], ["freeze", whom]]);
+/** The kinds of round: the fault, and whom it hits. `isolate` needs links, and `skew` clocks. */
+export const FAULTS = [
+  ...["node", "log", "both"].flatMap((whom) => [["kill", whom], ["freeze", whom], ["isolate", whom]]),
+  ["fill", "log"],
+  ["skew", "node"],
+];
 
 const named = ({ subject, source, id }) => ({ stream: subject, key: `${source} ${id}` });
 
@@ -22,6 +26,7 @@ const named = ({ subject, source, id }) => ({ stream: subject, key: `${source} $
 export class Clients {
   answers = [];
   #commands = 0;
+  #direction = 1;
 
   async start(cluster) {
     this.cluster = cluster;
@@ -70,11 +75,13 @@ export class Clients {
     const { cluster, followers } = this;
     const times = await this.during(async () => {
       await this.answered();
+      if (fault === "fill") return this.#fill();
+      if (fault === "skew") await this.#skew();
       const [node, log] = [whom !== "log" && (await cluster.leader()), whom !== "node" && (await cluster.store.leader())];
       // Earlier rounds may have driven all followers away from this node.
       const probe = node ? await connect(node.url) : undefined;
       const start = performance.now();
-      await Promise.all([node, log].map((machine) => machine && machine[fault]()));
+      await Promise.all([node, log].map((machine) => machine && machine[fault === "skew" ? "freeze" : fault]()));
       const since = () => performance.now() - start;
       const hasMoved = ({ state }) => state.status === "live" && state.node !== node.url;
       const moved = node && until("followers have moved", () => [probe, ...followers].every(hasMoved)).then(since);
@@ -91,6 +98,34 @@ export class Clients {
     });
     await cluster.agree(followers);
     return times;
+  }
+
+  /** Fills the store until it refuses writes, and makes room. Returns the milliseconds from then until all were answered. */
+  async #fill() {
+    const { cluster } = this;
+    const node = await cluster.leader();
+    await cluster.store.fill();
+    await until("a write is refused", async () => (await node.append("filler", crypto.randomUUID(), {})).status === 507);
+    await until("the node says that the store is full", async () => /is full/.test((await node.ask("/readyz")).text));
+    assert.equal((await node.ask("/views/orders?limit=1")).status, 200);
+    await cluster.store.mend();
+    const start = performance.now();
+    await this.answered();
+    return { views: false, election: false, commands: performance.now() - start };
+  }
+
+  /** Lets the clock of the leader jump one way and those of the others the other way, in turns. The leader is then frozen. */
+  async #skew() {
+    const leader = await this.cluster.leader();
+    this.#direction *= -1;
+    this.cluster.nodes.forEach((node, index) => node.skew(this.#direction * (node === leader ? 2 : -1 - index)));
+    await until("the leader dates events by its wrong clock", async () => {
+      const stream = crypto.randomUUID();
+      await leader.ask(`/commands/PlaceOrder?stream=${stream}`, { body: { customer: "ann", region: "north" } });
+      const { time } = JSON.parse((await leader.ask(`/streams/${stream}/events`)).text.split("\n")[0]);
+      return Math.round((Date.parse(time) - Date.now()) / 3_600_000) === this.#direction * 2;
+    });
+    await this.answered();
   }
 
   /** Returns the promises that were broken so far, going by the log of a node. */

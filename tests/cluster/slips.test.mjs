@@ -3,13 +3,12 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { connect } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 
 import { Cluster, everview } from "./cluster.mjs";
 import { until } from "./machine.mjs";
-import { JetStream, Postgres } from "./stores.mjs";
+import { JetStream, Postgres, publish } from "./stores.mjs";
 
 const PASSIVE = ["--mode", "active-passive"];
 const stores = { JetStream: () => new JetStream({ servers: 1 }), PostgreSQL: () => new Postgres() };
@@ -40,27 +39,9 @@ const own = async (node) => (await node.ask("/cluster")).nodes[0];
 const writes = (node, stream, id, data = {}) =>
   soon(`${node.name} takes a write`, async () => (await node.append(stream, id, data)).status < 300);
 
-/** Publishes a message on NATS, and returns the answer. */
-async function publish(store, subject, text = "") {
-  const socket = connect(store.ports[0], "127.0.0.1");
-  socket.write(`CONNECT {"verbose":false}\r\nSUB answer 1\r\nPUB ${subject} answer ${text.length}\r\n${text}\r\n`);
-  let received = "";
-  for await (const bytes of socket) {
-    received += bytes;
-    const answer = received.match(/^MSG .*\r\n(.*)\r\n/m);
-    if (answer) return JSON.parse(answer[1]);
-  }
-}
-
-async function configureStream(store, settings) {
-  const { config } = await publish(store, "$JS.API.STREAM.INFO.everview");
-  const { error } = await publish(store, "$JS.API.STREAM.UPDATE.everview", JSON.stringify({ ...config, ...settings }));
-  assert.equal(error, undefined);
-}
-
 /** Adds bytes to the shared log as another program would, and returns the number that they get. */
 async function intrude(store, text) {
-  if (store instanceof JetStream) return (await publish(store, "everview.log", text)).seq;
+  if (store instanceof JetStream) return (await publish(store.ports[0], "everview.log", text)).seq;
   const row = `coalesce(max(number), 0) + 1, '\\x${Buffer.from(text).toString("hex")}'`;
   return Number.parseInt(store.sql(0, `INSERT INTO everview_log SELECT ${row} FROM everview_log RETURNING number`), 10);
 }
@@ -273,14 +254,14 @@ const QUOTA = `
 const limits = {
   "max_msg_size of the stream": {
     store: stores.JetStream,
-    limit: ({ store }) => configureStream(store, { max_msg_size: 50_000 }),
-    lift: ({ store }) => configureStream(store, { max_msg_size: -1 }),
+    limit: ({ store }) => store.configure({ max_msg_size: 50_000 }),
+    lift: ({ store }) => store.configure({ max_msg_size: -1 }),
     expected: [413, /(at most|more than) 49\d\d\d bytes/],
   },
   "max_bytes of a replicated stream": {
     store: () => new JetStream(),
-    limit: ({ store }) => configureStream(store, { max_bytes: 50_000 }),
-    lift: ({ store }) => configureStream(store, { max_bytes: -1 }),
+    limit: ({ store }) => store.configure({ max_bytes: 50_000 }),
+    lift: ({ store }) => store.configure({ max_bytes: -1 }),
     expected: [507, /maximum bytes exceeded/],
   },
   "max_file of the account": {

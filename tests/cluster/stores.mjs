@@ -2,11 +2,25 @@
 
 import { execFileSync } from "node:child_process";
 import { chownSync, mkdirSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
 
 import { Link, Machine, freePort, until } from "./machine.mjs";
 
 const hosts = (ports) => ports.map((port) => `127.0.0.1:${port}`).join(",");
+
+/** Publishes a message on NATS, and returns the answer. */
+export async function publish(port, subject, text = "", login = {}) {
+  const socket = connect(port, "127.0.0.1");
+  socket.write(`CONNECT ${JSON.stringify({ verbose: false, ...login })}\r\nSUB answer 1\r\nPUB ${subject} answer ${text.length}\r\n${text}\r\n`);
+  socket.setTimeout(5_000, () => socket.destroy(new Error(`no answer on ${subject}`)));
+  let received = "";
+  for await (const bytes of socket) {
+    received += bytes;
+    const answer = received.match(/^MSG .*\r\n(.*)\r\n/m);
+    if (answer) return JSON.parse(answer[1]);
+  }
+}
 
 /** No store: the one node keeps the log on its disk. */
 export class Disk {
@@ -18,27 +32,39 @@ export class Disk {
 }
 
 export class JetStream {
-  constructor({ servers = 3, settings = "" } = {}) {
-    Object.assign(this, { servers, settings });
+  /** The routes between two servers that can be cut. */
+  #links = [];
+
+  /** With `hasLinks`, a server can be cut off from the others. */
+  constructor({ servers = 3, settings = "", hasLinks = false } = {}) {
+    Object.assign(this, { servers, settings, hasLinks });
   }
 
   async start(folder) {
     const some = () => Promise.all(Array.from({ length: this.servers }, freePort));
     const routes = await some();
     [this.ports, this.monitors] = [await some(), await some()];
+    for (const from of this.hasLinks ? routes.keys() : []) {
+      for (const [to, route] of routes.entries()) if (from !== to) this.#links.push({ from, to, link: await new Link().open(route) });
+    }
+    // Servers tell each other their addresses, and would find a way around the links.
+    const hidden = this.hasLinks ? `advertise: "127.0.0.1:${await freePort()}", ` : "";
     this.machines = this.ports.map((port, index) => {
       const file = join(folder, `nats-${index}.conf`);
-      const all = routes.map((route) => `"nats://127.0.0.1:${route}"`);
+      const linked = this.#links.filter(({ from }) => from === index).map(({ link }) => link.port);
+      const all = (this.hasLinks ? linked : routes).map((route) => `"nats://127.0.0.1:${route}"`);
       const lines = [
         `server_name: s${index}`,
         `listen: "127.0.0.1:${port}"`,
         `http: "127.0.0.1:${this.monitors[index]}"`,
         `jetstream { store_dir: "${folder}/nats-${index}", sync_interval: always }`,
-        this.servers > 1 ? `cluster { name: log, listen: "127.0.0.1:${routes[index]}", routes: [${all}] }` : "",
+        this.servers > 1 ? `cluster { name: log, listen: "127.0.0.1:${routes[index]}", ${hidden}routes: [${all}] }` : "",
         this.settings,
       ];
       writeFileSync(file, lines.join("\n"));
-      return new Machine([process.env.NATS, "--config", file], /Server is ready/);
+      // Nodes still reach the server, which takes itself for the leader for some seconds.
+      const isolate = () => this.#links.forEach(({ from, to, link }) => [from, to].includes(index) && link.cut(true));
+      return Object.assign(new Machine([process.env.NATS, "--config", file], /Server is ready/), { isolate });
     });
     await this.mend();
   }
@@ -61,13 +87,31 @@ export class JetStream {
     return until("JetStream has a leader", () => Promise.any(this.machines.flatMap((one, index) => (one === lost ? [] : own(one, index)))));
   }
 
+  /** Changes settings of the stream of the log. */
+  async configure(settings) {
+    const { config } = await publish(this.ports[0], "$JS.API.STREAM.INFO.everview");
+    const { error } = await publish(this.ports[0], "$JS.API.STREAM.UPDATE.everview", JSON.stringify({ ...config, ...settings }));
+    if (error) throw new Error(error.description);
+  }
+
+  /** Leaves the log room for a few more entries. */
+  async fill() {
+    const { state } = await publish(this.ports[0], "$JS.API.STREAM.INFO.everview");
+    this.isFull = true;
+    await this.configure({ max_bytes: state.bytes + 30_000 });
+  }
+
   async mend() {
+    this.#links.forEach(({ link }) => link.cut(false));
+    if (this.isFull) await this.configure({ max_bytes: -1 });
+    this.isFull = false;
     await Promise.all(this.machines.map((machine) => machine.mend()));
     for (const index of this.machines.keys()) await until("JetStream is healthy", async () => (await this.#ask(index, "/healthz")).ok);
   }
 
   async end() {
     await Promise.all(this.machines.map((machine) => machine.kill()));
+    this.#links.forEach(({ link }) => link.close());
   }
 }
 
@@ -114,7 +158,16 @@ export class Postgres {
     return this.machines[0];
   }
 
+  /** Lets new entries fail as on a full disk. */
+  fill() {
+    this.isFull = true;
+    const refuse = "CREATE FUNCTION no_room() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END'";
+    this.sql(0, `${refuse}; CREATE TRIGGER no_room BEFORE INSERT ON everview_log EXECUTE FUNCTION no_room()`);
+  }
+
   mend() {
+    if (this.isFull) this.sql(0, "SET client_min_messages = warning; DROP FUNCTION no_room CASCADE");
+    this.isFull = false;
     return this.machines[0].mend();
   }
 

@@ -131,14 +131,11 @@ impl Access {
         Some(self.buckets.take((identity.name.clone(), permission), policy.share(rate)))
     }
 
-    /// Returns true if the nodes count requests together, in Redis. Tries to reach it again if it
-    /// did not answer.
+    /// Asks the Redis in which the nodes count requests together, if there is one. Returns the reason
+    /// why it cannot count.
     #[cfg(feature = "redis")]
-    pub(crate) async fn counts_together(&self) -> bool {
-        let policy = self.policy.get();
-        let Some(shared) = &policy.shared else { return false };
-        shared.probe().await;
-        shared.is_reachable()
+    pub(crate) async fn probe_redis(&self) -> Option<Result<(), String>> {
+        Some(self.policy.get().shared.as_ref()?.probe().await)
     }
 }
 

@@ -24,6 +24,7 @@ use tokio::sync::watch;
 use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
 use crate::log::{LogError, SqliteLog};
+use crate::tls::{Certificate, CertificateError, Trust};
 pub(crate) use entry::Change;
 pub(crate) use incident::Recorder;
 pub(crate) use members::{Heard, Members};
@@ -86,6 +87,18 @@ pub struct SharedLog {
     #[arg(long, value_name = "FILE", requires = "log")]
     log_trust: Option<PathBuf>,
 
+    /// Show the log this client certificate; a certificate and its private key, in PEM
+    #[arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"], requires = "log")]
+    log_certificate: Option<Vec<PathBuf>>,
+
+    /// Log in to NATS with this .creds file, or this seed of an nkey
+    #[arg(long, value_name = "FILE", requires = "log")]
+    log_credentials: Option<PathBuf>,
+
+    /// Show other nodes this client certificate instead of that of --tls
+    #[arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"], requires = "log")]
+    node_certificate: Option<Vec<PathBuf>>,
+
     /// Trust the certificates in this PEM file when a write is passed on to another node
     #[arg(long, value_name = "FILE", requires = "log")]
     node_trust: Option<PathBuf>,
@@ -127,10 +140,29 @@ impl SharedLog {
         Self { advertise: Some(url.into()), ..self }
     }
 
-    /// Connects with TLS 1.3, and trusts the certificates in a PEM file. If the store asks for a
-    /// certificate, the node shows its own.
+    /// Connects with TLS 1.3, and trusts the certificates in a PEM file. If the store lets nobody
+    /// in without a certificate, the node shows its own.
     pub fn trust(self, file: impl Into<PathBuf>) -> Self {
         Self { log_trust: Some(file.into()), ..self }
+    }
+
+    /// Shows the store a client certificate. Both files are PEM.
+    pub fn certificate(self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
+        Self { log_certificate: Some(vec![certificate.into(), key.into()]), ..self }
+    }
+
+    /// Logs in to NATS with a `.creds` file, or with a file that has the seed of an nkey.
+    pub fn credentials(self, file: impl Into<PathBuf>) -> Self {
+        Self { log_credentials: Some(file.into()), ..self }
+    }
+
+    /// Shows other nodes this client certificate instead of the node's own. Both files are PEM.
+    pub fn node_certificate(
+        self,
+        certificate: impl Into<PathBuf>,
+        key: impl Into<PathBuf>,
+    ) -> Self {
+        Self { node_certificate: Some(vec![certificate.into(), key.into()]), ..self }
     }
 
     /// Trusts the certificates in a PEM file when a write is passed on to another node, instead of
@@ -146,9 +178,15 @@ impl SharedLog {
         self
     }
 
-    /// Returns the file with the certificates of the other nodes.
-    pub(crate) fn trusted_nodes(&self) -> Option<PathBuf> {
-        self.node_trust.clone()
+    /// Returns an error if the files for TLS to the store cannot be used.
+    pub(crate) fn check_certificates(&self) -> Result<(), CertificateError> {
+        self.log_trust.as_deref().map(Trust::read).transpose()?;
+        Certificate::of(self.log_certificate.as_deref()).map(drop)
+    }
+
+    /// Returns the file with the certificates of the other nodes, and those of the one to show them.
+    pub(crate) fn files_for_nodes(&self) -> (Option<PathBuf>, Option<Vec<PathBuf>>) {
+        (self.node_trust.clone(), self.node_certificate.clone())
     }
 }
 

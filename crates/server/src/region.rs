@@ -36,6 +36,10 @@ pub struct Region {
     #[arg(long, value_name = "FILE", requires = "number")]
     peer_trust: Option<PathBuf>,
 
+    /// Show the peer this client certificate instead of that of --tls
+    #[arg(long, num_args = 2, value_names = ["CERTIFICATE", "KEY"], requires = "number")]
+    peer_certificate: Option<Vec<PathBuf>>,
+
     /// The region that does the work of reactions; the nodes of both name the same one
     #[arg(long, value_name = "NUMBER", requires = "number")]
     pub(crate) reactions_in: Option<u8>,
@@ -45,7 +49,8 @@ impl Region {
     /// Creates the settings from the number of this region, and a node of the other one. The
     /// variable `EVERVIEW_KEY` has a key for it, if it asks for one.
     pub fn new(number: u8, peer: impl Into<String>) -> Self {
-        Self { number, peers: vec![peer.into()], peer_trust: None, reactions_in: None }
+        let peers = vec![peer.into()];
+        Self { number, peers, peer_trust: None, peer_certificate: None, reactions_in: None }
     }
 
     /// Adds a node of the other region, for when the first one does not answer.
@@ -57,6 +62,11 @@ impl Region {
     /// Trusts the certificates in a PEM file. If a peer asks for one, the node shows its own.
     pub fn trust(self, file: impl Into<PathBuf>) -> Self {
         Self { peer_trust: Some(file.into()), ..self }
+    }
+
+    /// Shows the peer this client certificate instead of the node's own. Both files are PEM.
+    pub fn certificate(self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
+        Self { peer_certificate: Some(vec![certificate.into(), key.into()]), ..self }
     }
 
     /// Names the region that does the work of reactions. The nodes of both name the same one.

@@ -23,7 +23,7 @@ use crate::log::{LogError, LogKeys, SqliteLog};
 use crate::node::DefinitionsText;
 use crate::reactions::{self, ReactionSettings};
 use crate::region::{self, Exchange, Region};
-use crate::tls::{self, Acceptor, Certificate, CertificateError};
+use crate::tls::{Acceptor, Certificate, CertificateError};
 use crate::writer::NodeLog;
 use crate::{Everview, example};
 use app_file::AppFile;
@@ -470,12 +470,8 @@ impl Server {
         }
         let clients = self.client_certificates.clone();
         let tls = certificate.clone().map(|own| Acceptor::new(own, clients)).transpose()?;
-        let nodes = self.shared_log.as_ref().and_then(SharedLog::trusted_nodes);
-        if let Some(file) = &nodes {
-            // It is read again for each write, which would be too late to find a mistake.
-            tls::client::config(file, None)?;
-        }
-        let forwarder = Forwarder::new(certificate.clone(), nodes);
+        self.shared_log.iter().try_for_each(SharedLog::check_certificates)?;
+        let forwarder = Forwarder::new(certificate.clone(), self.shared_log.as_ref())?;
         Ok(Entrance {
             address,
             allowed: self.allowed.checked()?,

@@ -2,6 +2,7 @@
 
 mod acceptor;
 pub(crate) mod client;
+mod trust;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -12,11 +13,12 @@ use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem};
 use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert};
 use tokio_rustls::rustls::sign::CertifiedKey;
-use tokio_rustls::rustls::{self, RootCertStore};
+use tokio_rustls::rustls::{self, InconsistentKeys};
 
 use crate::log::for_owner;
 use crate::watched::{Files, Watched};
 pub(crate) use acceptor::Acceptor;
+pub(crate) use trust::{Check, Trust, with_hint};
 
 /// Why a certificate cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -33,6 +35,12 @@ pub enum CertificateError {
     /// The key does not belong to the certificate, or cannot be used.
     #[error("the certificate and its key cannot be used: {0}")]
     Tls(#[from] rustls::Error),
+    /// A variable replaces the roots of the system, and names none.
+    #[error("expected certificates in PEM at the place that {variable} names, found none")]
+    NoRoots {
+        /// The variable.
+        variable: &'static str,
+    },
 }
 
 /// The certificate of a node. It is read again when its files change.
@@ -51,6 +59,12 @@ impl Certificate {
         Ok(Arc::new(Self { paths, current }))
     }
 
+    /// Reads the two files of an option, if it is given.
+    pub(crate) fn of(files: Option<&[PathBuf]>) -> Result<Option<Arc<Self>>, CertificateError> {
+        let Some([file, key]) = files else { return Ok(None) };
+        Self::open(file.clone(), key.clone()).map(Some)
+    }
+
     /// Reads the files again if one changed. Until both belong together, connections get the old
     /// certificate.
     fn refresh(&self) {
@@ -64,17 +78,18 @@ impl ResolvesServerCert for Certificate {
     }
 }
 
-fn roots(file: &Path, pem: &[u8]) -> Result<RootCertStore, CertificateError> {
-    let mut roots = RootCertStore::empty();
-    certificates(file, pem)?.into_iter().try_for_each(|root| roots.add(root))?;
-    Ok(roots)
-}
-
 fn read([file, key]: &[PathBuf; 2], files: &mut Files) -> Result<CertifiedKey, CertificateError> {
     let chain = certificates(file, &content(file, files)?)?;
     let key =
         PrivateKeyDer::from_pem_slice(&content(key, files)?).map_err(|error| failed(key, error))?;
-    Ok(CertifiedKey::from_der(chain, key, &default_provider())?)
+    let Some(public) = trust::key_of_version_1(&chain[0]) else {
+        return Ok(CertifiedKey::from_der(chain, key, &default_provider())?);
+    };
+    let key = default_provider().key_provider.load_private_key(key)?;
+    if key.public_key().is_some_and(|own| *own != *public) {
+        return Err(rustls::Error::from(InconsistentKeys::KeyMismatch).into());
+    }
+    Ok(CertifiedKey::new(chain, key))
 }
 
 fn content(file: &Path, files: &mut Files) -> Result<Vec<u8>, CertificateError> {

@@ -27,7 +27,8 @@ pub(crate) fn run(options: &ClusterOptions) -> Result<()> {
             demo::open(&format!("{address}/#/chaos"));
         });
     }
-    packages::require("wrk", "wrk")?;
+    let program = if options.speed { "wrk" } else { "faketime" };
+    packages::require(program, program)?;
     shell::run(&mut shell::cargo("build --release --package everview-server"))?;
     script.env("EVERVIEW", project::target("release/everview")).env("PACKAGE", npm::build()?);
     shell::run(script.arg("measure.mjs").arg(options.rounds.unwrap_or(0).to_string()))

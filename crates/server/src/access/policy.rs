@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::num::NonZeroU32;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use serde::Deserialize;
@@ -40,13 +40,26 @@ struct KeyEntry {
 /// The requests that each identity may send in a second.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[cfg_attr(not(feature = "redis"), expect(dead_code, reason = "only Redis has files"))]
 struct Rates {
     read: Option<NonZeroU32>,
     write: Option<NonZeroU32>,
     /// The address of a Redis server in which several nodes count together.
     redis: Option<String>,
+    /// A file with its certificate or that one's signer, instead of the roots of the system.
+    redis_trust: Option<PathBuf>,
+    /// The files of a client certificate and its key.
+    redis_certificate: Option<[PathBuf; 2]>,
     /// The number of these nodes. Each allows its share while Redis does not answer.
     nodes: Option<NonZeroU32>,
+}
+
+#[cfg(feature = "redis")]
+impl Rates {
+    fn shared_buckets(&self, folder: &Path) -> Result<Option<SharedBuckets>, String> {
+        let files = (self.redis_trust.clone(), self.redis_certificate.clone());
+        self.redis.as_deref().map(|address| SharedBuckets::new(address, files, folder)).transpose()
+    }
 }
 
 /// The rights of an identity. With a list of streams or of views, it has them only for what is
@@ -156,9 +169,7 @@ impl Policy {
         }
         Ok(Self {
             #[cfg(feature = "redis")]
-            shared: rates.redis.as_deref().map(SharedBuckets::new).transpose().map_err(
-                |error| no_redis(format!("expected an address such as redis://localhost: {error}")),
-            )?,
+            shared: rates.shared_buckets(folder).map_err(no_redis)?,
             keys: by_digest,
             tokens,
             rates,

@@ -114,7 +114,7 @@ impl Replica {
                 folder.display()
             )));
         }
-        let address = StoreAddress::new(&settings, own, is_unguarded)?;
+        let address = StoreAddress::new(&settings, own, is_unguarded);
         let mut members = Members::new(settings.mode, Instant::now());
         members.own.node = settings.name.unwrap_or_default();
         members.own.address = settings.advertise.map(|url| url.trim_end_matches('/').into());

@@ -5,6 +5,7 @@ mod postgres;
 
 use std::error::Error;
 use std::net::IpAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,10 +15,10 @@ use everview_protocol::wire::StoreStatus;
 use serde::{Deserialize, Serialize};
 use tokio_rustls::rustls::ClientConfig;
 
-use super::SharedLog;
 use super::entry::{Wrapping, read_or_skip};
+use super::{Mode, SharedLog};
 use crate::log::{LogError, LogKeys};
-use crate::tls::{self, Certificate};
+use crate::tls::{self, Certificate, CertificateError, Check, Trust};
 
 /// The most entries that are read at once. They end with the one that exceeds the bytes.
 const PAGE_ENTRIES: u32 = 256;
@@ -95,7 +96,7 @@ pub(crate) fn check(
     keys: Option<Arc<LogKeys>>,
     (own, is_unguarded): (Option<Arc<Certificate>>, bool),
 ) -> Result<Findings, LogError> {
-    let (address, wrapping) = (StoreAddress::new(settings, own, is_unguarded)?, Wrapping(keys));
+    let (address, wrapping) = (StoreAddress::new(settings, own, is_unguarded), Wrapping(keys));
     let examine = async |attempt| {
         let store = address.connect(attempt, Arc::new(|_: &[u8]| {})).await?;
         let found = store.examine(false).await?;
@@ -164,24 +165,33 @@ impl Timeline {
 /// Called with the bytes that a node announces.
 pub(super) type Hear = Arc<dyn Fn(&[u8]) + Send + Sync>;
 
-/// The way to a store.
+/// The way to a store. Its files are read for each connection, so they may be replaced.
 pub(super) struct StoreAddress {
-    url: String,
-    tls: Option<ClientConfig>,
+    settings: SharedLog,
+    /// The certificate of `--tls`.
+    own: Option<Arc<Certificate>>,
     /// True if connections to other machines need no TLS.
     is_unguarded: bool,
 }
 
+/// The TLS that an address asks for. The options of the node go before its files.
+#[derive(Default)]
+struct Encryption {
+    /// Without a file, the roots of the system are trusted.
+    trusted: Option<PathBuf>,
+    check: Check,
+    /// The files of a client certificate and its key.
+    certificate: Option<[PathBuf; 2]>,
+    needs_1_3: bool,
+}
+
 impl StoreAddress {
-    /// `own` is the certificate of `--tls`.
     pub(super) fn new(
         settings: &SharedLog,
         own: Option<Arc<Certificate>>,
         is_unguarded: bool,
-    ) -> Result<Self, LogError> {
-        let tls = settings.log_trust.as_ref().map(|file| tls::client::config(file, own));
-        let tls = tls.transpose().map_err(|error| LogError::Unsuitable(error.to_string()))?;
-        Ok(Self { url: settings.log.clone(), tls, is_unguarded })
+    ) -> Self {
+        Self { settings: settings.clone(), own, is_unguarded }
     }
 
     /// Connects. Each `attempt` begins with another server.
@@ -190,34 +200,83 @@ impl StoreAddress {
         attempt: usize,
         hear: Hear,
     ) -> Result<Arc<dyn Store>, LogError> {
-        match self.url.split_once("://") {
-            Some(("nats", rest)) => {
-                Ok(Arc::new(jetstream::connect(self, rest, attempt, hear).await?))
-            }
-            Some(("postgres" | "postgresql", _)) => {
-                Ok(Arc::new(postgres::connect(self, hear).await?))
-            }
-            _ => Err(LogError::Unsuitable(
-                "expected an address that begins with nats:// or postgres://".into(),
-            )),
+        let address = &self.settings.log;
+        let is_pair = |(name, _): (&str, _)| !name.contains([':', '/']);
+        if jetstream::is_of_nats(address) {
+            Ok(Arc::new(jetstream::connect(self, attempt, hear).await?))
+        } else if !matches!(address.split_once("://"), Some(("postgres" | "postgresql", _)))
+            && !address.split_once('=').is_some_and(is_pair)
+        {
+            Err(LogError::Unsuitable(
+                "expected an address that begins with nats://, tls:// or postgres://".into(),
+            ))
+        } else if self.settings.log_credentials.is_some() {
+            Err(LogError::Unsuitable(
+                "--log-credentials is for NATS: name a file with passwords in PGPASSFILE".into(),
+            ))
+        } else {
+            Ok(Arc::new(postgres::connect(self, hear).await?))
         }
     }
 
+    fn writes(&self) -> bool {
+        self.settings.mode != Mode::ReadOnly
+    }
+
+    const fn has_trust(&self) -> bool {
+        self.settings.log_trust.is_some()
+    }
+
+    /// Returns the settings of TLS in the order in which they are tried. The certificate of `--tls` is
+    /// the last resort: a store that does not need one may refuse it.
+    fn tls(&self, wanted: &Encryption) -> Result<Vec<ClientConfig>, LogError> {
+        let configs = || -> Result<_, CertificateError> {
+            let trust = match self.settings.log_trust.as_ref().or(wanted.trusted.as_ref()) {
+                _ if wanted.check == Check::Nothing => Trust::anybody(),
+                Some(file) => Trust::read(file)?.checking(wanted.check),
+                None => Trust::system()?,
+            };
+            let files = self.settings.log_certificate.as_deref();
+            let mut shown =
+                vec![Certificate::of(files.or(wanted.certificate.as_ref().map(|it| &it[..])))?];
+            if shown[0].is_none() && wanted.check != Check::Nothing {
+                shown.extend(self.own.clone().map(Some));
+            }
+            let (trust, needs_1_3) = (Arc::new(trust), wanted.needs_1_3 || self.has_trust());
+            shown
+                .into_iter()
+                .map(|own| tls::client::with_trust(Arc::clone(&trust), own, needs_1_3))
+                .collect()
+        };
+        configs().map_err(|error| LogError::Unsuitable(error.to_string()))
+    }
+
+    /// Returns an error unless a host may be reached without TLS.
     fn check_guarded(&self, host: &str) -> Result<(), LogError> {
         let is_local = host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
-        if is_local || self.tls.is_some() || self.is_unguarded {
+        if is_local || self.is_unguarded {
             return Ok(());
         }
         Err(LogError::Unsuitable(format!(
             "events would go to {host} without TLS: add --log-trust, or --unguarded if the network \
-             is safe"
+             is safe. With a public certificate, tls:// or ?sslmode=verify-full is enough"
         )))
     }
 }
 
-/// Converts an error of a client library, some of which tell the reason only in its source.
-fn unavailable(error: impl Error) -> LogError {
+/// Returns the text of an error of a client library, some of which tell the reason only in its source.
+fn reason(error: &impl Error) -> String {
     let text = error.to_string();
     let source = error.source().map(ToString::to_string).filter(|source| !text.contains(source));
-    LogError::Unavailable(source.map_or_else(|| text.clone(), |source| format!("{text}: {source}")))
+    source.map_or_else(|| text.clone(), |source| format!("{text}: {source}"))
+}
+
+fn unavailable(error: impl Error) -> LogError {
+    LogError::Unavailable(reason(&error))
+}
+
+/// Returns the error for the failures of all ways to a server.
+fn not_connected(mut reasons: Vec<String>) -> LogError {
+    reasons.dedup();
+    LogError::Unavailable(tls::with_hint(reasons.join("; "), ["--log-trust", "--log-certificate"]))
 }

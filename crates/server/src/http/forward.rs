@@ -27,11 +27,11 @@ use tokio_rustls::rustls::{self, pki_types::ServerName};
 
 use super::Problem;
 use super::problem::Leader;
-use crate::cluster::{Cluster, Mode};
+use crate::cluster::{Cluster, Mode, SharedLog};
 use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
 use crate::node::Node;
-use crate::tls::{Certificate, client};
+use crate::tls::{Certificate, CertificateError, client};
 use crate::writer::ClusterJob;
 
 /// The headers that a redirect loses.
@@ -62,6 +62,8 @@ pub(crate) struct Forwarder {
     own: Option<Arc<Certificate>>,
     /// The file with the certificates of the other nodes, if there is one.
     trusted: Option<PathBuf>,
+    /// The files of the certificate that the other nodes are shown, if it is not this node's own.
+    shown: Option<Vec<PathBuf>>,
     /// The last reason that was printed why a write was not passed on.
     printed: Mutex<String>,
 }
@@ -143,8 +145,14 @@ async fn replaced(cluster: &Cluster, address: &str) {
 
 impl Forwarder {
     /// Creates the way for a node with this certificate, if it has one.
-    pub(crate) fn new(own: Option<Arc<Certificate>>, trusted: Option<PathBuf>) -> Self {
-        Self { own, trusted, printed: Mutex::default() }
+    pub(crate) fn new(
+        own: Option<Arc<Certificate>>,
+        settings: Option<&SharedLog>,
+    ) -> Result<Self, CertificateError> {
+        let (trusted, shown) = settings.map(SharedLog::files_for_nodes).unwrap_or_default();
+        // They are read again for each write, which would be too late to find a mistake.
+        client::config_for_nodes(trusted.as_deref(), None, shown.as_deref())?;
+        Ok(Self { own, trusted, shown, printed: Mutex::default() })
     }
 
     /// Sends a request to a node. Each has a new connection, since the failure of an old one would
@@ -176,7 +184,11 @@ impl Forwarder {
         if !is_encrypted {
             return exchange(stream, request).await;
         }
-        let config = client::config_for_nodes(self.trusted.as_deref(), self.own.clone());
+        let config = client::config_for_nodes(
+            self.trusted.as_deref(),
+            self.own.clone(),
+            self.shown.as_deref(),
+        );
         let tls = TlsConnector::from(Arc::new(config.map_err(|error| unfit(&error))?));
         let name = ServerName::try_from(host.to_owned()).map_err(|error| unfit(&error))?;
         exchange(connected(tls.connect(name, stream)).await?, request).await

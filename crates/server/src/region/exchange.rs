@@ -51,6 +51,7 @@ pub(crate) struct Exchange {
 impl Exchange {
     /// `own` are the files of the node's certificate and key.
     pub(crate) fn new(settings: Region, own: Option<&[PathBuf]>) -> Result<Self, CertificateError> {
+        let own = settings.peer_certificate.as_deref().or(own);
         let agent = client::agent(settings.peer_trust.as_deref(), own)?;
         Ok(Self { settings, agent, rewrites: 0, cursor: String::new() })
     }

@@ -148,7 +148,7 @@ async fn read_again(access: Option<Arc<Access>>, tls: Option<Arc<Acceptor>>, nod
                 node.audit.record(&Action::AccessChanged { change, access: access.digest() }).await;
             }
             #[cfg(feature = "redis")]
-            node.metrics.shared_rates.set(access.counts_together().await.into());
+            node.metrics.shared_rates.set((access.probe_redis().await == Some(Ok(()))).into());
         }
         if let Some(tls) = &tls {
             tls.refresh();

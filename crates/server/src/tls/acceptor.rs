@@ -6,15 +6,15 @@ use std::sync::Arc;
 
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::aws_lc_rs::default_provider;
 use tokio_rustls::rustls::pki_types::UnixTime;
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::server::danger::ClientCertVerifier;
 use tokio_rustls::rustls::version::TLS13;
-use tokio_rustls::rustls::{self, ServerConfig};
 use tokio_rustls::server::TlsStream;
 
-use super::{Certificate, CertificateError, content, roots};
+use super::{Certificate, CertificateError, Trust, content};
 use crate::access::CHECK_PAUSE;
 use crate::watched::{Files, Watched};
 
@@ -90,18 +90,14 @@ fn read(
     clients: Option<&Path>,
     files: &mut Files,
 ) -> Result<Option<Settings>, CertificateError> {
-    let provider = Arc::new(default_provider());
-    let builder = ServerConfig::builder_with_provider(Arc::clone(&provider));
+    let builder = ServerConfig::builder_with_provider(default_provider().into());
     let mut verifier = WebPkiClientVerifier::no_client_auth();
     if let Some(file) = clients {
         let pem = content(file, files)?;
         if pem.trim_ascii().is_empty() && files.is_change() {
             return Ok(None);
         }
-        let built =
-            WebPkiClientVerifier::builder_with_provider(roots(file, &pem)?.into(), provider)
-                .build();
-        verifier = built.map_err(|error| rustls::Error::General(error.to_string()))?;
+        verifier = Trust::parse(file, &pem)?.in_clients()?;
     }
     let builder =
         builder.with_protocol_versions(&[&TLS13])?.with_client_cert_verifier(Arc::clone(&verifier));

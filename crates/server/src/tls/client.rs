@@ -10,11 +10,11 @@ use tokio_rustls::rustls::crypto::aws_lc_rs::default_provider;
 use tokio_rustls::rustls::pki_types::pem;
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::version::TLS13;
-use tokio_rustls::rustls::{self, ClientConfig, RootCertStore};
+use tokio_rustls::rustls::{self, ALL_VERSIONS, ClientConfig};
 use ureq::tls::{self, ClientCert, PrivateKey, RootCerts, TlsConfig};
 use ureq::{Agent, RequestBuilder};
 
-use super::{Certificate, CertificateError, certificates, content, failed, roots};
+use super::{Certificate, CertificateError, Trust, certificates, content, failed};
 use crate::watched::Files;
 
 impl ResolvesClientCert for Certificate {
@@ -27,34 +27,29 @@ impl ResolvesClientCert for Certificate {
     }
 }
 
-/// Returns the settings for connections to servers that the certificates in a file vouch for.
-pub(crate) fn config(
-    trusted: &Path,
-    own: Option<Arc<Certificate>>,
-) -> Result<ClientConfig, CertificateError> {
-    with_roots(roots(trusted, &content(trusted, &mut Files::default())?)?, own)
-}
-
 /// Returns the settings for connections to the other nodes of a cluster. Without a file, they may
-/// have this node's certificate, or one that its chain or a public authority vouches for.
+/// have this node's certificate, or one that its chain or a public authority vouches for. `shown` are
+/// the files of the certificate that they get instead of this node's own.
 pub(crate) fn config_for_nodes(
     trusted: Option<&Path>,
     own: Option<Arc<Certificate>>,
+    shown: Option<&[PathBuf]>,
 ) -> Result<ClientConfig, CertificateError> {
-    if let Some(file) = trusted {
-        return config(file, own);
-    }
-    let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.into() };
-    roots.add_parsable_certificates(own.iter().flat_map(|own| own.current.get().cert.clone()));
-    with_roots(roots, own)
+    let chain = || own.iter().flat_map(|own| own.current.get().cert.clone()).collect();
+    let trust = trusted.map_or_else(|| Ok(Trust::public_and(chain())), Trust::read)?;
+    with_trust(trust.into(), Certificate::of(shown)?.or(own), true)
 }
 
-fn with_roots(
-    roots: RootCertStore,
+/// Returns the settings for TLS 1.3, or else 1.2 unless it `needs_1_3`.
+pub(crate) fn with_trust(
+    trust: Arc<Trust>,
     own: Option<Arc<Certificate>>,
+    needs_1_3: bool,
 ) -> Result<ClientConfig, CertificateError> {
     let builder = ClientConfig::builder_with_provider(default_provider().into());
-    let builder = builder.with_protocol_versions(&[&TLS13])?.with_root_certificates(roots);
+    let latest = [&TLS13];
+    let builder = builder.with_protocol_versions(if needs_1_3 { &latest } else { ALL_VERSIONS })?;
+    let builder = builder.dangerous().with_custom_certificate_verifier(trust);
     Ok(match own {
         Some(own) => builder.with_client_cert_resolver(own),
         None => builder.with_no_client_auth(),

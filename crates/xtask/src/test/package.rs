@@ -9,7 +9,7 @@ use anyhow::Result;
 use super::count::Runner;
 use super::gate::Gate;
 use super::rust;
-use crate::{api, chromium, cluster, node, npm, project, shell};
+use crate::{api, chromium, cluster, node, npm, packages, project, shell};
 
 /// The arguments with which Node.js runs files of tests. These mostly wait, so two run at a time.
 const TESTS: [&str; 4] =
@@ -37,6 +37,11 @@ pub(super) fn in_bundlers(gate: &mut Gate) -> Result<()> {
 /// Runs the tests of clusters, with the package as their client.
 pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
     node::install("tests/cluster")?;
+    packages::require("redis-server", "redis-server")?;
+    if gate.is_full {
+        packages::require("faketime", "faketime")?;
+        packages::require("openssl", "openssl")?;
+    }
     let mut test = cluster::script()?;
     // Without names, Node.js runs every `*.test.mjs`.
     let quick = [
@@ -46,6 +51,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "releases.test.mjs",
         "reactions.test.mjs",
         "released.test.mjs",
+        "rights.test.mjs",
         "slices.test.mjs",
         "rules.test.mjs",
         "start.test.mjs",

@@ -2,10 +2,14 @@
 //!
 //! Entries are read by direct get, since consumers may stall after a server is lost.
 
+mod address;
+mod login;
+mod streams;
+
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use async_nats::{Client, ConnectOptions, HeaderMap, Message, ServerAddr};
+use async_nats::{Client, HeaderMap, Message, RequestErrorKind};
 use async_trait::async_trait;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -13,18 +17,16 @@ use bytes::Bytes;
 use everview_protocol::wire::{ServerState, StoreServer, StoreStatus};
 use futures_util::StreamExt as _;
 use futures_util::future::select_all;
-use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
-use super::{
-    CONNECT_TIMEOUT, Findings, Hear, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, StoreAddress,
-    unavailable,
-};
+use super::{Findings, Hear, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, StoreAddress, unavailable};
 use crate::log::LogError;
+use address::Address;
+pub(super) use address::is_of_nats;
+use login::{Denial, is_lasting};
 
-/// The error codes of `JetStream` for a missing stream, a missing message, and another last message.
-const NO_STREAM: &[u64] = &[10_059];
+/// The error codes of `JetStream` for a missing message, and for another last message.
 const NO_MESSAGE: &[u64] = &[10_037];
 const OTHER_SEQUENCE: &[u64] = &[10_071, 10_164];
 
@@ -46,54 +48,124 @@ const SILENT_NANOS: u64 = 3_000_000_000;
 /// The number of entries that a replica may lack while it keeps up.
 const IN_FLIGHT: u64 = 16;
 
+/// A notice that no node understands.
+const ECHO: &[u8] = b"echo";
+
 pub(super) struct JetStream {
     client: Client,
-    /// The name of the stream, and the beginning of all subjects.
-    name: String,
-    _listening: JoinSet<()>,
+    address: Address,
+    /// The beginning of the subjects of the API.
+    api: String,
+    denial: Denial,
+    writes: bool,
+    listening: JoinSet<()>,
 }
 
-/// Connects to one server of `[USER:PASSWORD@]HOST[,HOST…][/NAME]`.
+/// Connects to one of the servers.
 pub(super) async fn connect(
-    address: &StoreAddress,
-    rest: &str,
+    store: &StoreAddress,
     attempt: usize,
     hear: Hear,
 ) -> Result<JetStream, LogError> {
-    let (login, rest) = rest.rsplit_once('@').unwrap_or(("", rest));
-    let (hosts, name) = rest.trim_end_matches('/').split_once('/').unwrap_or((rest, "everview"));
-    if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte)) {
-        return Err(LogError::Unsuitable(format!(
-            "expected nats://HOST,HOST/NAME with letters, digits, - and _ in NAME, found `{name}`"
-        )));
-    }
-    let servers: Result<Vec<ServerAddr>, _> = hosts.split(',').map(str::parse).collect();
-    let servers = servers.map_err(|error| LogError::Unsuitable(error.to_string()))?;
-    servers.iter().try_for_each(|server| address.check_guarded(server.host()))?;
-    let decoded = |text| percent_decode_str(text).decode_utf8_lossy().into_owned();
-    let mut options = match login.split_once(':') {
-        Some((user, word)) => ConnectOptions::with_user_and_password(decoded(user), decoded(word)),
-        None if login.is_empty() => ConnectOptions::new(),
-        None => ConnectOptions::with_token(decoded(login)),
+    let address = Address::read(&store.settings.log)?;
+    let (client, denial) = login::connect(store, &address, attempt).await?;
+    let api =
+        address.domain.as_ref().map_or("$JS.API".into(), |domain| format!("$JS.{domain}.API"));
+    let (writes, listening) = (store.writes(), JoinSet::new());
+    let mut connected = JetStream { client, address, api, denial, writes, listening };
+    let subject = format!("{}.notices", connected.address.name);
+    let mut notices = connected.client.subscribe(subject.clone()).await.map_err(unavailable)?;
+    // Nodes that do not hear each other would depose each other for ever.
+    let echo = async {
+        connected.announce(Bytes::from_static(ECHO)).await?;
+        while let Some(notice) = notices.next().await.filter(|notice| notice.payload != ECHO) {
+            hear(&notice.payload);
+        }
+        Ok(())
     };
-    if let Some(tls) = address.tls.clone() {
-        options = options.require_tls(true).tls_client_config(tls);
-    }
-    let options = options.ignore_discovered_servers().max_reconnects(1).name("everview");
-    let connected = options.connect(&servers[attempt % servers.len()]);
-    let connected = tokio::time::timeout(CONNECT_TIMEOUT, connected).await.map_err(unavailable)?;
-    let client = connected.map_err(unavailable)?;
-    let mut notices = client.subscribe(format!("{name}.notices")).await.map_err(unavailable)?;
-    let mut listening = JoinSet::new();
-    listening.spawn(async move {
+    connected.unless_denied(&subject, echo).await?;
+    connected.listening.spawn(async move {
         while let Some(notice) = notices.next().await {
             hear(&notice.payload);
         }
     });
-    Ok(JetStream { client, name: name.into(), _listening: listening })
+    Ok(connected)
 }
 
 impl JetStream {
+    /// Waits for the answer to a message on a subject, unless the server denies what that needs.
+    async fn unless_denied<T>(
+        &self,
+        subject: &str,
+        answer: impl Future<Output = Result<T, LogError>>,
+    ) -> Result<T, LogError> {
+        let mut denial = self.denial.clone();
+        let denied = async move {
+            // An earlier denial of this subject was for an earlier message.
+            let mut is_new = false;
+            loop {
+                let text = denial.borrow_and_update().clone().unwrap_or_default();
+                let is_own = is_new && text.contains(&format!("\"{subject}\""));
+                if is_own || (!text.is_empty() && is_lasting(&text)) {
+                    let reason =
+                        format!("NATS answers: {text}. docs/stores.md lists the permissions");
+                    let is_write = !is_lasting(&text) && !subject.starts_with("$JS.");
+                    return Some(if is_write {
+                        LogError::Refused(reason)
+                    } else {
+                        LogError::Unsuitable(reason)
+                    });
+                }
+                denial.changed().await.ok()?;
+                is_new = true;
+            }
+        };
+        tokio::select! {
+            biased;
+            Some(error) = denied => Err(error),
+            answer = answer => answer,
+        }
+    }
+
+    /// Sends a request, and returns the JSON of its answer.
+    async fn request(
+        &self,
+        subject: String,
+        headers: HeaderMap,
+        body: Bytes,
+    ) -> Result<Value, LogError> {
+        let answer = async {
+            let answer = self.client.request_with_headers(subject.clone(), headers, body).await;
+            answer.map_err(|error| match error.kind() {
+                RequestErrorKind::NoResponders => self.missing(),
+                _ => unavailable(error),
+            })
+        };
+        let answer = self.unless_denied(&subject, answer).await?;
+        self.check_connection()?;
+        serde_json::from_slice(&answer.payload).map_err(unavailable)
+    }
+
+    /// Returns the error for a request that no server listens for.
+    fn missing(&self) -> LogError {
+        let server = self.client.server_info();
+        match &self.address.domain {
+            Some(domain) => LogError::Unavailable(format!("no JetStream answers in the domain {domain}")),
+            None if server.jetstream => LogError::Unavailable("no JetStream answers".into()),
+            // A leaf node names a cluster, and may be cut off from its hub for now.
+            None if server.cluster.is_some() => LogError::Unavailable(
+                "this server has no JetStream: on a leaf node, name that of the hub with ?domain=NAME".into(),
+            ),
+            None => LogError::Unsuitable("JetStream is off: start NATS with --jetstream".into()),
+        }
+    }
+
+    /// Calls the API. Its answer may have an `error`.
+    async fn ask(&self, path: &str, body: &Value) -> Result<Value, LogError> {
+        self.request(format!("{}.{path}", self.api), HeaderMap::new(), body.to_string().into())
+            .await
+    }
+
     /// Calls the API. Returns none for the errors in `expected`.
     async fn call(
         &self,
@@ -101,8 +173,7 @@ impl JetStream {
         body: Value,
         expected: &[u64],
     ) -> Result<Option<Value>, LogError> {
-        let answer = self.client.request(format!("$JS.API.{path}"), body.to_string().into()).await;
-        let answer = self.parse(&answer.map_err(unavailable)?)?;
+        let answer = self.ask(&path, &body).await?;
         let Some(error) = answer.get("error") else { return Ok(Some(answer)) };
         if has_code(error, expected) { Ok(None) } else { Err(LogError::Unavailable(reason(error))) }
     }
@@ -116,13 +187,12 @@ impl JetStream {
     ) -> Result<Placing, LogError> {
         let (mut headers, found) = (HeaderMap::new(), bytes.len());
         headers.insert(header, sequence.to_string());
-        let answer = self.client.request_with_headers(subject, headers, bytes).await;
-        let answer = self.parse(&answer.map_err(unavailable)?)?;
+        let answer = self.request(subject, headers, bytes).await?;
         match answer.get("error") {
             None => Ok(Placing::Placed),
             Some(error) if has_code(error, OTHER_SEQUENCE) => Ok(Placing::Overtaken),
             Some(error) if has_code(error, &[TOO_LARGE]) => {
-                let stream = answer["stream"].as_str().unwrap_or(&self.name);
+                let stream = answer["stream"].as_str().unwrap_or(&self.address.name);
                 let info = self.call(format!("STREAM.INFO.{stream}"), json!({}), &[]).await?;
                 let most = info.and_then(|info| info["config"]["max_msg_size"].as_u64());
                 let most = most.and_then(|most| usize::try_from(most).ok()).unwrap_or(found);
@@ -133,41 +203,12 @@ impl JetStream {
         }
     }
 
-    fn parse(&self, message: &Message) -> Result<Value, LogError> {
-        self.check_connection()?;
-        serde_json::from_slice(&message.payload).map_err(unavailable)
-    }
-
     /// The library cannot be kept from reconnecting.
     fn check_connection(&self) -> Result<(), LogError> {
         match self.client.statistics().connects.load(Ordering::Relaxed) {
             0 | 1 => Ok(()),
             _ => Err(LogError::Unavailable("the connection was lost".into())),
         }
-    }
-
-    /// Returns the settings of a stream, which is created with `wanted` if it is missing.
-    async fn stream(&self, name: &str, mut wanted: Value) -> Result<Value, LogError> {
-        let mut info = self.call(format!("STREAM.INFO.{name}"), json!({}), NO_STREAM).await?;
-        if info.is_none() {
-            let is_clustered = self.client.server_info().cluster.is_some();
-            wanted["num_replicas"] = if is_clustered { 3 } else { 1 }.into();
-            wanted["name"] = name.into();
-            info = self.call(format!("STREAM.CREATE.{name}"), wanted.clone(), &[]).await?;
-        }
-        let found = info.unwrap_or_default()["config"].take();
-        let lasting = json!({ "storage": "file", "retention": "limits", "max_age": 0 });
-        for (setting, value) in
-            [&wanted, &lasting].into_iter().filter_map(Value::as_object).flatten()
-        {
-            if found[setting] != *value {
-                let found = &found[setting];
-                return Err(LogError::Unsuitable(format!(
-                    "expected {value} as {setting} of the stream {name}, found {found}"
-                )));
-            }
-        }
-        Ok(found)
     }
 }
 
@@ -191,42 +232,14 @@ fn reason(error: &Value) -> String {
 #[async_trait]
 impl Store for JetStream {
     async fn examine(&self, may_create: bool) -> Result<Findings, LogError> {
-        let (name, version) = (&self.name, self.client.server_info().version);
+        let version = self.client.server_info().version;
         if !self.client.is_server_compatible(2, 12, 0) {
             return Err(LogError::Unsuitable(format!(
                 "expected NATS 2.12 or later, found {version}"
             )));
         }
-        if !self.client.server_info().jetstream {
-            return Err(LogError::Unsuitable(
-                "JetStream is off: start NATS with --jetstream".into(),
-            ));
-        }
-        let title = format!("NATS JetStream {version}");
-        let info = || self.call(format!("STREAM.INFO.{name}"), json!({}), NO_STREAM);
-        let secrets = || self.call(format!("STREAM.INFO.{name}_secrets"), json!({}), NO_STREAM);
-        if !may_create && (info().await?.is_none() || secrets().await?.is_none()) {
-            return Ok(Findings { name: title, caveats: Vec::new(), has_log: false });
-        }
-        let log = json!({
-            "subjects": [format!("{name}.log")], "max_msgs_per_subject": -1, "discard": "new",
-            "allow_direct": true, "deny_delete": true, "deny_purge": true,
-        });
-        let log = self.stream(name, log).await?;
-        let secrets = json!({
-            "subjects": [format!("{name}.secrets.*")], "max_msgs_per_subject": 1, "discard": "new",
-        });
-        self.stream(&format!("{name}_secrets"), secrets).await?;
-        let mut caveats = vec![
-            "A power cut loses answered writes unless NATS has sync_interval: always, which a \
-             node cannot see"
-                .to_owned(),
-        ];
-        if log["num_replicas"].as_u64() < Some(3) {
-            caveats
-                .push("The log has fewer than 3 replicas: it stops when a server is lost".into());
-        }
-        Ok(Findings { name: title, caveats, has_log: true })
+        let (caveats, has_log) = self.examine_streams(may_create).await?;
+        Ok(Findings { name: format!("NATS JetStream {version}"), caveats, has_log })
     }
 
     fn most_bytes(&self) -> usize {
@@ -240,7 +253,7 @@ impl Store for JetStream {
     }
 
     async fn servers(&self) -> Result<StoreStatus, LogError> {
-        let info = self.call(format!("STREAM.INFO.{}", self.name), json!({}), &[]).await?;
+        let info = self.call(format!("STREAM.INFO.{}", self.address.name), json!({}), &[]).await?;
         let (cluster, mut status) = (&info.unwrap_or_default()["cluster"], StoreStatus::default());
         let replica = |replica: &Value| {
             let is_silent =
@@ -271,7 +284,8 @@ impl Store for JetStream {
             if 0 < turn {
                 tokio::time::sleep(turn * ASK_AGAIN).await;
             }
-            let info = self.call(format!("STREAM.INFO.{}", self.name), json!({}), &[]).await?;
+            let info =
+                self.call(format!("STREAM.INFO.{}", self.address.name), json!({}), &[]).await?;
             let is_led =
                 |info: &Value| info.get("cluster").is_none_or(|of| of["leader"].is_string());
             let head = info.filter(is_led).and_then(|info| info["state"]["last_seq"].as_u64());
@@ -283,34 +297,46 @@ impl Store for JetStream {
     async fn read(&self, after: u64) -> Result<Vec<(u64, Bytes)>, LogError> {
         let inbox = self.client.new_inbox();
         let mut answers = self.client.subscribe(inbox.clone()).await.map_err(unavailable)?;
-        let (subject, log) =
-            (format!("$JS.API.DIRECT.GET.{}", self.name), format!("{}.log", self.name));
+        let (subject, log) = (
+            format!("{}.DIRECT.GET.{}", self.api, self.address.name),
+            format!("{}.log", self.address.name),
+        );
         let page = json!({
             "seq": after + 1, "next_by_subj": log, "batch": PAGE_ENTRIES, "max_bytes": PAGE_BYTES,
         });
-        let asked = self.client.publish_with_reply(subject, inbox, page.to_string().into()).await;
-        asked.map_err(unavailable)?;
-        let mut entries = Vec::new();
-        while let Some(Message { status, headers, payload, .. }) = answers.next().await {
-            let number = headers.and_then(|all| all.get("Nats-Sequence")?.as_str().parse().ok());
-            match (status.map(|status| status.as_u16()), number) {
-                (None, Some(number)) => entries.push((number, payload)),
-                // The end of the page, or of the log.
-                (Some(204 | 404), _) => return self.check_connection().map(|()| entries),
-                _ => break,
+        let entries = async {
+            let asked =
+                self.client.publish_with_reply(subject.clone(), inbox, page.to_string().into());
+            asked.await.map_err(unavailable)?;
+            let mut entries = Vec::new();
+            while let Some(Message { status, headers, payload, .. }) = answers.next().await {
+                let number =
+                    headers.and_then(|all| all.get("Nats-Sequence")?.as_str().parse().ok());
+                match (status.map(|status| status.as_u16()), number) {
+                    (None, Some(number)) => entries.push((number, payload)),
+                    // The end of the page, or of the log.
+                    (Some(204 | 404), _) => return self.check_connection().map(|()| entries),
+                    _ => break,
+                }
             }
-        }
-        Err(LogError::Unavailable("no server of JetStream has the log".into()))
+            Err(LogError::Unavailable("no server of JetStream has the log".into()))
+        };
+        self.unless_denied(&subject, entries).await
     }
 
     async fn append(&self, after: u64, entry: Bytes) -> Result<Placing, LogError> {
-        self.publish(format!("{}.log", self.name), ("Nats-Expected-Last-Sequence", after), entry)
-            .await
+        self.publish(
+            format!("{}.log", self.address.name),
+            ("Nats-Expected-Last-Sequence", after),
+            entry,
+        )
+        .await
     }
 
     async fn secrets(&self, block: u32) -> Result<Option<(u64, Bytes)>, LogError> {
-        let last = json!({ "last_by_subj": format!("{}.secrets.{block}", self.name) });
-        let found = self.call(format!("STREAM.MSG.GET.{}_secrets", self.name), last, NO_MESSAGE);
+        let last = json!({ "last_by_subj": format!("{}.secrets.{block}", self.address.name) });
+        let found =
+            self.call(format!("STREAM.MSG.GET.{}_secrets", self.address.name), last, NO_MESSAGE);
         let Some(found) = found.await? else { return Ok(None) };
         let bytes = BASE64_STANDARD.decode(found["message"]["data"].as_str().unwrap_or_default());
         let revision = found["message"]["seq"].as_u64().unwrap_or_default();
@@ -319,10 +345,15 @@ impl Store for JetStream {
 
     async fn set_secrets(&self, block: u32, revision: u64, bytes: Bytes) -> Result<(), LogError> {
         let expected = ("Nats-Expected-Last-Subject-Sequence", revision);
-        self.publish(format!("{}.secrets.{block}", self.name), expected, bytes).await.map(drop)
+        self.publish(format!("{}.secrets.{block}", self.address.name), expected, bytes)
+            .await
+            .map(drop)
     }
 
     async fn announce(&self, notice: Bytes) -> Result<(), LogError> {
-        self.client.publish(format!("{}.notices", self.name), notice).await.map_err(unavailable)
+        self.client
+            .publish(format!("{}.notices", self.address.name), notice)
+            .await
+            .map_err(unavailable)
     }
 }

@@ -2,7 +2,10 @@
 //!
 //! Every write is a single statement, so a frozen node holds no lock.
 
+mod address;
 mod hosts;
+mod login;
+mod tables;
 
 use std::time::Duration;
 
@@ -17,14 +20,7 @@ use tokio_postgres::{Client, Error, Row};
 use super::{Findings, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, Timeline, unavailable};
 use crate::log::LogError;
 pub(super) use hosts::connect;
-
-/// The lock keeps nodes that start together from creating the tables twice.
-const TABLES: &str = "
-    SELECT pg_advisory_xact_lock(hashtext('everview'));
-    CREATE TABLE IF NOT EXISTS public.everview_log (number bigint PRIMARY KEY, entry bytea NOT NULL);
-    CREATE TABLE IF NOT EXISTS public.everview_secrets (
-        block bigint PRIMARY KEY, revision bigint NOT NULL, secrets bytea NOT NULL
-    )";
+use tables::Schema;
 
 const SETTINGS: &str = "
     SELECT split_part(current_setting('server_version'), ' ', 1),
@@ -41,16 +37,16 @@ const REPLICAS: &str = "
 const READ: &str = "
     SELECT number, entry FROM (
         SELECT *, sum(length(entry)) OVER (ORDER BY number) - length(entry) AS before
-        FROM public.everview_log WHERE number > $1 ORDER BY number LIMIT $2
+        FROM {schema}.everview_log WHERE number > $1 ORDER BY number LIMIT $2
     ) page WHERE before < $3 ORDER BY number";
 
 const APPEND: &str = "
-    INSERT INTO public.everview_log SELECT $1 + 1, $2
-    WHERE $1 = (SELECT coalesce(max(number), 0) FROM public.everview_log)
+    INSERT INTO {schema}.everview_log SELECT $1 + 1, $2
+    WHERE $1 = (SELECT coalesce(max(number), 0) FROM {schema}.everview_log)
     ON CONFLICT DO NOTHING RETURNING number";
 
 const SET_SECRETS: &str = "
-    INSERT INTO public.everview_secrets AS known VALUES ($1, 1, $3)
+    INSERT INTO {schema}.everview_secrets AS known VALUES ($1, 1, $3)
     ON CONFLICT (block) DO UPDATE SET revision = $2 + 1, secrets = $3 WHERE known.revision = $2";
 
 /// The beginnings of the codes of errors that pass, or that another host may not have: a lost
@@ -59,6 +55,8 @@ const PASSING: [&str; 8] = ["08", "25", "40", "532", "55", "57", "58", "XX"];
 
 pub(in crate::cluster) struct Postgres {
     client: Client,
+    schema: Schema,
+    writes: bool,
     /// None if the server does not tell it.
     timeline: Option<Timeline>,
     has_other_hosts: bool,
@@ -66,7 +64,7 @@ pub(in crate::cluster) struct Postgres {
 }
 
 impl Postgres {
-    /// Runs a statement whose parameters are some numbers, then the bytes.
+    /// Runs a statement in the schema. Its parameters are some numbers, then the bytes.
     async fn run(
         &self,
         statement: &'static str,
@@ -77,7 +75,7 @@ impl Postgres {
         let mut all: Vec<(&(dyn ToSql + Sync), Type)> = Vec::new();
         all.extend(numbers.iter().map(|number| (number as _, Type::INT8)));
         all.extend(bytes.iter().map(|bytes| (bytes as _, Type::BYTEA)));
-        self.client.query_typed(statement, &all).await
+        self.client.query_typed(&statement.replace("{schema}", &self.schema.quoted), &all).await
     }
 }
 
@@ -101,23 +99,28 @@ fn numbered(row: &Row) -> Result<(u64, Bytes), LogError> {
 #[async_trait]
 impl Store for Postgres {
     async fn examine(&self, may_create: bool) -> Result<Findings, LogError> {
-        let settings = self.client.query_one(SETTINGS, &[]).await.map_err(unavailable)?;
+        let settings = self.client.query_typed_one(SETTINGS, &[]).await.map_err(unavailable)?;
         let name = format!("PostgreSQL {}", settings.get::<_, &str>(0));
         if !settings.get::<_, bool>(1) {
             return Err(LogError::Unsuitable(format!(
                 "expected version 15 or later, found {name}"
             )));
         }
-        if may_create {
-            self.client.batch_execute(TABLES).await.map_err(unavailable)?;
-        }
-        let has_log = may_create || self.head().await.is_ok();
+        let (of_tables, has_log) =
+            self.schema.examine(&self.client, may_create, self.writes).await?;
         let caveats = [
-            (2, "A crash loses answered writes, since fsync or synchronous_commit is off"),
-            (3, "No replica is synchronous: promoting one may lose answered writes"),
+            (
+                settings.get(2),
+                "A crash loses answered writes, since fsync or synchronous_commit is off",
+            ),
+            (settings.get(3), "No replica is synchronous: promoting one may lose answered writes"),
+            (
+                self.has_other_hosts && self.timeline.is_none(),
+                "An old primary cannot be told from a new one without EXECUTE on pg_control_system()",
+            ),
         ];
-        let caveats = caveats.into_iter().filter(|(column, _)| settings.get::<usize, _>(*column));
-        Ok(Findings { name, caveats: caveats.map(|(_, caveat)| caveat.into()).collect(), has_log })
+        let caveats = caveats.into_iter().filter(|(holds, _)| *holds).map(|(_, it)| it.into());
+        Ok(Findings { name, caveats: caveats.chain(of_tables).collect(), has_log })
     }
 
     fn most_bytes(&self) -> usize {
@@ -156,7 +159,7 @@ impl Store for Postgres {
     }
 
     async fn head(&self) -> Result<u64, LogError> {
-        let last = "SELECT number, ''::bytea FROM public.everview_log ORDER BY 1 DESC LIMIT 1";
+        let last = "SELECT number, ''::bytea FROM {schema}.everview_log ORDER BY 1 DESC LIMIT 1";
         let rows = self.run(last, &[], None).await.map_err(unavailable)?;
         rows.first().map_or(Ok(0), |row| Ok(numbered(row)?.0))
     }
@@ -178,7 +181,7 @@ impl Store for Postgres {
     }
 
     async fn secrets(&self, block: u32) -> Result<Option<(u64, Bytes)>, LogError> {
-        let select = "SELECT revision, secrets FROM public.everview_secrets WHERE block = $1";
+        let select = "SELECT revision, secrets FROM {schema}.everview_secrets WHERE block = $1";
         let rows = self.run(select, &[block.into()], None).await.map_err(unavailable)?;
         rows.first().map(numbered).transpose()
     }
@@ -189,7 +192,10 @@ impl Store for Postgres {
     }
 
     async fn announce(&self, notice: Bytes) -> Result<(), LogError> {
-        let notify = "SELECT pg_notify('everview', replace(encode($1, 'base64'), chr(10), ''))";
-        self.run(notify, &[], Some(&notice)).await.map(drop).map_err(unavailable)
+        let notify = "SELECT pg_notify($1, replace(encode($2, 'base64'), chr(10), ''))";
+        let (channel, notice) = (&self.schema.channel, &notice[..]);
+        let sent =
+            self.client.query_typed(notify, &[(channel, Type::TEXT), (&notice, Type::BYTEA)]).await;
+        sent.map(drop).map_err(unavailable)
     }
 }
