@@ -167,6 +167,7 @@ async function givesBack(context, cluster, lose) {
 
   assert.deepEqual(["kept", "lost", "later"].map((key) => live.row("orders", [key])?.[0]), ["kept", undefined, "later"]);
   assert.match(a.said, /lost-\d+\.sqlite is a backup/);
+  assert.match((await a.ask("/metrics")).text, /^everview_lost_files 1$.*^everview_lost_events_total 1$/ms);
   await until("the loss is reported", async () => (await a.ask("/cluster")).incidents.some(({ course }) => course.lost === 1));
 }
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { go, pick, source, test, visit } from "./dashboard.js";
 
-const folder = process.env.EVERVIEW_DATA ?? join(import.meta.dirname, "../../../shared/data");
+const folder = process.env.EVERVIEW_FILES ?? join(import.meta.dirname, "../../../shared/data");
 
 for (const name of ["receipt.cloudevents.ndjson.gz", "orders.cloudevents.ndjson.gz"]) {
   test(`${name} has the types and streams that a plain count finds`, async ({ page }) => {

@@ -34,7 +34,7 @@ pub enum AccessError {
     #[error(transparent)]
     File(#[from] std::io::Error),
     /// The file is not valid TOML, or a setting is missing or unknown.
-    #[error("{0}")]
+    #[error("{}", without_source(.0))]
     Parse(#[from] toml::de::Error),
     /// A setting has a value that cannot be used.
     #[error("{place}: {problem}")]
@@ -44,6 +44,15 @@ pub enum AccessError {
         /// The problem.
         problem: String,
     },
+}
+
+/// Returns an error without the line that it quotes, which may have a password.
+pub(crate) fn without_source(error: &toml::de::Error) -> String {
+    let text = error.to_string();
+    let is_quoted = |line: &&str| {
+        line.trim_start_matches(|it: char| it == ' ' || it.is_ascii_digit()).starts_with('|')
+    };
+    text.lines().filter(|line| !is_quoted(line)).collect::<Vec<_>>().join(": ")
 }
 
 /// The moment at which an identity ends by itself, since 1970.
@@ -129,6 +138,18 @@ impl Access {
             }
         }
         Some(self.buckets.take((identity.name.clone(), permission), policy.share(rate)))
+    }
+
+    /// Asks the other services that the file names. Returns each with true if it answers.
+    pub(crate) async fn ask_services(&self) -> Vec<(&'static str, bool)> {
+        let (policy, mut services) = (self.policy.get(), Vec::new());
+        if let Some(issuer) = policy.tokens.as_ref().and_then(TokenRules::issuer) {
+            issuer.renew().await;
+            services.push(("the issuer of tokens", !issuer.is_away()));
+        }
+        #[cfg(feature = "redis")]
+        services.extend(self.probe_redis().await.map(|probed| ("Redis", probed.is_ok())));
+        services
     }
 
     /// Asks the Redis in which the nodes count requests together, if there is one. Returns the reason

@@ -21,9 +21,9 @@ use std::time::Instant;
 
 use tokio::sync::watch;
 
-use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
 use crate::log::{LogError, SqliteLog};
+use crate::logging;
 use crate::tls::{Certificate, CertificateError, Trust};
 pub(crate) use entry::Change;
 pub(crate) use incident::Recorder;
@@ -178,6 +178,10 @@ impl SharedLog {
         self
     }
 
+    pub(crate) const fn is_advertised(&self) -> bool {
+        self.advertise.is_some()
+    }
+
     /// Returns an error if the files for TLS to the store cannot be used.
     pub(crate) fn check_certificates(&self) -> Result<(), CertificateError> {
         self.log_trust.as_deref().map(Trust::read).transpose()?;
@@ -217,10 +221,10 @@ impl Cluster {
         let (mut members, now) = (self.members(), Instant::now());
         members.check_name(now)?;
         if let Some(other) = members.in_other_mode(now) {
-            eprint_line(&format!(
-                "everview: note: {} has another --mode, so a leader is not the only one to write",
+            logging::warn!(
+                "{} has another --mode, so a leader is not the only one to write",
                 printable(&other.node)
-            ));
+            );
         }
         Ok(())
     }
@@ -229,6 +233,26 @@ impl Cluster {
     pub(crate) fn wake(&self) {
         self.writer.get().into_iter().for_each(Thread::unpark);
     }
+}
+
+/// Returns an error if a data folder has events that a cluster would lack.
+pub(crate) fn check_has_no_own_log(folder: &Path) -> Result<(), LogError> {
+    if !SqliteLog::is_in(folder) {
+        return Ok(());
+    }
+    Err(LogError::Unsuitable(format!(
+        "{0} has a log of its own, whose events the cluster lacks: move {0}/log away, or choose \
+         another folder with --data",
+        folder.display()
+    )))
+}
+
+/// Returns the number of backups in a data folder with events that the store has lost.
+pub(crate) fn count_lost_files(folder: &Path) -> usize {
+    let is_lost =
+        |name: &str| name.strip_suffix(".sqlite").is_some_and(|it| it.starts_with("lost-"));
+    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.filter(|entry| entry.file_name().to_str().is_some_and(is_lost)).count()
 }
 
 /// Returns an error if a log in this data folder would take the place of a cluster's, as when
@@ -242,8 +266,6 @@ pub(crate) fn check_not_in_cluster(folder: &Path) -> Result<(), LogError> {
         return Err(LogError::InCluster { folder: name });
     }
     // The first release made such a log, and it may have events.
-    eprint_line(&format!(
-        "everview: note: {name} also has the copy of a shared log. No cluster gets these events"
-    ));
+    logging::warn!("{name} also has the copy of a shared log. No cluster gets these events");
     Ok(())
 }

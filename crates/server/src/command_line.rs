@@ -13,6 +13,7 @@ mod replay;
 mod report;
 mod selection;
 mod serve;
+mod settings;
 mod source;
 mod store;
 mod study;
@@ -61,7 +62,13 @@ enum Command {
 
 /// Runs the command that the process was started with, and returns its exit code.
 pub fn main() -> ExitCode {
-    let command = Arguments::parse().command;
+    let (Arguments { command }, settings) = match settings::read() {
+        Ok(read) => read,
+        Err(problem) => {
+            eprint_line(&problem);
+            return ExitCode::from(2);
+        }
+    };
     // Huge pages make a large replay quicker. But a small one would take 13 MB more, and a follower 24 KB
     // instead of 15.
     #[cfg(target_os = "linux")]
@@ -69,7 +76,7 @@ pub fn main() -> ExitCode {
         let _ = rustix::thread::disable_transparent_huge_pages(true);
     }
     let result = match command {
-        Command::Serve(options) => serve::run(*options).map_err(|error| (error.to_string(), 1)),
+        Command::Serve(options) => return serve::run(*options, &settings),
         Command::Key(options) => match options.run() {
             Ok(key) => {
                 println!("{key}");

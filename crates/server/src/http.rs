@@ -30,14 +30,17 @@ mod status;
 mod views;
 
 use std::sync::Arc;
+use std::time::Instant;
 
-use axum::extract::DefaultBodyLimit;
-use axum::middleware::{from_fn, from_fn_with_state};
+use axum::extract::{DefaultBodyLimit, MatchedPath, Request, State};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
+use axum::response::Response;
 use axum::routing::post;
 use axum::{Extension, Router};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+use crate::metrics::{Answered, Requests};
 use crate::node::Node;
 use crate::traces;
 use crate::views::Stopped;
@@ -105,9 +108,25 @@ pub(crate) fn routes(
         .layer(from_fn_with_state((guard, Arc::clone(&node)), guard::check))
         .layer(from_fn(event_stream::refuse_by_event))
         .layer(from_fn(gzip::pack))
-        .layer(from_fn(traces::request))
         .layer(from_fn_with_state((Arc::new(allowed), node.cluster.clone()), origin::check))
+        .layer(from_fn_with_state(Arc::clone(&node.metrics.requests), observe))
         .with_state(node)
+}
+
+/// Traces a request, and counts it.
+async fn observe(
+    State(requests): State<Arc<Requests>>,
+    route: Option<MatchedPath>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let (method, start) = (request.method().clone(), Instant::now());
+    let route = route.as_ref().map_or("page", MatchedPath::as_str);
+    let response = traces::request(route, request, next).await;
+    let (status, code) = (response.status(), response.extensions().get::<problem::ProblemCode>());
+    let (code, took) = (code.map(|code| code.0), start.elapsed());
+    requests.record(&Answered { method: &method, route, status, code, took });
+    response
 }
 
 /// Runs a change to its end, so that a client cannot keep it out of the audit by hanging up.

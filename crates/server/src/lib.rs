@@ -14,6 +14,8 @@ mod example;
 mod feed;
 mod http;
 pub mod log;
+mod logging;
+mod machine;
 mod metrics;
 mod node;
 mod reactions;

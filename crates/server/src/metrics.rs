@@ -1,5 +1,7 @@
 //! The metrics of a node, for Prometheus.
 
+mod requests;
+
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
@@ -13,6 +15,8 @@ use prometheus_client::registry::{Registry, Unit};
 use crate::node::Node;
 use crate::status::AnswerTimes;
 use crate::views::ViewsState;
+use crate::{cluster, machine};
+pub(crate) use requests::{Answered, Requests};
 
 /// How long the metrics wait for views that are busy.
 const VIEWS_TIMEOUT: Duration = Duration::from_millis(250);
@@ -31,6 +35,11 @@ pub(crate) struct Metrics {
     /// 1 if rates are counted in Redis.
     pub(crate) shared_rates: Gauge,
     pub(crate) answers: Arc<AnswerTimes>,
+    /// The other nodes whose views had another digest at the same position.
+    pub(crate) differing: Gauge,
+    /// The end of the node's certificate in seconds since 1970, or 0.
+    pub(crate) certificate_end: Gauge<u64, AtomicU64>,
+    pub(crate) requests: Arc<Requests>,
 }
 
 impl Default for Metrics {
@@ -45,6 +54,9 @@ impl Default for Metrics {
             followers,
             shared_rates,
             answers: Arc::default(),
+            differing: Gauge::default(),
+            certificate_end: Gauge::default(),
+            requests: Arc::default(),
         }
     }
 }
@@ -120,13 +132,55 @@ pub(crate) async fn text(node: &Arc<Node>) -> String {
         ("failed_views", "Views that have outgrown their budget", failed),
         ("ready", "1 if the log accepts events and the views are current", is_ready),
     ] {
-        let gauge = Gauge::<u64, AtomicU64>::default();
-        gauge.set(value);
-        registry.register(name, help, gauge);
+        registry.register(name, help, gauge(value));
     }
+    node.metrics.requests.register(&mut registry);
+    register_cluster(node, &mut registry);
+    register_machine(node, &mut registry);
     node.reactions.summary().register(&mut registry);
     let mut text = String::new();
     // Writing to a `String` cannot fail.
     let _ = encode(&mut text, &registry);
     text
+}
+
+fn gauge(value: u64) -> Gauge<u64, AtomicU64> {
+    let gauge = Gauge::default();
+    gauge.set(value);
+    gauge
+}
+
+fn register_cluster(node: &Node, registry: &mut Registry) {
+    let (nodes, lost) = (node.report().nodes, Counter::<u64>::default());
+    let down = nodes.iter().skip(1).filter(|other| other.is_down).count();
+    let files = node.folder.as_deref().map_or(0, cluster::count_lost_files);
+    for (name, help, value) in [
+        ("store_up", "0 while the shared log does not answer", node.is_in_touch().into()),
+        ("nodes", "Nodes that this one has heard in the last hour, and itself", nodes.len()),
+        ("nodes_down", "Other nodes that have fallen silent", down),
+        ("lost_files", "Backups with events that the shared log has lost", files),
+    ] {
+        registry.register(name, help, gauge(value as u64));
+    }
+    lost.inc_by(node.cluster.as_ref().map_or(0, |cluster| cluster.members().all_lost));
+    registry.register("lost_events", "Events of this node that the shared log has lost", lost);
+    let help = "Other nodes whose views have another digest at the same position";
+    registry.register("differing_digests", help, node.metrics.differing.clone());
+}
+
+/// Registers the figures that are known. A 0 for the others would raise alarms.
+fn register_machine(node: &Node, registry: &mut Registry) {
+    let disk = node.folder.as_deref().and_then(machine::disk_bytes);
+    let end = Some(node.metrics.certificate_end.get()).filter(|end| 0 < *end);
+    for (name, help, value) in [
+        ("disk_free_bytes", "Free space for the data folder", disk.map(|[free, _]| free)),
+        ("disk_size_bytes", "Size of the data folder's file system", disk.map(|[_, all]| all)),
+        ("memory_bytes", "Resident memory of the process", machine::resident_bytes()),
+        ("memory_limit_bytes", "Memory that the node may use", node.memory.limit()),
+        ("certificate_expiry_timestamp_seconds", "End of the node's certificate", end),
+    ] {
+        if let Some(value) = value {
+            registry.register(name, help, gauge(value));
+        }
+    }
 }

@@ -8,6 +8,7 @@ mod erasure;
 mod membership;
 mod readers;
 mod releases;
+mod vitals;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -55,9 +56,10 @@ pub(crate) struct Node {
     /// How far after the node's clock an event may be dated, if that is limited.
     max_ahead: Option<Duration>,
     /// The folder for definitions and snapshots, if they are stored.
-    folder: Option<PathBuf>,
+    pub(crate) folder: Option<PathBuf>,
+    pub(crate) memory: MemoryBudget,
     /// The keys of an encrypted log.
-    keys: Option<Arc<LogKeys>>,
+    pub(crate) keys: Option<Arc<LogKeys>>,
     /// Locked while definitions are replaced.
     definitions: tokio::sync::Mutex<DefinitionsText>,
     /// The position and digest of the views, the lineage of the log, and the heartbeat with both.
@@ -144,6 +146,7 @@ impl Node {
             status: Status::default(),
             max_ahead: setup.max_ahead,
             folder,
+            memory: budget,
             keys,
             definitions: definitions.into(),
             heartbeat: Mutex::default(),
@@ -237,18 +240,22 @@ impl Node {
 
     /// Returns why the node is not ready, or None if it is.
     pub(crate) fn trouble(&self) -> Option<String> {
-        let ViewsState { position, is_current, failure, .. } = self.views.state();
+        self.fault().or_else(|| {
+            let (ViewsState { position, is_current, .. }, head) =
+                (self.views.state(), self.feed.head());
+            (!is_current).then(|| format!("the views are at event {position} of {head}"))
+        })
+    }
+
+    /// Returns why the node is not ready, unless it only has events to fold.
+    fn fault(&self) -> Option<String> {
         let untouched = || (!self.is_in_touch()).then(|| "the shared log does not answer".into());
         self.writer
             .trouble()
             .or_else(untouched)
             .or_else(|| self.writer.rules.borrow().trouble.clone())
             .or_else(|| self.readers.damage())
-            .or(failure)
-            .or_else(|| {
-                let head = self.feed.head();
-                (!is_current).then(|| format!("the views are at event {position} of {head}"))
-            })
+            .or_else(|| self.views.state().failure)
     }
 
     /// Ends the connections of all followers, or accepts them again.

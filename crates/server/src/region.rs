@@ -12,8 +12,8 @@ use everview_core::Position;
 use everview_protocol::wire::EventStamp;
 
 use crate::clock;
-use crate::command_line::eprint_line;
 use crate::log::{Draft, EventLog, LogError, LogReader};
+use crate::logging;
 use crate::writer::NodeLog;
 pub(crate) use conflicts::conflicts;
 pub(crate) use exchange::Exchange;
@@ -84,8 +84,8 @@ pub(crate) fn note_if_left(log: &NodeLog) {
     };
     let last = log.reader().and_then(|mut reader| reader.read(log.head().previous(), 1));
     if last.unwrap_or_default().iter().any(|record| EventStamp::of(&record.json).is_some()) {
-        eprint_line(
-            "everview: note: this log was that of a region. Without --region, the other one never \
+        logging::warn!(
+            "this log was that of a region. Without --region, the other one never \
              gets the events that this node writes",
         );
     }

@@ -4,7 +4,7 @@
 //! folded in parts, and commands of a type that was slow come one at a time. Meanwhile such commands
 //! wait outside the writer, in [`RulesStatus::wait`].
 
-pub(crate) mod console;
+mod console;
 mod decider;
 mod description;
 mod kept;

@@ -1,32 +1,35 @@
 //! Starting and stopping a node from a Rust program.
 
 mod app_file;
+mod check;
+mod error;
+mod keys;
 mod running;
 mod views_file;
 
 use std::fmt;
-use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use everview_core::command::CommandBus;
-use everview_core::{DefineError, Definitions, Engine, Limits};
-use everview_protocol::definitions::DefinitionsError;
+use everview_core::{Definitions, Engine, Limits};
 
-use crate::access::{Access, AccessError};
+use crate::access::Access;
 use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
-use crate::command_line::eprint_line;
 use crate::http::{Allowed, Forwarder};
-use crate::log::{LogError, LogKeys, SqliteLog};
+use crate::log::{LogKeys, SqliteLog};
+use crate::logging;
 use crate::node::DefinitionsText;
 use crate::reactions::{self, ReactionSettings};
 use crate::region::{self, Exchange, Region};
 use crate::tls::{Acceptor, Certificate, CertificateError};
 use crate::writer::NodeLog;
-use crate::{Everview, example};
+use crate::{Everview, example, machine};
 use app_file::AppFile;
+pub(crate) use check::Finding;
+pub use error::ServeError;
 use running::Entrance;
 pub use running::Running;
 use views_file::ViewsFile;
@@ -46,90 +49,6 @@ pub(crate) struct NodeSetup {
     pub(crate) max_ahead: Option<Duration>,
     pub(crate) reactions: ReactionSettings,
     pub(crate) memory: Option<u64>,
-}
-
-/// Why a node did not start.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum ServeError {
-    /// The log could not be opened or written.
-    #[error(transparent)]
-    Log(#[from] LogError),
-    /// The address is in use, or the process may not listen on it.
-    #[error("cannot listen at {address}: {error}. Choose another address with --listen")]
-    Listen {
-        /// The address.
-        address: SocketAddr,
-        /// Why.
-        error: io::Error,
-    },
-    /// A file could not be read or written.
-    #[error("{file}: {error}")]
-    File {
-        /// The file.
-        file: String,
-        /// Why.
-        error: io::Error,
-    },
-    /// The definitions file could not be parsed.
-    #[error("{file}: {error}")]
-    Definitions {
-        /// The file.
-        file: String,
-        /// The error, with its place.
-        error: DefinitionsError,
-    },
-    /// The definitions were parsed, but the engine refused them.
-    #[error("{file}: {error}")]
-    Define {
-        /// The file.
-        file: String,
-        /// The view, and what is wrong with it.
-        error: Box<DefineError>,
-    },
-    /// The module of the application cannot be used. The text has file and line.
-    #[error("{0}")]
-    App(String),
-    /// The access file cannot be used.
-    #[error("{file}: {error}")]
-    Access {
-        /// The file.
-        file: String,
-        /// Why.
-        error: AccessError,
-    },
-    /// The certificate or its key cannot be used.
-    #[error(transparent)]
-    Certificate(#[from] CertificateError),
-    /// Other machines could read and change everything.
-    #[error(
-        "other machines can reach {address}: add --tls and --access (docs/security.md), or --unguarded \
-         if a proxy guards the node"
-    )]
-    Exposed {
-        /// The address.
-        address: SocketAddr,
-    },
-    /// An allowed origin or host name is none, so no request could match it.
-    #[error("expected {expected}, found `{found}`: name each one, without a path or `*`")]
-    Allowed {
-        /// The form that it must have.
-        expected: &'static str,
-        /// The text.
-        found: String,
-    },
-    /// A secret for signing posts has not the form that receivers expect.
-    #[error("expected a secret for webhooks as `whsec_` and 24 to 64 bytes in Base64")]
-    WebhookSecret,
-    /// Other nodes could not send clients to this one.
-    #[error("clients cannot connect to {address}: name the address of this node with --advertise")]
-    Unadvertised {
-        /// The address that the node listens on.
-        address: SocketAddr,
-    },
-    /// The operating system refused a thread, a socket or the like.
-    #[error("the node could not be started: {0}")]
-    System(io::Error),
 }
 
 /// The settings of a node that has not started yet.
@@ -163,6 +82,7 @@ pub struct Server {
     access: Option<PathBuf>,
     is_unguarded: bool,
     log_keys: Option<PathBuf>,
+    log_subjects: Option<PathBuf>,
     shared_log: Option<SharedLog>,
     region: Option<Region>,
     reactions: ReactionSettings,
@@ -201,6 +121,7 @@ impl Server {
             access: None,
             is_unguarded: false,
             log_keys: None,
+            log_subjects: None,
             shared_log: None,
             region: None,
             reactions: ReactionSettings::default(),
@@ -303,6 +224,13 @@ impl Server {
         self
     }
 
+    /// Keeps the secrets of subjects in this file, instead of beside the keys, whose folder may then be
+    /// read-only. A cluster keeps them in its store.
+    pub fn log_subjects(mut self, file: impl Into<PathBuf>) -> Self {
+        self.log_subjects = Some(file.into());
+        self
+    }
+
     /// Makes the node one of several over a shared log. Its folder then has only a copy.
     pub fn shared_log(mut self, log: SharedLog) -> Self {
         self.shared_log = Some(log);
@@ -378,8 +306,8 @@ impl Server {
         self = self.with_budget_applied();
         let mut entrance = self.entrance()?;
         let app = self.open_app()?;
+        let keys = self.open_keys()?;
         let reactions = self.reactions.checked()?;
-        let keys = self.log_keys.map(|file| open_keys(&file, &self.folder)).transpose()?;
         let mut first = self.first_definitions;
         let mut log = if let Some(shared) = self.shared_log {
             let replica = Replica::open(
@@ -387,7 +315,7 @@ impl Server {
                 &self.folder,
                 keys.clone(),
                 (entrance.certificate.clone(), self.is_unguarded),
-                entrance.listen_while_copying()?,
+                Some(entrance.listen_while_copying()?),
             )?;
             first = replica.cluster.definitions.borrow().clone().or(first);
             NodeLog::Shared(Box::new(replica))
@@ -397,7 +325,7 @@ impl Server {
         if self.region.is_none() {
             region::note_if_left(&log);
         }
-        let files = (self.definitions, app.as_ref());
+        let files = (self.definitions.clone(), app.as_ref());
         let file = ViewsFile::unless_outdated(files, &self.folder, &mut log, keys.as_deref())?;
         let given = file.as_ref().map(|file| file.path.clone());
         let chosen = file.as_ref().map(|file| (&*file.path, &*file.text));
@@ -427,6 +355,10 @@ impl Server {
         let running = entrance.open(everview)?;
         let (runtime, node) = (&running.runtime, Arc::clone(running.everview().node()));
         views_file::keep_definitions(runtime, Arc::clone(&node), file, are_proposed);
+        if let Some(path) = self.definitions {
+            let reloads = running.reloads.subscribe();
+            runtime.spawn(views_file::read_again(path, Arc::clone(&node), reloads));
+        }
         if let Some(app) = app {
             runtime.spawn(app.watch(Arc::clone(&node), self.folder));
         }
@@ -450,6 +382,15 @@ impl Server {
             });
         }
         self
+    }
+
+    /// Returns the keys of the log, and warns if they or the data are in a bad place.
+    fn open_keys(&self) -> Result<Option<Arc<LogKeys>>, ServeError> {
+        let (keys, warning) = keys::open(self)?.unzip();
+        for warning in warning.flatten().into_iter().chain(machine::network_warning(&self.folder)) {
+            logging::warn!("{warning}");
+        }
+        Ok(keys)
     }
 
     fn open_app(&self) -> Result<Option<AppFile>, ServeError> {
@@ -534,22 +475,12 @@ pub(crate) fn open_log(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<Sqli
     check_not_in_cluster(folder)?;
     let log = SqliteLog::open_with(folder, keys)?;
     if let Some(bytes) = log.cut() {
-        eprint_line(&format!(
-            "everview: removed {bytes} bytes of an unfinished write from the end of the log. \
+        logging::warn!(
+            "removed {bytes} bytes of an unfinished write from the end of the log. \
              No client had been told that it succeeded"
-        ));
+        );
     }
     Ok(log)
-}
-
-fn open_keys(file: &Path, data: &Path) -> Result<Arc<LogKeys>, LogError> {
-    let keys = LogKeys::read(file)?;
-    let place = file.canonicalize()?;
-    if data.canonicalize().is_ok_and(|data| place.starts_with(data)) {
-        let problem = "every copy of the data folder would have these keys: move them out of it";
-        return Err(LogError::Keys { file: file.display().to_string(), problem: problem.into() });
-    }
-    Ok(Arc::new(keys))
 }
 
 fn open_access(file: Option<PathBuf>) -> Result<Option<Arc<Access>>, ServeError> {

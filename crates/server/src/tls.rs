@@ -7,13 +7,15 @@ mod trust;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
+use tokio_rustls::rustls::client::verify_server_cert_signed_by_trust_anchor;
 use tokio_rustls::rustls::crypto::aws_lc_rs::default_provider;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem};
-use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime, pem};
+use tokio_rustls::rustls::server::{ClientHello, ParsedCertificate, ResolvesServerCert};
 use tokio_rustls::rustls::sign::CertifiedKey;
-use tokio_rustls::rustls::{self, InconsistentKeys};
+use tokio_rustls::rustls::{self, InconsistentKeys, RootCertStore};
 
 use crate::log::for_owner;
 use crate::watched::{Files, Watched};
@@ -63,6 +65,25 @@ impl Certificate {
     pub(crate) fn of(files: Option<&[PathBuf]>) -> Result<Option<Arc<Self>>, CertificateError> {
         let Some([file, key]) = files else { return Ok(None) };
         Self::open(file.clone(), key.clone()).map(Some)
+    }
+
+    /// Returns the first and the last second since 1970 at which the certificate is valid.
+    pub(crate) fn validity(&self) -> Option<[u64; 2]> {
+        let current = self.current.get();
+        let own = ParsedCertificate::try_from(current.cert.first()?).ok()?;
+        // rustls tells these times only in its errors.
+        let bound = |seconds| {
+            let (roots, at) = (RootCertStore::empty(), Duration::from_secs(seconds));
+            let at = UnixTime::since_unix_epoch(at);
+            match verify_server_cert_signed_by_trust_anchor(&own, &roots, &[], at, &[]) {
+                Err(rustls::Error::InvalidCertificate(
+                    rustls::CertificateError::NotValidYetContext { not_before: bound, .. }
+                    | rustls::CertificateError::ExpiredContext { not_after: bound, .. },
+                )) => Some(bound.as_secs()),
+                _ => None,
+            }
+        };
+        Some([bound(0).unwrap_or(0), bound(u64::MAX)?])
     }
 
     /// Reads the files again if one changed. Until both belong together, connections get the old

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::{fs, io};
 
-use crate::command_line::eprint_line;
+use crate::logging;
 
 /// A value that is read from some files.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ impl Files {
         self.seen.push((file.to_owned(), bytes.as_deref().ok().map(blake3::hash)));
         match bytes {
             Err(error) if self.is_change && error.kind() == io::ErrorKind::NotFound => {
-                eprint_line(&format!("everview: {} is gone, and counts as empty", file.display()));
+                logging::warn!("{} is gone, and counts as empty", file.display());
                 Ok(Vec::new())
             }
             bytes => bytes,
@@ -72,10 +72,11 @@ impl<T> Watched<T> {
         match read(&mut files) {
             Ok(new) => {
                 *self.current.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(new);
+                logging::info!("{} has changed, and was read again", file.display());
             }
             Err(error) => {
                 let file = file.display();
-                eprint_line(&format!("everview: {file} changed and cannot be used: {error}"));
+                logging::warn!("{file} changed and cannot be used: {error}");
             }
         }
     }

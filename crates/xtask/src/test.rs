@@ -2,6 +2,7 @@
 
 mod analysis;
 mod count;
+mod deploy;
 mod e2e;
 mod gate;
 mod javascript;

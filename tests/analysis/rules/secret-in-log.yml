@@ -4,7 +4,11 @@ severity: error
 message: A secret may reach a log. Name its owner or its file instead.
 ignores: ["**/tests/**", "**/tests.rs"]
 rule:
-  any: [{ pattern: eprint_line($$$) }, { pattern: eprintln!($$$) }, { pattern: dbg!($$$) }]
+  any:
+    - { pattern: eprint_line($$$) }
+    - { pattern: eprintln!($$$) }
+    - { pattern: dbg!($$$) }
+    - { kind: macro_invocation, regex: "^(crate::)?(logging|tracing)::" }
   has:
     stopBy: end
     any:

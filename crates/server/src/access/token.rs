@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use super::AccessError;
 use super::policy::{Identity, Proof, Refusal};
-use crate::command_line::eprint_line;
+use crate::logging;
 use crate::watched::Files;
 use claims::Claims;
 use issuer::Issuer;
@@ -66,7 +66,7 @@ impl TokenRules {
                 Err(error) => {
                     let problem = format!("{file} has no key for {algorithm:?}: {error}");
                     let earlier = earlier.ok_or_else(|| settings::invalid("keys", &problem))?;
-                    eprint_line(&format!("everview: {problem}. The earlier keys still hold"));
+                    logging::warn!("{problem}. The earlier keys still hold");
                     earlier
                 }
             },

@@ -82,6 +82,8 @@ pub(crate) struct Members {
     pub(crate) requests: u64,
     /// The number of events that this node had, and the store has lost.
     pub(crate) lost: u64,
+    /// The same since the start, also after an incident has reported them.
+    pub(crate) all_lost: u64,
     /// The streams that this node has erased again, until the audit has them.
     pub(crate) erased_again: Vec<String>,
     /// The number of the latest entry that a node has announced.
@@ -123,6 +125,7 @@ impl Members {
             unsent: None,
             requests: 0,
             lost: 0,
+            all_lost: 0,
             erased_again: Vec::new(),
             announced: 0,
             touched: None,

@@ -23,22 +23,20 @@ use tokio::sync::watch;
 use super::entry::{Change, Entry, EntryHash, Wrapping, hash, read_or_skip};
 use super::members::{Members, Notice, timing};
 use super::store::{Placing, StoreAddress};
-use super::{COPY, Cluster, SharedLog};
+use super::{COPY, Cluster, SharedLog, check_has_no_own_log};
 use crate::clock;
-use crate::command_line::eprint_line;
 use crate::log::{
     Draft, ErasedStreams, EventLog, LogError, LogKeys, Remembered, SqliteLog, new_term,
 };
+use crate::logging;
 use crate::tls::Certificate;
 use crate::traces::Spans;
 use crate::writer::Publish;
 use apply::Mark;
 use connection::StoreConnection;
 pub(crate) use start::Copied;
+use start::Patience;
 use trouble::Trouble;
-
-/// How long a node waits for the store when it starts. An election of `JetStream` fits in.
-const START_PATIENCE: Duration = Duration::from_secs(15);
 
 /// The pause before an unavailable store is tried again.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
@@ -66,6 +64,8 @@ pub(crate) struct Replica {
     kept_secrets: usize,
     /// The number of writes in a row that a term has shown not to have arrived.
     setbacks: u8,
+    /// False while a node that has started from its copy has not reached the store.
+    is_set_up: bool,
     /// False until the copy is known to be a beginning of the log that this connection leads to.
     is_verified: bool,
     /// True until a term has begun on this connection. It may lead to a promoted replica, whose
@@ -99,21 +99,16 @@ impl AsMut<dyn EventLog> for Replica {
 }
 
 impl Replica {
-    /// Connects to the store, and brings the copy in a data folder up to date.
+    /// Connects to the store, and brings the copy in a data folder up to date. A node has a
+    /// `progress` to tell, and makes do with its copy if the store is away.
     pub(crate) fn open(
         settings: SharedLog,
         folder: &Path,
         keys: Option<Arc<LogKeys>>,
         (own, is_unguarded): (Option<Arc<Certificate>>, bool),
-        progress: watch::Sender<Copied>,
+        progress: Option<watch::Sender<Copied>>,
     ) -> Result<Self, LogError> {
-        if SqliteLog::is_in(folder) {
-            return Err(LogError::Unsuitable(format!(
-                "{0} has a log of its own, whose events the cluster lacks: move {0}/log away, or \
-                 choose another folder with --data",
-                folder.display()
-            )));
-        }
+        check_has_no_own_log(folder)?;
         let address = StoreAddress::new(&settings, own, is_unguarded);
         let mut members = Members::new(settings.mode, Instant::now());
         members.own.node = settings.name.unwrap_or_default();
@@ -124,22 +119,21 @@ impl Replica {
         let cluster =
             Arc::new(Cluster { members: members.into(), definitions, writer: OnceLock::new() });
         let mut store = StoreConnection::new(address, Wrapping(keys.clone()), &cluster)?;
-        let (name, caveats) = patiently(|| {
-            store.connect()?;
-            let facts = store.call(async |store| store.set_up().await)?;
-            // Wrong keys must be noticed here, or the copy would be taken for that of another log.
-            for (number, bytes) in store.call(async |store| store.read(0).await)? {
-                if read_or_skip((number, &bytes), &store.wrapping, &settings.skipped)?.is_some() {
-                    break;
-                }
+        let has_copy = SqliteLog::is_in(&folder.join(COPY))
+            && (keys.is_none() || folder.join(COPY).join(super::SECRETS).exists());
+        let patience =
+            if has_copy && progress.is_some() { Patience::ToServeCopy } else { Patience::ToStart };
+        let reached = patience.run(|| {
+            set_up(&mut store, &cluster, &settings.skipped)?;
+            store.load_secrets(0)
+        });
+        let is_set_up = match reached {
+            Err(LogError::Unavailable(_)) if patience == Patience::ToServeCopy => {
+                keys.iter().try_for_each(|keys| kept::load_secrets(folder, keys))?;
+                false
             }
-            store.load_secrets(0).map(|()| facts)
-        })?;
-        for caveat in &caveats {
-            eprint_line(&format!("everview: note: {caveat}"));
-        }
-        cluster.members().facts.store = Some(name);
-        cluster.members().facts.caveats = caveats;
+            result => result.map(|()| true)?,
+        };
         let copy = open_copy(folder, keys)?;
         let mut replica = Self {
             highest: copy.history().epoch(),
@@ -155,17 +149,22 @@ impl Replica {
             erased_streams: ErasedStreams::default(),
             kept_secrets: 0,
             setbacks: 0,
+            is_set_up,
             is_verified: false,
             needs_term: true,
             ahead_since: None,
             sent: SentEntry::default(),
             waiting_since: None,
             next_heartbeat: Instant::now(),
-            starting: Some(progress),
+            starting: Some(progress.unwrap_or_default()),
         };
         replica.read_notes()?;
-        replica.copy_at_start()?;
+        replica.begin(patience)?;
         Ok(replica)
+    }
+
+    pub(crate) const fn is_set_up(&self) -> bool {
+        self.is_set_up
     }
 
     /// Copies every entry that the store has now.
@@ -174,6 +173,10 @@ impl Replica {
             (self.is_verified, self.needs_term) = (false, true);
             let mut members = self.cluster.members();
             (members.announced, members.listening) = (0, Instant::now());
+        }
+        if !self.is_set_up {
+            set_up(&mut self.store, &self.cluster, &self.skipped)?;
+            self.is_set_up = true;
         }
         let head = self.store.call(async |store| store.head().await)?;
         if !self.is_verified || head < self.mark.number || self.copy.is_damaged() {
@@ -345,10 +348,7 @@ fn open_copy(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<SqliteLog, Log
             fs::rename(&copy, &aside)?;
             // No erasure would reach them there. A log that is not encrypted has none.
             let _ = fs::remove_file(aside.join(super::SECRETS));
-            eprint_line(&format!(
-                "everview: the log is copied anew; the old copy is in {}",
-                aside.display()
-            ));
+            logging::error!("the log is copied anew; the old copy is in {}", aside.display());
             SqliteLog::open_copy(&copy, keys)
         }
         opened => opened,
@@ -363,18 +363,20 @@ fn of_other_log(folder: &Path) -> LogError {
     ))
 }
 
-fn patiently<T>(mut attempt: impl FnMut() -> Result<T, LogError>) -> Result<T, LogError> {
-    let mut deadline = None;
-    loop {
-        let result = attempt();
-        let Err(error @ LogError::Unavailable(_)) = &result else { return result };
-        let deadline = deadline.get_or_insert_with(|| {
-            eprint_line(&format!("everview: {error}. Trying for {START_PATIENCE:?}"));
-            Instant::now() + START_PATIENCE
-        });
-        if *deadline <= Instant::now() {
-            return result;
+/// Connects, creates what is missing in the store, and tells what it cannot promise.
+fn set_up(store: &mut StoreConnection, cluster: &Cluster, skipped: &[u64]) -> Result<(), LogError> {
+    store.connect()?;
+    let (name, caveats) = store.call(async |store| store.set_up().await)?;
+    // Wrong keys must be noticed here, or the copy would be taken for that of another log.
+    for (number, bytes) in store.call(async |store| store.read(0).await)? {
+        if read_or_skip((number, &bytes), &store.wrapping, skipped)?.is_some() {
+            break;
         }
-        thread::sleep(RETRY_PAUSE);
     }
+    for caveat in &caveats {
+        logging::warn!("{caveat}");
+    }
+    let facts = &mut cluster.members().facts;
+    (facts.store, facts.caveats) = (Some(name), caveats);
+    Ok(())
 }

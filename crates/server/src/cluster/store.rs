@@ -90,7 +90,6 @@ pub(crate) struct Findings {
 
 /// Connects as a node would, and checks the store and the keys of its log without changing anything.
 /// `own` is the certificate of `--tls`. The call blocks.
-#[expect(dead_code, reason = "for `serve --check`")]
 pub(crate) fn check(
     settings: &SharedLog,
     keys: Option<Arc<LogKeys>>,

@@ -55,6 +55,10 @@ pub(crate) struct Restore {
     #[arg(long, value_name = "FILE")]
     log_keys: Option<PathBuf>,
 
+    /// The file with the secrets of subjects, as for `serve`
+    #[arg(long, value_name = "FILE", requires = "log_keys")]
+    log_subjects: Option<PathBuf>,
+
     /// Restore only the events up to this position
     #[arg(long, value_name = "POSITION")]
     until: Option<u64>,
@@ -71,7 +75,8 @@ impl Restore {
         let before = definitions();
         let restored = match &self.log_keys {
             Some(keys) => {
-                SqliteLog::restore_with(&self.file, &folder, &options, &LogKeys::read(keys)?)?
+                let keys = LogKeys::read_apart(keys, self.log_subjects.as_deref())?;
+                SqliteLog::restore_with(&self.file, &folder, &options, &keys)?
             }
             None => SqliteLog::restore(&self.file, &folder, &options)?,
         };

@@ -60,6 +60,10 @@ pub(crate) struct ImportOptions {
     #[arg(long, value_name = "FILE")]
     log_keys: Option<PathBuf>,
 
+    /// The file with the secrets of subjects of the log that is written, as for `serve`
+    #[arg(long, value_name = "FILE", requires = "log_keys")]
+    log_subjects: Option<PathBuf>,
+
     /// The keys of the log that is read, if they are others
     #[arg(long, value_name = "FILE")]
     from_keys: Option<PathBuf>,
@@ -217,7 +221,8 @@ impl ImportOptions {
     }
 
     fn open_target(&self) -> Result<LogTarget, ImportError> {
-        let keys = self.log_keys.as_deref().map(LogKeys::read).transpose()?.map(Arc::new);
+        let read = |file| LogKeys::read_apart(file, self.log_subjects.as_deref());
+        let keys = self.log_keys.as_deref().map(read).transpose()?.map(Arc::new);
         match self.store.open(self.data.as_deref(), keys.clone())? {
             Some(store) => Ok(LogTarget::Store(Box::new(store))),
             None => LogTarget::in_folder(self.data.clone().unwrap_or_else(usual_folder), keys),

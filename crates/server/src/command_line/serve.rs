@@ -1,7 +1,11 @@
 //! `everview serve`: runs a node with a log on disk.
 
+mod signals;
+
+use std::io::Write as _;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::process::ExitCode;
 use std::time::Duration;
 
 use everview_core::command::CommandBus;
@@ -9,11 +13,16 @@ use everview_core::orders::{self, Orders};
 use everview_protocol::definitions::span;
 
 use super::budget::BudgetOption;
-use super::eprint_line;
+use super::output::printable;
+use super::settings::{self, ServeSettings};
+use super::{Arguments, Command, eprint_line};
 use crate::cluster::SharedLog;
+use crate::logging;
+use crate::logging::stderr::{LineFormat, LineLevel, Lines};
 use crate::region::Region;
-use crate::server::{ServeError, Server};
+use crate::server::{Finding, ServeError, Server};
 use crate::traces::Export;
+use signals::Signals;
 
 /// The options of `everview serve`.
 #[derive(Debug, clap::Args)]
@@ -99,9 +108,25 @@ pub(crate) struct ServeOptions {
     #[arg(long, value_name = "FILE")]
     log_keys: Option<PathBuf>,
 
+    /// Keep the secrets of subjects in this file, instead of beside the keys
+    #[arg(long, value_name = "FILE", requires = "log_keys", conflicts_with = "log")]
+    log_subjects: Option<PathBuf>,
+
     /// Listen beyond this machine without --tls or --access, as behind a proxy that has both
     #[arg(long)]
     unguarded: bool,
+
+    /// The form of the lines on standard error
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t = LineFormat::Text)]
+    log_format: LineFormat,
+
+    /// The least important lines that are written; `debug` has one for each request
+    #[arg(long, value_name = "LEVEL", value_enum, default_value_t = LineLevel::Info)]
+    log_level: LineLevel,
+
+    /// Test the settings, keys, certificates and the store, change nothing, and exit
+    #[arg(long)]
+    check: bool,
 
     #[command(flatten)]
     shared: Option<SharedLog>,
@@ -115,10 +140,96 @@ fn rate(text: &str) -> Result<f64, String> {
     rate.ok_or_else(|| "expected commands a second, from 0.01 to 10000".into())
 }
 
-/// Runs a node until the process receives Ctrl+C or SIGTERM.
-pub(crate) fn run(options: ServeOptions) -> Result<(), ServeError> {
-    let folder = options.data.unwrap_or_else(usual_folder);
-    let mut server = Server::new(&folder).listen(options.listen);
+/// Runs a node until the process receives Ctrl+C or SIGTERM, or checks its settings.
+pub(super) fn run(options: ServeOptions, settings: &ServeSettings) -> ExitCode {
+    let format = options.log_format;
+    let Ok(lines) = Lines::install(format, options.log_level) else {
+        eprint_line("everview: the system refuses a thread");
+        return ExitCode::FAILURE;
+    };
+    for name in settings::unknown_variables() {
+        logging::warn!("the variable {name} is ignored: `everview serve --help` names them all");
+    }
+    if options.check {
+        return check(options, settings);
+    }
+    let Err(error) = serve(options, settings, &lines) else { return ExitCode::SUCCESS };
+    if format == LineFormat::Json {
+        logging::error!("{error}");
+    }
+    lines.write_plain(&format!("everview: {error}"));
+    ExitCode::FAILURE
+}
+
+fn serve(options: ServeOptions, settings: &ServeSettings, lines: &Lines) -> Result<(), ServeError> {
+    let signals = Signals::new().map_err(ServeError::System)?;
+    let scheme = if options.tls.is_some() { "https" } else { "http" };
+    let kept = if options.shared.is_some() { "copy of the shared log" } else { "log" };
+    let folder = options.data.clone().unwrap_or_else(usual_folder).display().to_string();
+    logging::info!(version = env!("CARGO_PKG_VERSION"), data = folder, "the node starts");
+    let _traces = Export::start().map_err(ServeError::System)?;
+    let running = server(options).start()?;
+    let begin = || {
+        let (address, pulse) = (running.address(), running.everview().node().pulse());
+        let (events, epoch) = (pulse.head.get(), pulse.epoch.get());
+        logging::info!(%address, scheme, events, epoch, "the node has started");
+        lines.write_plain(&format!("everview: {scheme}://{address} ({kept} in {folder})"));
+    };
+    let waited = signals.wait(begin, || {
+        logging::info!("the node reads its files again");
+        running.reload();
+        reload_settings(settings, lines);
+    });
+    logging::info!("the node stops");
+    running.stop();
+    logging::info!("the node has stopped");
+    waited.map_err(ServeError::System)
+}
+
+/// Takes the level of the lines from the settings as they are now, and tells of other changes.
+fn reload_settings(first: &ServeSettings, lines: &Lines) {
+    let (Arguments { command }, now) = match settings::read() {
+        Ok(read) => read,
+        Err(problem) => return logging::warn!("the settings stay as they are: {problem}"),
+    };
+    if let Command::Serve(options) = command {
+        lines.set_level(options.log_level);
+    }
+    let mut changed = first.differences(&now);
+    changed.retain(|name| *name != "log-level");
+    if !changed.is_empty() {
+        logging::warn!("these options have changed, and need a restart: {}", changed.join(", "));
+    }
+}
+
+/// Prints a line for each test. Fails if the node would not start, or could not work.
+fn check(options: ServeOptions, settings: &ServeSettings) -> ExitCode {
+    let set = |(name, source)| Finding::Passed(format!("--{name} is set by {source}"));
+    let mut findings: Vec<_> = settings.sources().map(set).collect();
+    findings.extend(server(options).check());
+    findings.extend(match Export::start() {
+        Ok(None) => None,
+        Ok(Some(_)) => Some(Finding::Note("the collector of traces was not asked".into())),
+        Err(error) => Some(Finding::Failed(error.to_string())),
+    });
+    let mut code = ExitCode::SUCCESS;
+    for finding in findings {
+        let (kind, text) = match finding {
+            Finding::Passed(text) => ("ok", text),
+            Finding::Note(text) => ("note", text),
+            Finding::Failed(text) => {
+                code = ExitCode::FAILURE;
+                ("failed", text)
+            }
+        };
+        // The code counts, also if standard output is closed.
+        let _ = writeln!(std::io::stdout(), "{kind:<6}  {}", printable(&text));
+    }
+    code
+}
+
+fn server(options: ServeOptions) -> Server {
+    let mut server = Server::new(options.data.unwrap_or_else(usual_folder)).listen(options.listen);
     if let Some(views) = options.views {
         server = server.definitions(views);
     }
@@ -132,9 +243,7 @@ pub(crate) fn run(options: ServeOptions) -> Result<(), ServeError> {
     server = options.webhook_secret.into_iter().fold(server, Server::webhook_secret);
     server = options.webhook_timeout.into_iter().fold(server, Server::webhook_timeout);
     server = options.reaction_attempts.into_iter().fold(server, Server::reaction_attempts);
-    let mut scheme = "http";
     if let Some([certificate, key]) = options.tls.as_deref() {
-        scheme = "https";
         server = match options.tls_clients {
             Some(clients) => server.mutual_tls(certificate, key, clients),
             None => server.tls(certificate, key),
@@ -146,7 +255,7 @@ pub(crate) fn run(options: ServeOptions) -> Result<(), ServeError> {
     if let Some(keys) = options.log_keys {
         server = server.log_keys(keys);
     }
-    let kept = if options.shared.is_some() { "copy of the shared log" } else { "log" };
+    server = options.log_subjects.into_iter().fold(server, Server::log_subjects);
     server = options.shared.into_iter().fold(server, Server::shared_log);
     server = options.region.into_iter().fold(server, Server::region);
     if options.unguarded {
@@ -158,15 +267,7 @@ pub(crate) fn run(options: ServeOptions) -> Result<(), ServeError> {
         };
         server = server.commands(register).first_definitions(orders::VIEWS).example(rate);
     }
-    server = options.example_days.into_iter().fold(server, Server::example_days);
-    let traces = Export::start().map_err(ServeError::System)?;
-    let running = server.start()?;
-    let (address, log) = (running.address(), folder.display());
-    eprint_line(&format!("everview: {scheme}://{address} ({kept} in {log})"));
-    running.wait_for_signal();
-    running.stop();
-    traces.into_iter().for_each(Export::stop);
-    Ok(())
+    options.example_days.into_iter().fold(server, Server::example_days)
 }
 
 /// Returns the folder that is used without `--data`.

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tempfile::TempDir;
-use tokio::sync::watch;
 
 use crate::cluster::{COPY, Replica, SharedLog};
 use crate::log::{LogError, LogKeys};
@@ -76,7 +75,7 @@ impl StoreOptions {
             _ => None,
         };
         let connection = (own.transpose().map_err(unsuitable)?, self.unguarded);
-        let replica = Replica::open(shared, &folder, keys, connection, watch::Sender::default())?;
+        let replica = Replica::open(shared, &folder, keys, connection, None)?;
         Ok(Some(OpenStore { replica, folder, _temporary: temporary }))
     }
 }

@@ -16,7 +16,7 @@ use super::conditions::precondition;
 use super::guard::{Caller, Limited, NoOperator};
 use super::views::progress;
 use super::{Problem, to_its_end};
-use crate::command_line::eprint_line;
+use crate::logging;
 use crate::node::{Node, Publication, ReplaceError, for_viewers};
 use crate::rules::{AppModule, RulesError};
 use crate::writer::WriteError;
@@ -200,7 +200,7 @@ async fn finish_later(finishing: impl Future<Output = Result<Option<u64>, Replac
     if let Err(error) = finishing.await
         && !matches!(error, ReplaceError::Define(_) | ReplaceError::Stopped(_))
     {
-        eprint_line(&format!("everview: the new definitions are not kept: {error}"));
+        logging::warn!("the new definitions are not kept: {error}");
     }
 }
 

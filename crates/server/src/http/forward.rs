@@ -28,8 +28,8 @@ use tokio_rustls::rustls::{self, pki_types::ServerName};
 use super::Problem;
 use super::problem::Leader;
 use crate::cluster::{Cluster, Mode, SharedLog};
-use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
+use crate::logging;
 use crate::node::Node;
 use crate::tls::{Certificate, CertificateError, client};
 use crate::writer::ClusterJob;
@@ -196,12 +196,12 @@ impl Forwarder {
 
     fn print(&self, node: &str, reason: &str) {
         let line = format!(
-            "everview: writes are redirected instead of passed on to {node}: {reason}. Check its \
+            "writes are redirected instead of passed on to {node}: {reason}. Check its \
              --advertise, and --node-trust here"
         );
         let mut printed = self.printed.lock().unwrap_or_else(PoisonError::into_inner);
         if *printed != line {
-            eprint_line(&printable(&line));
+            logging::warn!("{}", printable(&line));
             *printed = line;
         }
     }

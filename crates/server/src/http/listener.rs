@@ -17,7 +17,7 @@ use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, watch};
 use tokio_io_timeout::TimeoutStream;
 
-use crate::command_line::eprint_line;
+use crate::logging;
 use crate::tls::Acceptor;
 
 /// The most bytes in the headers of a request.
@@ -78,7 +78,7 @@ impl Listener {
                 Ok((stream, _)) => stream,
                 Err(error) => {
                     // Usually there are too many open files, so wait for a connection to close.
-                    eprint_line(&format!("everview: a connection was not taken: {error}"));
+                    logging::warn!("a connection was not taken: {error}");
                     tokio::time::sleep(Duration::from_millis(100)).await;
                     continue;
                 }

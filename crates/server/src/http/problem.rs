@@ -104,6 +104,10 @@ impl Problem {
 #[derive(Clone)]
 pub(super) struct Leader(pub(super) String);
 
+/// The code of an error response, for the node's log.
+#[derive(Clone)]
+pub(super) struct ProblemCode(pub(super) &'static str);
+
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
         let kind = [(header::CONTENT_TYPE, "application/problem+json")];
@@ -116,7 +120,9 @@ impl IntoResponse for Problem {
         let discreet = discreet.map(|body| Extension(DiscreetBody(body)));
         let is_passing = self.status == StatusCode::SERVICE_UNAVAILABLE;
         let wait = is_passing.then_some([(header::RETRY_AFTER, RETRY_SECONDS)]);
-        (self.status, kind, wait, leader, discreet, format!("{}\n", self.body())).into_response()
+        let code = Extension(ProblemCode(self.code));
+        (self.status, kind, wait, leader, discreet, code, format!("{}\n", self.body()))
+            .into_response()
     }
 }
 

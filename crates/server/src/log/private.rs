@@ -51,8 +51,7 @@ fn close(path: &Path) {
         if mode & 0o007 != 0
             && let Err(error) = fs::set_permissions(path, fs::Permissions::from_mode(mode & !0o077))
         {
-            let line = format!("everview: other users can read {}: {error}", path.display());
-            crate::command_line::eprint_line(&line);
+            crate::logging::warn!("other users can read {}: {error}", path.display());
         }
     }
     let inner =

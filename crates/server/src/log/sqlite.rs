@@ -158,6 +158,16 @@ impl SqliteLog {
         Ok(Box::new(SqliteReader::open(&file)?))
     }
 
+    /// Returns an error unless the log in a folder has these keys, and its last event can be read
+    /// with them. Another process may be writing to it.
+    pub(crate) fn check_keys(folder: &Path, keys: Option<&LogKeys>) -> Result<(), LogError> {
+        let file = folder.join(file::FOLDER).join(file::NAME);
+        let connection = file::open_to_read(&file)?;
+        file::check_seal(&file, file::seal_of(&connection)?, keys.map(LogKeys::seal_of_log))?;
+        let head = terms::read(&connection)?.1.position;
+        event::read(&connection, head.previous(), head, 1, keys).map(drop)
+    }
+
     /// Returns true if a folder has a log.
     pub(crate) fn is_in(folder: &Path) -> bool {
         folder.join(file::FOLDER).join(file::NAME).exists()

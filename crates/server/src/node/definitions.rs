@@ -15,8 +15,8 @@ use everview_protocol::release::Release;
 
 use super::{Action, Node, Publication, module_of};
 use crate::cluster::Cluster;
-use crate::command_line::eprint_line;
 use crate::log::{CHOSEN, LogError, LogKeys, PROPOSED};
+use crate::logging;
 use crate::rules::RulesError;
 use crate::server::ServeError;
 use crate::views::Stopped;
@@ -272,6 +272,7 @@ impl Node {
             self.record_release(version, &text, publication).await;
         }
         let app = module_of(&text);
+        logging::info!(digest = &definitions[..16], "the definitions are replaced");
         self.audit.record(&Action::DefinitionsReplaced { by, definitions, app }).await;
         stored?;
         self.declare_reactions(&text).await;
@@ -313,7 +314,7 @@ impl Node {
                     continue;
                 }
                 Err(error) => {
-                    eprint_line(&format!("everview: the definitions are not shared: {error}"));
+                    logging::warn!("the definitions are not shared: {error}");
                     return false;
                 }
                 Ok(version) => self.record_release(version, &own.text, publication).await,
@@ -350,11 +351,13 @@ impl Node {
                     let _ = self.writer.in_cluster(ClusterJob::Define(text.clone())).await;
                 }
                 self.declare_reactions(&text).await;
+                let digest = blake3::hash(text.as_bytes()).to_hex();
+                logging::info!(digest = &digest[..16], "the node takes the stored definitions");
                 *current = DefinitionsText::new(text, false);
             }
-            Err(error) => eprint_line(&format!(
-                "everview: this node keeps its views, since the stored or shared ones fail: {error}"
-            )),
+            Err(error) => logging::error!(
+                "this node keeps its views, since the stored or shared ones fail: {error}"
+            ),
         }
     }
 
@@ -388,6 +391,7 @@ impl Node {
             let Ok((text, head)) = proposed.await else { return };
             if let Some(text) = text {
                 self.views.note_definitions();
+                logging::info!(events = head.get(), "the node has proposed definitions");
                 // If they cannot be stored, the next start proposes them again.
                 let _ = self.store(PROPOSED, &text);
                 *current = DefinitionsText::new(text, true);

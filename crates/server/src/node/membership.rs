@@ -7,9 +7,9 @@ use everview_protocol::wire::{ClusterReport, MemberReport};
 use serde_json::json;
 
 use super::{Action, Node};
-use crate::clock;
 use crate::cluster::{Cluster, Recorder};
 use crate::writer::ClusterJob;
+use crate::{clock, logging};
 
 /// The number of moments that are recorded in a second.
 const MOMENTS: u32 = 20;
@@ -54,6 +54,12 @@ impl Node {
                 recorder.record(&mut members, Instant::now(), clock::now().millis().unsigned_abs())
             };
             if let Some(incident) = incident {
+                let (failover, cause) = (&incident.failover, &*incident.cause);
+                if failover.to.as_ref() != Some(&failover.from) {
+                    let (from, to, ms) =
+                        (&*failover.from, failover.to.as_deref(), failover.total_ms);
+                    logging::warn!(from, to, ms, cause, "a failover is complete");
+                }
                 let node = Arc::clone(&self);
                 tokio::spawn(async move {
                     // If the log is gone again, the next report covers that.

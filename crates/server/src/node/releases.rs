@@ -11,8 +11,8 @@ use everview_protocol::release::{Release, Releases};
 
 use super::{DefinitionsText, Node, ReplaceError};
 use crate::clock;
-use crate::command_line::eprint_line;
 use crate::log::LogError;
+use crate::logging;
 use crate::writer::{ClusterJob, Versions, WriteError};
 
 /// The most bytes of a text that is kept. A longer one is listed, but cannot be rolled back to.
@@ -236,9 +236,7 @@ impl Node {
         };
         if let Err(error) = adding.await {
             let version = release.version;
-            eprint_line(&format!(
-                "everview: version {version} of the definitions is not recorded: {error}"
-            ));
+            logging::warn!("version {version} of the definitions is not recorded: {error}");
         }
     }
 

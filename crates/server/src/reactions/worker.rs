@@ -25,8 +25,8 @@ use super::look::{Look, Subscriptions};
 use super::report::Summary;
 use super::settings::key_of;
 use crate::clock;
-use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
+use crate::logging;
 use crate::node::Node;
 use crate::writer::WriteError;
 
@@ -192,7 +192,7 @@ impl Worker {
             notices.push(("journal".into(), format!("the reactions wait: {error}")));
         }
         for (_, text) in notices.iter().filter(|(name, _)| !self.printed.contains(name)) {
-            eprint_line(&format!("everview: {}", printable(text)));
+            logging::warn!("{}", printable(text));
         }
         self.printed = notices.into_iter().map(|(name, _)| name).collect();
         *node.reactions.summary() = summary;

@@ -17,9 +17,9 @@ use ureq::Agent;
 
 use super::Region;
 use crate::clock;
-use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
 use crate::log::LogError;
+use crate::logging;
 use crate::node::Node;
 use crate::tls::client::with_key;
 use crate::tls::{CertificateError, client};
@@ -60,7 +60,9 @@ impl Exchange {
     pub(crate) fn run(mut self, node: &Weak<Node>) {
         loop {
             let fetched = self.fetch(node);
-            let problem = fetched.err().map(|error| format!("{}: {error}", self.settings.peers[0]));
+            let problem = fetched
+                .err()
+                .map(|error| format!("{}: {error}", without_user(&self.settings.peers[0])));
             if problem.is_some() {
                 self.settings.peers.rotate_left(1);
             }
@@ -69,10 +71,12 @@ impl Exchange {
             else {
                 return;
             };
-            if let (None, Some(problem)) = (before, problem) {
-                eprint_line(&printable(&format!(
-                    "everview: no events of the other region from {problem}"
-                )));
+            match (before, problem) {
+                (None, Some(problem)) => {
+                    logging::warn!("no events of the other region from {}", printable(&problem));
+                }
+                (Some(_), None) => logging::info!("events of the other region arrive again"),
+                _ => {}
             }
             thread::sleep(PAUSE);
         }
@@ -162,11 +166,19 @@ fn append(node: &Node, events: &[(NewEvent, String)]) -> Result<(), WriteError> 
         _ if !is_final => Err(error),
         1 => {
             node.metrics.left_out.inc();
-            eprint_line(&printable(&format!(
-                "everview: left out an event of the other region: {error}"
-            )));
+            // The error of a taken id names it.
+            let reason = match error {
+                WriteError::OtherEvent { position, .. } => format!("event {position} has its id"),
+                error => error.to_string(),
+            };
+            logging::warn!("left out an event of the other region: {reason}");
             Ok(())
         }
         count => events.chunks(count.div_ceil(2)).try_for_each(|half| append(node, half)),
     }
+}
+
+/// Returns an address without the user and the password that it may have.
+fn without_user(address: &str) -> &str {
+    address.rsplit_once('@').map_or(address, |(_, rest)| rest)
 }

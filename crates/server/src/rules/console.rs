@@ -1,4 +1,4 @@
-//! Prints what rules log, and their failures, without making anybody wait.
+//! Prints what rules log, without making anybody wait.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -6,8 +6,8 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use std::thread;
 use std::time::Duration;
 
-use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
+use crate::logging;
 
 /// The most lines that wait, and the pause after each. Further ones are only counted.
 const WAITING_LINES: usize = 100;
@@ -24,16 +24,16 @@ pub(super) fn shortened(text: &str) -> &str {
 }
 
 /// Prints a line of text.
-pub(crate) fn print(text: &str) {
+pub(super) fn print(text: &str) {
     static LINES: OnceLock<SyncSender<String>> = OnceLock::new();
     let lines = LINES.get_or_init(|| {
         let (lines, waiting) = sync_channel::<String>(WAITING_LINES);
         // Without a thread, all lines are left out.
         let _ = thread::Builder::new().name("console".into()).spawn(move || {
             for line in waiting {
-                eprint_line(&format!("everview: rules: {}", printable(&line)));
+                logging::unpaced!(INFO, "rules: {}", printable(&line));
                 if let count @ 1.. = LEFT_OUT.swap(0, Ordering::Relaxed) {
-                    eprint_line(&format!("everview: rules: {count} lines are left out"));
+                    logging::warn!("rules: {count} lines are left out");
                 }
                 thread::sleep(PAUSE);
             }

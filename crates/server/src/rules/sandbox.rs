@@ -124,7 +124,7 @@ impl Sandbox {
                 own_times.get_or_init(|| file);
             }
             if let Err(error) = quickjs::run(&own, line) {
-                super::console::print(&format!("QuickJS did not start: {error}"));
+                crate::logging::error!("QuickJS did not start: {error}");
             }
         })?;
         Ok(Self {

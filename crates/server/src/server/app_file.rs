@@ -6,9 +6,9 @@ use std::time::Duration;
 use std::{fs, io};
 
 use super::{ServeError, views_file};
-use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
 use crate::log::LogError;
+use crate::logging;
 use crate::node::{Node, ReplaceError};
 use crate::rules::{Abandoned, AppDescription, AppModule, RulesError};
 use crate::writer::WriteError;
@@ -71,7 +71,7 @@ impl AppFile {
                 Err(error) => Err(RulesError::Failed(error.to_string()).into()),
             };
             match replaced {
-                Ok(()) => eprint_line(&format!("everview: {file} has replaced the application")),
+                Ok(()) => logging::info!("{file} has replaced the application"),
                 Err(ReplaceError::App(RulesError::Unavailable(_))) => continue,
                 Err(ReplaceError::Share(WriteError::Log(error)))
                     if matches!(*error, LogError::Unavailable(_)) =>
@@ -80,7 +80,7 @@ impl AppFile {
                 }
                 Err(error) => {
                     let error = printable(&error.to_string());
-                    eprint_line(&format!("everview: {file} changed and cannot be used: {error}"));
+                    logging::warn!("{file} changed and cannot be used: {error}");
                 }
             }
             seen = state;

@@ -13,8 +13,8 @@ use super::ServeError;
 use crate::Everview;
 use crate::access::{Access, CHECK_PAUSE};
 use crate::cluster::Copied;
-use crate::command_line::eprint_line;
 use crate::http::{self, Allowed, Forwarder, Guard, Listener};
+use crate::logging;
 use crate::node::{Action, Node};
 use crate::reactions::Working;
 use crate::tls::{Acceptor, Certificate};
@@ -109,7 +109,13 @@ impl Entrance {
             cluster.meet_others()?;
             runtime.spawn(Arc::clone(node).watch_cluster(Arc::clone(cluster)));
         }
-        runtime.block_on(node.record_start(access.as_deref().map(Access::digest)));
+        let (starting, digest) = (Arc::clone(node), access.as_deref().map(Access::digest));
+        let recording = runtime.spawn(async move { starting.record_start(digest).await });
+        // Reads must not wait for a store that is away.
+        if node.is_in_touch() {
+            drop(runtime.block_on(recording));
+        }
+        runtime.spawn(Arc::clone(node).watch_vitals());
         let beating = Arc::clone(node);
         runtime.spawn(async move {
             loop {
@@ -121,10 +127,11 @@ impl Entrance {
         let views = node.views.clone();
         runtime.spawn(async move { views.print_notices().await });
         let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
-        runtime.spawn(read_again(access, tls, Arc::clone(node)));
+        let (reloads, reloaded) = watch::channel(());
+        runtime.spawn(read_again((access, tls), Arc::clone(node), reloaded));
         ready(http::routes(Arc::clone(node), allowed, guard, forwarder));
         let working = Working::start(&runtime, Arc::clone(node));
-        Ok(Running { address, stop, serving, working, runtime, everview })
+        Ok(Running { address, stop, serving, working, reloads, runtime, everview })
     }
 }
 
@@ -134,14 +141,18 @@ async fn print_progress(copied: watch::Receiver<Copied>) {
     while copied.has_changed().is_ok() {
         let now = *copied.borrow();
         if now.entries < now.total {
-            eprint_line(&format!("everview: {now}"));
+            logging::unpaced!(INFO, "{now}");
         }
         tokio::time::sleep(PROGRESS_PAUSES[1]).await;
     }
 }
 
 /// Reads the access file and the certificates again when they change, and records refusals.
-async fn read_again(access: Option<Arc<Access>>, tls: Option<Arc<Acceptor>>, node: Arc<Node>) {
+async fn read_again(
+    (access, tls): (Option<Arc<Access>>, Option<Arc<Acceptor>>),
+    node: Arc<Node>,
+    mut reloads: watch::Receiver<()>,
+) {
     loop {
         if let Some(access) = &access {
             for change in access.refresh() {
@@ -152,9 +163,12 @@ async fn read_again(access: Option<Arc<Access>>, tls: Option<Arc<Acceptor>>, nod
         }
         if let Some(tls) = &tls {
             tls.refresh();
+            node.metrics.certificate_end.set(tls.own.validity().map_or(0, |[_, last]| last));
         }
         node.audit.flush(false).await;
-        tokio::time::sleep(CHECK_PAUSE).await;
+        if let Ok(Err(_)) = tokio::time::timeout(CHECK_PAUSE, reloads.changed()).await {
+            return;
+        }
     }
 }
 
@@ -173,6 +187,7 @@ pub struct Running {
     stop: oneshot::Sender<()>,
     serving: tokio::task::JoinHandle<()>,
     working: Working,
+    pub(super) reloads: watch::Sender<()>,
     pub(super) runtime: Runtime,
     /// Dropped last, since it waits until no task of the runtime has the node.
     everview: Everview,
@@ -195,6 +210,16 @@ impl Running {
         self.everview.clone()
     }
 
+    /// Reads the files of the node again, as the command does at SIGHUP: the definitions, the keys of
+    /// the log, the access file and the certificates. A file that cannot be used changes nothing. This
+    /// does not wait for the changes.
+    pub fn reload(&self) {
+        if let Some(Err(error)) = self.everview.node().keys.as_ref().map(|keys| keys.read_added()) {
+            logging::warn!("the keys of the log stay as they are: {error}");
+        }
+        self.reloads.send_replace(());
+    }
+
     /// Blocks until the process receives Ctrl+C or SIGTERM.
     pub fn wait_for_signal(&self) {
         self.runtime.block_on(signal());
@@ -205,7 +230,10 @@ impl Running {
         self.runtime.block_on(self.working.stop());
         self.runtime.block_on(self.everview.node().save_uptime());
         // If this fails, a standby takes over when the lease has expired.
-        let _ = self.runtime.block_on(self.everview.node().writer.in_cluster(ClusterJob::HandOver));
+        if self.everview.node().is_in_touch() {
+            let writer = &self.everview.node().writer;
+            let _ = self.runtime.block_on(writer.in_cluster(ClusterJob::HandOver));
+        }
         self.everview.node().set_stopping(true);
         // The server may have ended already.
         let _ = self.stop.send(());

@@ -1,6 +1,7 @@
 //! The definitions file that a node is started with. It replaces the last definitions only if it
 //! has changed, since those may have come later: by `PUT /definitions`, or from another node.
 
+use std::error::Error;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -9,19 +10,22 @@ use std::time::Duration;
 use everview_core::{Concern, Warning};
 use everview_protocol::release::check_keeps_rules;
 use tokio::runtime::Runtime;
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 
 use super::ServeError;
 use super::app_file::AppFile;
-use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
 use crate::log::{CHOSEN, LAST_READ, LogError, LogKeys, write_for_owner};
+use crate::logging;
 use crate::node::{Action, DefinitionsText, Node, Publication, module_of};
 use crate::rules::AppModule;
 use crate::writer::{ClusterJob, NodeLog, WriteError};
 
 /// How long the start of a node waits for its module.
 const MODULE_PATIENCE: Duration = Duration::from_secs(15);
+
+/// The pause between two looks at a store that is away.
+const STORE_PAUSE: Duration = Duration::from_millis(50);
 
 /// A definitions file or a module that the node's views are made from.
 pub(super) struct ViewsFile {
@@ -58,6 +62,11 @@ impl ViewsFile {
         let is_outdated = match (fs::read_to_string(folder.join(LAST_READ)), log) {
             _ if file.replaced.is_none() => false,
             (Ok(last), _) => last == digest(&file.text),
+            (Err(_), NodeLog::Shared(replica)) if !replica.is_set_up() => {
+                let path = file.path.display();
+                logging::warn!("{path} is not used, since only the shared log knows if it is old");
+                return Ok(None);
+            }
             // A new node often comes with the file that the cluster began with.
             (Err(_), NodeLog::Shared(replica)) => replica.has_had_definitions(&file.text)?,
             (Err(_), NodeLog::Own(_)) => false,
@@ -68,12 +77,12 @@ impl ViewsFile {
             )?;
             return Ok(Some(file));
         }
-        eprint_line(&format!(
-            "everview: {} is not used, since its definitions have been replaced. To go back to \
+        logging::warn!(
+            "{} is not used, since its definitions have been replaced. To go back to \
              them, change the file or send it to PUT {}",
             file.path.display(),
             if file.module.is_some() { "/app" } else { "/definitions" }
-        ));
+        );
         remember(folder, &file.text);
         Ok(None)
     }
@@ -87,7 +96,7 @@ impl ViewsFile {
             node.views.run_on_latest(move |engine| engine.warnings().into_iter().find(has_failed));
         let Some(warning) = failed.await.ok()? else { return Some(self) };
         let (path, warning) = (self.path.display(), printable(&warning.to_string()));
-        eprint_line(&format!("everview: {path} does not replace the definitions, since {warning}"));
+        logging::warn!("{path} does not replace the definitions, since {warning}");
         node.take_over(|| Some(replaced)).await;
         None
     }
@@ -100,7 +109,7 @@ impl ViewsFile {
     async fn record(self, node: &Node) {
         remember(&self.folder, &self.text);
         if self.replaced.is_some() {
-            eprint_line(&format!("everview: {} has replaced the definitions", self.path.display()));
+            logging::info!("{} has replaced the definitions", self.path.display());
             let by = self.publication(node).by;
             let (definitions, app) = (digest(&self.text), module_of(&self.text));
             node.audit.record(&Action::DefinitionsReplaced { by, definitions, app }).await;
@@ -113,7 +122,7 @@ impl ViewsFile {
         let Some(module) = &self.module else { return Some(self) };
         while let Err(error) = node.store_module(module).await {
             if !matches!(&error, WriteError::Log(it) if matches!(**it, LogError::Unavailable(_))) {
-                eprint_line(&format!("everview: {} is not stored: {error}", self.path.display()));
+                logging::warn!("{} is not stored: {error}", self.path.display());
                 node.take_over(|| self.replaced).await;
                 return None;
             }
@@ -147,8 +156,36 @@ pub(super) fn remember(folder: &Path, definitions: &str) {
         .and_then(|()| fs::rename(&new, &last_read));
     // A full disk must not keep the node from starting.
     if let Err(error) = written {
-        eprint_line(&format!("everview: {}: {error}", last_read.display()));
+        logging::warn!("{}: {error}", last_read.display());
     }
+}
+
+/// Replaces the definitions at each reload, if their file has changed since the node last read it.
+pub(super) async fn read_again(path: PathBuf, node: Arc<Node>, mut reloads: watch::Receiver<()>) {
+    let Some(folder) = &node.folder else { return };
+    while reloads.changed().await.is_ok() {
+        if let Err(error) = replace(&path, &node, folder).await {
+            let error = printable(&error.to_string());
+            logging::warn!("{} does not replace the definitions: {error}", path.display());
+        }
+    }
+}
+
+async fn replace(
+    path: &Path,
+    node: &Node,
+    folder: &Path,
+) -> Result<(), Box<dyn Error + Send + Sync>> {
+    let text = DefinitionsText::of_file(path, node.keys.as_deref())?;
+    let is_known = fs::read_to_string(folder.join(LAST_READ)).is_ok_and(|it| it == digest(&text));
+    if !is_known && node.definitions().await != text {
+        let publication = publication(path, false, node);
+        node.begin_define(&text, &publication).await?;
+        node.finish_define(text.clone(), publication).await?;
+        logging::info!("{} has replaced the definitions", path.display());
+    }
+    remember(folder, &text);
+    Ok(())
 }
 
 /// Stores or shares the definitions that a node has started with, and keeps them up to date.
@@ -162,7 +199,8 @@ pub(super) fn keep_definitions(
         file.as_ref().is_some_and(|file| file.replaced.is_some()) && !node.views.state().is_current;
     let can_wait = node.cluster.is_none() && file.is_some() && !is_slow;
     let (shared, is_shared) = oneshot::channel::<()>();
-    let has_module = file.as_ref().is_some_and(|file| file.module.is_some()) && !is_slow;
+    let has_module =
+        file.as_ref().is_some_and(|file| file.module.is_some()) && !is_slow && node.is_in_touch();
     let writer = node.writer.clone();
     let keeping = runtime.spawn(async move {
         let (file, can_share) = match file {
@@ -178,6 +216,10 @@ pub(super) fn keep_definitions(
         let at_start = || Publication::new(None, "start", "In use when the node started");
         let publication = file.as_ref().map_or_else(at_start, |file| file.publication(&node));
         if let Some(cluster) = &node.cluster {
+            // Sharing locks the definitions, which clients read while the store is away.
+            while !node.is_in_touch() {
+                tokio::time::sleep(STORE_PAUSE).await;
+            }
             let is_changed = file.as_ref().is_some_and(|file| file.replaced.is_some());
             if can_share
                 && node.share_definitions(cluster, is_changed, publication).await
@@ -194,9 +236,9 @@ pub(super) fn keep_definitions(
                     file.record(&node).await;
                 }
                 // A full disk must not keep the node from starting.
-                Err(error) => eprint_line(&format!(
-                    "everview: the definitions are not stored for the next start: {error}"
-                )),
+                Err(error) => {
+                    logging::warn!("the definitions are not stored for the next start: {error}");
+                }
             }
         } else if are_proposed {
             node.propose_views().await;

@@ -21,7 +21,7 @@ use crate::watched::{Files, Watched};
 /// Accepts encrypted connections.
 #[derive(Debug)]
 pub(crate) struct Acceptor {
-    own: Arc<Certificate>,
+    pub(crate) own: Arc<Certificate>,
     /// The file with the certificates of the clients, if they need one.
     clients: Option<PathBuf>,
     /// None while that file is empty.

@@ -81,10 +81,14 @@ fn chain(file: &Path) -> Result<Vec<tls::Certificate<'static>>, CertificateError
     Ok(chain.iter().map(|der| tls::Certificate::from_der(der).to_owned()).collect())
 }
 
-/// Adds the key in `EVERVIEW_KEY` to a request, if there is one.
+/// Adds the key in `EVERVIEW_KEY`, or in the file that `EVERVIEW_KEY_FILE` names, to a request.
 pub(crate) fn with_key<B>(request: RequestBuilder<B>) -> RequestBuilder<B> {
-    match env::var("EVERVIEW_KEY") {
-        Ok(key) => request.header("authorization", ["Bearer ", key.trim()].concat()),
-        Err(_) => request,
+    let in_file = || {
+        let read = fs::read_to_string(env::var_os("EVERVIEW_KEY_FILE")?);
+        read.inspect_err(|error| crate::logging::warn!("EVERVIEW_KEY_FILE: {error}")).ok()
+    };
+    match env::var("EVERVIEW_KEY").ok().or_else(in_file) {
+        Some(key) => request.header("authorization", ["Bearer ", key.trim()].concat()),
+        None => request,
     }
 }

@@ -24,6 +24,11 @@ impl MemoryBudget {
         Self { bytes, window: WINDOW_BYTES.min(bytes / 32) }
     }
 
+    /// Returns all bytes, if they have a limit.
+    pub(crate) fn limit(self) -> Option<u64> {
+        Some(self.bytes).filter(|bytes| *bytes < u64::MAX)
+    }
+
     /// Returns the bytes of all engines together.
     fn engines(self) -> u64 {
         self.bytes - OWN_BYTES.clamp(self.bytes / 8, self.bytes / 2)

@@ -73,8 +73,7 @@ impl CacheFolder {
             if !labels.iter().any(fits)
                 && let Err(error) = fs::remove_file(entry.path())
             {
-                let line = format!("everview: cannot remove {}: {error}", entry.path().display());
-                crate::command_line::eprint_line(&line);
+                crate::logging::warn!("cannot remove {}: {error}", entry.path().display());
             }
         }
     }

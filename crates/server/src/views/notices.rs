@@ -1,16 +1,16 @@
-//! What a node tells about its views, in `/views` and on standard error.
+//! What a node tells about its views, in `/views` and in its log.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_core::{Engine, View};
+use everview_core::{Concern, Engine, View, Warning};
 use everview_protocol::definitions::slices;
 use everview_protocol::wire::AUDIT_STREAM;
 
 use super::Views;
-use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
+use crate::logging;
 use crate::slices::Slices;
 
 /// The most notices at a time, and the most that are printed in the life of a node.
@@ -25,35 +25,63 @@ const PAUSE_FACTOR: u32 = 100;
 
 /// Returns a sentence for each thing that is wrong with the views, or may be.
 pub(crate) fn notices(engine: &Engine, slices: &Slices) -> Vec<String> {
-    found(engine, slices).into_iter().map(|(_, text)| text).collect()
+    found(engine, slices).into_iter().map(|notice| notice.text).collect()
 }
 
-/// Returns the notices, each after a name that stays the same while its numbers change.
-fn found(engine: &Engine, slices: &Slices) -> Vec<(String, String)> {
+struct ViewsNotice {
+    /// Stays the same while the numbers in the text change.
+    name: String,
+    text: String,
+    /// The text without values and names of streams, for the log.
+    line: String,
+}
+
+impl ViewsNotice {
+    /// Creates a notice whose text has no event data.
+    fn plain(name: String, text: String) -> Self {
+        Self { name, line: text.clone(), text }
+    }
+
+    fn of_warning(mut warning: Warning) -> Self {
+        let name = format!("{} {:?}", warning.view, std::mem::discriminant(&warning.concern));
+        let text = warning.to_string();
+        match &mut warning.concern {
+            Concern::FarAhead { id, .. } => *id = None,
+            Concern::NumberAsText { example, .. } | Concern::TextBesideNumber { example, .. } => {
+                *example = "…".into();
+            }
+            _ => {}
+        }
+        Self { name, text, line: warning.to_string() }
+    }
+}
+
+fn found(engine: &Engine, slices: &Slices) -> Vec<ViewsNotice> {
     let refused = engine.build_error().map(|error| {
         let text = format!("the new definitions were not applied: {error}");
-        (text.clone(), text)
+        ViewsNotice::plain(text.clone(), text)
     });
-    let warnings = engine.warnings().into_iter().map(|warning| {
-        (
-            format!("{} {:?}", warning.view, std::mem::discriminant(&warning.concern)),
-            warning.to_string(),
-        )
-    });
+    let warnings = engine.warnings().into_iter().map(ViewsNotice::of_warning);
     // A log with only the node's own events says nothing about names.
     let has_events = engine.log().version(AUDIT_STREAM) < engine.head().get();
     let unmatched = if has_events { engine.unmatched() } else { Vec::new() };
-    let unmatched = unmatched
-        .iter()
-        .map(|it| (format!("{} {} {}", it.view, it.place, it.name), it.to_string()));
+    let unmatched = unmatched.iter().map(|it| {
+        ViewsNotice::plain(format!("{} {} {}", it.view, it.place, it.name), it.to_string())
+    });
     let left_out = |view: View<'_>| {
         let (name, (_, error)) = (view.name(), view.errors().next()?);
-        Some((name.to_owned(), format!("the view `{name}` leaves out rows: {error}")))
+        let told = |reason| format!("the view `{name}` leaves out rows: {reason}");
+        let (text, line) = (told(error.to_string()), told("see /views".into()));
+        Some(ViewsNotice { name: name.into(), text, line })
     };
     let left_out = engine.views().filter_map(left_out);
     let differing = engine.view(slices::STREAMS).map(|_| slices::notices(engine.definitions()));
-    let differing = differing.into_iter().flatten().map(|text| (text.clone(), text));
-    let first = refused.into_iter().chain(slices.notices()).chain(differing);
+    let differing =
+        differing.into_iter().flatten().map(|text| ViewsNotice::plain(text.clone(), text));
+    let line = "errors close streams or groups of slices: see /views";
+    let closed = slices.notices().into_iter();
+    let closed = closed.map(|(name, text)| ViewsNotice { name, text, line: line.into() });
+    let first = refused.into_iter().chain(closed).chain(differing);
     first.chain(warnings).chain(unmatched).chain(left_out).take(MAX_NOTICES).collect()
 }
 
@@ -68,10 +96,9 @@ impl Views {
                 (found(engine, &slices), start.elapsed())
             });
             let Ok((notices, took)) = look.await else { return };
-            for (name, text) in notices {
-                if printed.insert(name) {
-                    eprint_line(&format!("everview: {}", printable(&text)));
-                }
+            let new = notices.into_iter().filter(|notice| printed.insert(notice.name.clone()));
+            for line in new.map(|notice| notice.line).collect::<BTreeSet<_>>() {
+                logging::unpaced!(WARN, "{}", printable(&line));
             }
             tokio::time::sleep(PAUSE.max(took * PAUSE_FACTOR)).await;
             if states.changed().await.is_err() {

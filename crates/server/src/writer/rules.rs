@@ -7,9 +7,9 @@ use everview_core::command::{Command, Context, DispatchError, Outcome};
 use super::command::StreamEvent;
 use super::group::Group;
 use super::{CommandJob, WriteError, WriterThread, memo};
-use crate::clock;
 use crate::log::EventLog;
-use crate::rules::{Admission, FEW_EVENTS, FOLD_PAGE, GROUP_TIME, console};
+use crate::rules::{Admission, FEW_EVENTS, FOLD_PAGE, GROUP_TIME};
+use crate::{clock, logging};
 
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     /// Loads the module of the definitions, as far as that needs no waiting.
@@ -41,11 +41,15 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         }
         let decided = self.decide(group, dispatch);
         let unavailable = self.rules.end_command(&command.command_type);
-        let Some(Err(WriteError::Command(error @ DispatchError::Undecided { .. }))) = &decided
+        let Some(Err(WriteError::Command(DispatchError::Undecided { problem, .. }))) = &decided
         else {
             return decided;
         };
-        console::print(&error.to_string());
+        // The rest of an exception may have data of the command or of its stream.
+        let mut parts = problem.split(": ");
+        let place = parts.next().filter(|it| it.contains(':') && !it.contains(' '));
+        let error = parts.next().filter(|it| it.ends_with("Error") && !it.contains(' '));
+        logging::warn!(command = &*command.command_type, place, error, "the rules have failed");
         unavailable.map_or(decided, |problem| Some(Err(WriteError::Rules(problem))))
     }
 

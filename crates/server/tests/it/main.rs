@@ -4,6 +4,8 @@
 
 mod capsule;
 mod durable;
+#[cfg(unix)]
+mod operate;
 mod released;
 mod replay;
 mod serve;

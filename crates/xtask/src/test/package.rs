@@ -49,6 +49,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "failover.test.mjs",
         "import.test.mjs",
         "releases.test.mjs",
+        "operate.test.mjs",
         "reactions.test.mjs",
         "released.test.mjs",
         "rights.test.mjs",

@@ -5,7 +5,7 @@ use std::fmt;
 use anyhow::Result;
 
 use super::gate::Gate;
-use super::{analysis, e2e, javascript, package, readme, released, rust, tidy, wasm};
+use super::{analysis, deploy, e2e, javascript, package, readme, released, rust, tidy, wasm};
 use crate::{api, bench, simulate};
 
 /// A step.
@@ -78,6 +78,9 @@ pub(super) const FULL: &[Step] = &[
     step("simulate", "10,000 seeds, a million resumes, controls", |_| simulate::gate()),
     step("readme", "the commands in README.md, with the packaged crates", readme::run),
     step("tutorial", "the steps of docs/tutorial.md, as they are written", e2e::tutorial),
+    step("alerts", "the alert rules fire when they should, by promtool", deploy::alerts),
+    step("compose", "the Compose file and its settings for NATS are valid", deploy::compose),
+    step("unit", "the systemd unit is valid", deploy::unit),
     step("trunk", "the dashboard alone, by trunk serve", readme::trunk),
     step("install", "the README's command installs the dashboard from git", readme::install),
 ];

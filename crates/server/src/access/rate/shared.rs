@@ -117,9 +117,9 @@ impl SharedBuckets {
         match reason {
             _ if reason == earlier => {}
             Some(reason) => {
-                tracing::warn!(reason, "Redis cannot count, so this node allows its share");
+                crate::logging::warn!(reason, "Redis cannot count, so this node allows its share");
             }
-            None => tracing::info!("Redis counts again"),
+            None => crate::logging::info!("Redis counts again"),
         }
     }
 

@@ -17,7 +17,7 @@ use ureq::http::Uri;
 use super::keys::{self, SigningKey};
 use super::settings::{TokenSettings, invalid};
 use crate::access::AccessError;
-use crate::command_line::eprint_line;
+use crate::logging;
 
 /// The seconds after which keys are fetched again, unless the file sets them.
 const RENEW_SECONDS: u32 = 300;
@@ -91,7 +91,7 @@ impl Issuer {
     }
 
     /// Returns true if the issuer may have keys that could not be fetched.
-    pub(super) fn is_away(&self) -> bool {
+    pub(in crate::access) fn is_away(&self) -> bool {
         let asked = self.asked.lock().unwrap_or_else(PoisonError::into_inner).last;
         let fetched = self.fetched.borrow();
         !fetched.has_succeeded || fetched.begun < Some(asked)
@@ -168,9 +168,11 @@ impl Source {
                 )),
             };
             if problem != said {
-                let news =
-                    problem.as_deref().unwrap_or("the keys of the issuer of tokens are here");
-                eprint_line(&format!("everview: {news}"));
+                if let Some(problem) = &problem {
+                    logging::warn!("{problem}");
+                } else {
+                    logging::info!("the keys of the issuer of tokens are here");
+                }
                 said = problem;
             }
             let pause = if keys.is_ok() { self.renew } else { self.renew.min(PAUSE) };

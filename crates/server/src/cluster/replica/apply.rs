@@ -10,12 +10,12 @@ use everview_core::Epoch;
 use everview_protocol::wire::IncidentReport;
 use serde::{Deserialize, Serialize};
 
-use super::{Replica, of_other_log, patiently};
+use super::{Patience, Replica, of_other_log};
 use crate::clock;
 use crate::cluster::entry::{Change, Entry, EntryHash, encode, hash, read_or_skip};
-use crate::command_line::eprint_line;
 use crate::feed::Commit;
 use crate::log::{EventLog as _, GroupRows, LogError};
+use crate::logging;
 use crate::traces::Spans;
 use crate::writer::LogChange;
 
@@ -84,7 +84,7 @@ impl Replica {
             }
             self.give_back(head)?;
         } else if self.copy.is_damaged() {
-            eprint_line("everview: this node's copy of the log is damaged, and is made anew");
+            logging::error!("this node's copy of the log is damaged, and is made anew");
             self.start_over()?;
         }
         if let Some(timeline) = timeline {
@@ -120,14 +120,16 @@ impl Replica {
         let (history, end) = (self.copy.history().clone(), self.copy.head());
         let file = self.folder.join(format!("lost-{}.sqlite", clock::now().millis()));
         self.copy.reader()?.back_up(&file)?;
-        eprint_line(&format!(
-            "everview: the shared log has lost its latest entries. {} is a backup with them",
+        logging::error!(
+            "the shared log has lost its latest entries. {} is a backup with them",
             file.display()
-        ));
+        );
         self.start_over()?;
         self.read_to(head)?;
         let shared = history.parting(end, self.copy.history()).min(self.copy.head());
-        self.cluster.members().lost += end.get() - shared.get();
+        let (mut members, events) = (self.cluster.members(), end.get() - shared.get());
+        (members.lost, members.all_lost) = (members.lost + events, members.all_lost + events);
+        logging::warn!(events, "the log is copied anew, without the lost events");
         Ok(())
     }
 
@@ -205,6 +207,10 @@ impl Replica {
                 if leader != mark.leader {
                     let mut members = self.cluster.members();
                     (members.leader, members.listening) = (leader.clone(), Instant::now());
+                    if self.starting.is_none() {
+                        let (from, to) = (mark.leader.as_deref(), leader.as_deref());
+                        logging::info!(from, to, epoch = epoch.get(), "the leader has changed");
+                    }
                 }
                 mark.leader = leader;
             }
@@ -229,10 +235,10 @@ impl Replica {
         self.compare_last()?;
         let before = self.mark.number;
         if !is_of_node {
-            eprint_line(&format!(
-                "everview: entry {} of the shared log is skipped, since no node wrote it",
+            logging::warn!(
+                "entry {} of the shared log is skipped, since no node wrote it",
                 mark.number
-            ));
+            );
         } else if 0 < before
             && Entry::read(before, &self.page(before - 1)?[0].1, &self.store.wrapping).is_err()
         {
@@ -248,7 +254,7 @@ impl Replica {
     /// Returns true if the shared log has had these definitions. This may read all of it.
     pub(crate) fn has_had_definitions(&mut self, text: &str) -> Result<bool, LogError> {
         let mut after = 0;
-        patiently(|| {
+        Patience::ToStart.run(|| {
             self.catch_up()?;
             while after < self.mark.number {
                 for (number, bytes) in self.page(after)? {

@@ -5,8 +5,8 @@
 
 use super::Replica;
 use crate::cluster::entry::Change;
-use crate::command_line::eprint_line;
 use crate::log::{ERASED_STREAM, EventLog as _, GroupRows, LogError};
+use crate::logging;
 use crate::writer::LogChange;
 
 impl Replica {
@@ -57,9 +57,7 @@ impl Replica {
         {
             if self.send(&self.entry(Change::Erasure(slot))?)? {
                 let stream = format!("{ERASED_STREAM}{slot}");
-                eprint_line(&format!(
-                    "everview: the shared log had lost an erasure: {stream} is erased again"
-                ));
+                logging::warn!("the shared log had lost an erasure: {stream} is erased again");
                 self.cluster.members().erased_again.push(stream);
             }
         }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use everview_cluster::Term;
 use everview_core::{Epoch, Position};
 
-use super::{Replica, patiently};
+use super::{Patience, Replica};
 use crate::cluster::entry::Change;
 use crate::log::{EventLog as _, LogError, MovedAnswer, MovedEvent, MovedRows};
 use crate::traces::Spans;
@@ -26,7 +26,7 @@ impl Replica {
         mut prepare: impl FnMut(&mut Self) -> Result<(Option<Change>, T), LogError>,
     ) -> Result<T, LogError> {
         loop {
-            if !patiently(|| self.take_turn())? {
+            if !Patience::ToStart.run(|| self.take_turn())? {
                 continue;
             }
             let (change, made) = prepare(self)?;

@@ -1,5 +1,5 @@
 //! The secrets of subjects in a file beside the copy. Without them, the copy of an encrypted log
-//! could not fill a store that is lost.
+//! could neither fill a store that is lost, nor be read at a start without the store.
 
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::ops::Range;
@@ -7,7 +7,7 @@ use std::path::Path;
 
 use super::Replica;
 use crate::cluster::{COPY, SECRETS};
-use crate::log::{LogError, SLOT_BYTES, for_owner};
+use crate::log::{LogError, LogKeys, SLOT_BYTES, for_owner};
 
 impl Replica {
     /// Writes the secrets in these slots to the file, as far as there are any. The copy has to be a
@@ -32,6 +32,13 @@ impl Replica {
     pub(super) fn keep_erasure(&mut self, slot: u32) -> Result<(), LogError> {
         self.keep_secrets(slot as usize..slot as usize + 1)
     }
+}
+
+/// Takes the secrets from the file in a data folder, until the store has been reached.
+pub(super) fn load_secrets(folder: &Path, keys: &LogKeys) -> Result<(), LogError> {
+    let bytes = std::fs::read(folder.join(COPY).join(SECRETS))?;
+    keys.subjects.change(|slots| *slots = bytes.as_chunks().0.to_vec());
+    Ok(())
 }
 
 /// Writes bytes at an offset, unless they are there. No old secret is left in another place.

@@ -3,15 +3,17 @@
 //! Nobody follows the node yet, so the groups of many entries are written as one.
 
 use std::collections::VecDeque;
-use std::fmt;
+use std::time::{Duration, Instant};
+use std::{fmt, thread};
 
 use bytes::Bytes;
 
 use super::apply::Mark;
 use super::connection::Pages;
-use super::{Replica, patiently};
+use super::{RETRY_PAUSE, Replica};
 use crate::cluster::entry::{Change, Entry, hash};
 use crate::log::{EventLog as _, GroupRows, LogError};
+use crate::logging;
 
 /// The bytes of entries that are written in one transaction, and that are read meanwhile.
 const BATCH_BYTES: u32 = 8 << 20;
@@ -42,14 +44,66 @@ impl fmt::Display for Copied {
     }
 }
 
+/// How long a node that starts waits for its store.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Patience {
+    /// It has nothing to serve, and ends. An election of `JetStream` fits in.
+    ToStart,
+    /// It then serves reads from its copy.
+    ToServeCopy,
+}
+
+impl Patience {
+    /// Repeats an attempt while the store is away.
+    pub(super) fn run<T>(
+        self,
+        mut attempt: impl FnMut() -> Result<T, LogError>,
+    ) -> Result<T, LogError> {
+        let time = Duration::from_secs(if self == Self::ToStart { 15 } else { 2 });
+        let mut deadline = None;
+        loop {
+            let result = attempt();
+            let Err(error @ LogError::Unavailable(_)) = &result else { return result };
+            let deadline = deadline.get_or_insert_with(|| {
+                logging::warn!("{error}. Trying for {time:?}");
+                Instant::now() + time
+            });
+            if *deadline <= Instant::now() {
+                return result;
+            }
+            thread::sleep(RETRY_PAUSE);
+        }
+    }
+}
+
 impl Replica {
+    /// Brings the copy up to date. If the store is away, the copy may have to do.
+    pub(super) fn begin(&mut self, patience: Patience) -> Result<(), LogError> {
+        let can_serve = patience == Patience::ToServeCopy && 0 < self.mark.number;
+        if self.is_set_up || !can_serve {
+            match self.copy_at_start() {
+                Err(LogError::Unavailable(_)) if can_serve => {}
+                result => return result,
+            }
+        }
+        // A crash may have come between the note of an erasure and the end of its secret.
+        for slot in self.store.erased.clone() {
+            self.store.forget_secret(slot)?;
+        }
+        self.copy.notice_erasures();
+        let events = self.copy.head().get();
+        logging::warn!(events, "the node serves reads from its copy until the shared log is back");
+        self.starting = None;
+        Ok(())
+    }
+
     /// Copies the shared log, and what is added to it meanwhile.
-    pub(super) fn copy_at_start(&mut self) -> Result<(), LogError> {
+    fn copy_at_start(&mut self) -> Result<(), LogError> {
         let mut last_round = u64::MAX;
         loop {
             let before = self.mark.number;
             // The time for a store that is away begins anew whenever the copy has got on.
-            let is_through = patiently(|| match self.catch_up() {
+            let is_through = Patience::ToStart.run(|| match self.catch_up() {
                 Err(LogError::Unavailable(_)) if before < self.mark.number => Ok(false),
                 result => result.map(|()| true),
             })?;

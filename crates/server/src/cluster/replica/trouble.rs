@@ -6,9 +6,9 @@ use tokio::sync::watch;
 
 use super::Replica;
 use crate::cluster::entry::Change;
-use crate::command_line::eprint_line;
 use crate::command_line::output::printable;
 use crate::log::LogError;
+use crate::logging;
 
 /// The time without an error after which the store is tried again, or the trouble is over.
 const CALM: Duration = Duration::from_secs(1);
@@ -39,7 +39,7 @@ impl Trouble {
     pub(crate) fn fail(&mut self, error: &LogError) {
         let line = printable(&error.to_string());
         if self.lines.len() < MOST_LINES && !self.lines.contains(&line) {
-            eprint_line(&format!("everview: {line}"));
+            logging::error!("{line}");
             self.lines.push(line.clone());
         }
         self.reason.send_replace(Some(line));
@@ -51,7 +51,7 @@ impl Trouble {
         if self.owed.is_none() {
             self.reason.send_replace(None);
             if self.latest.take_if(|latest| CALM <= latest.elapsed()).is_some() {
-                eprint_line("everview: the shared log works again");
+                logging::info!("the shared log works again");
                 self.lines.clear();
             }
         }
@@ -65,9 +65,7 @@ impl Trouble {
             Err(LogError::TooLarge { most, .. }) => {
                 self.owed = self.owed.map(|_| 0);
                 if self.limit.replace(*most) != Some(*most) {
-                    eprint_line(&format!(
-                        "everview: the shared log refuses writes of more than {most} bytes"
-                    ));
+                    logging::warn!("the shared log refuses writes of more than {most} bytes");
                 }
             }
             Err(error) => {

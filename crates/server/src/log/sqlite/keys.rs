@@ -99,6 +99,15 @@ impl LogKeys {
         Ok(Self { file: file.into(), keys: keys.into(), names, subjects })
     }
 
+    /// Reads the keys, and the secrets of the subjects from a file that need not be beside them.
+    pub(crate) fn read_apart(file: &Path, subjects: Option<&Path>) -> Result<Self, LogError> {
+        let keys = Self::read(file)?;
+        match subjects {
+            Some(subjects) => keys.with_secrets(subjects.into()),
+            None => Ok(keys),
+        }
+    }
+
     /// Takes the secrets of the subjects from this file.
     pub(crate) fn with_secrets(self, file: PathBuf) -> Result<Self, LogError> {
         Ok(Self { subjects: SubjectSecrets::at(file)?, ..self })

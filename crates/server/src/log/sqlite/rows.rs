@@ -138,7 +138,7 @@ impl SqliteLog {
         if let Some(connection) = &self.connection {
             self.checkpointer.after_commit(connection);
             if let Some(events) = self.wear.check(connection, end.position) {
-                tracing::warn!(
+                crate::logging::warn!(
                     events,
                     "the latest log key is worn: add one with `everview log-key`"
                 );

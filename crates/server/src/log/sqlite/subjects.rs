@@ -118,6 +118,10 @@ impl SubjectSecrets {
         Ok(Self { file, slots: slots.into() })
     }
 
+    pub(crate) fn file(&self) -> &Path {
+        &self.file
+    }
+
     fn slots(&self) -> MutexGuard<'_, Slots> {
         self.slots.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -129,7 +133,7 @@ impl SubjectSecrets {
         let secret = secret.ok_or_else(|| {
             self.failed(format!(
                 "expected the keys of more than {slot} subjects, found {}: put back the latest \
-                 copy of this file",
+                 copy of this file, or name it with --log-subjects",
                 slots.len()
             ))
         })?;

@@ -5,7 +5,7 @@ use std::time::Instant;
 use everview_core::{DefineError, DefineProblem, Position};
 
 use super::{Folding, IDLE_TIME, give_back_memory};
-use crate::command_line::eprint_line;
+use crate::logging;
 use crate::slices::closing::needs_past;
 use crate::views::far_past::KEEP_TIME;
 use crate::views::second::{Purpose, STEP_EVENTS, SecondEngine};
@@ -172,7 +172,7 @@ impl Folding {
                 self.run_waiting();
             }
             Err(problem) => {
-                eprint_line(&format!("everview: the past cannot be folded: {problem}"));
+                logging::error!("the past cannot be folded: {problem}");
                 self.whole_failed = Some(Instant::now());
                 for task in self.waiting.drain(..) {
                     task(Err(PastError::Unreachable(problem.clone())));
@@ -188,7 +188,7 @@ impl Folding {
         let (mut build, has_arrived) = match advanced {
             Ok(advanced) => advanced,
             Err(problem) => {
-                eprint_line(&format!("everview: the new views cannot be built: {problem}"));
+                logging::error!("the new views cannot be built: {problem}");
                 let problem = DefineProblem::HistoryMissing { base: engine.log().base() };
                 let error = DefineError { view: String::new(), place: "log".into(), problem };
                 return engine.note_awaited(Err(error));

@@ -1,0 +1,95 @@
+//! The reasons for which a node does not start.
+
+use std::io;
+use std::net::SocketAddr;
+
+use everview_core::DefineError;
+use everview_protocol::definitions::DefinitionsError;
+
+use crate::access::AccessError;
+use crate::log::LogError;
+use crate::tls::CertificateError;
+
+/// Why a node did not start.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ServeError {
+    /// The log could not be opened or written.
+    #[error(transparent)]
+    Log(#[from] LogError),
+    /// The address is in use, or the process may not listen on it.
+    #[error("cannot listen at {address}: {error}. Choose another address with --listen")]
+    Listen {
+        /// The address.
+        address: SocketAddr,
+        /// Why.
+        error: io::Error,
+    },
+    /// A file could not be read or written.
+    #[error("{file}: {error}")]
+    File {
+        /// The file.
+        file: String,
+        /// Why.
+        error: io::Error,
+    },
+    /// The definitions file could not be parsed.
+    #[error("{file}: {error}")]
+    Definitions {
+        /// The file.
+        file: String,
+        /// The error, with its place.
+        error: DefinitionsError,
+    },
+    /// The definitions were parsed, but the engine refused them.
+    #[error("{file}: {error}")]
+    Define {
+        /// The file.
+        file: String,
+        /// The view, and what is wrong with it.
+        error: Box<DefineError>,
+    },
+    /// The module of the application cannot be used. The text has file and line.
+    #[error("{0}")]
+    App(String),
+    /// The access file cannot be used.
+    #[error("{file}: {error}")]
+    Access {
+        /// The file.
+        file: String,
+        /// Why.
+        error: AccessError,
+    },
+    /// The certificate or its key cannot be used.
+    #[error(transparent)]
+    Certificate(#[from] CertificateError),
+    /// Other machines could read and change everything.
+    #[error(
+        "other machines can reach {address}: add --tls and --access (docs/security.md), or --unguarded \
+         if a proxy guards the node"
+    )]
+    Exposed {
+        /// The address.
+        address: SocketAddr,
+    },
+    /// An allowed origin or host name is none, so no request could match it.
+    #[error("expected {expected}, found `{found}`: name each one, without a path or `*`")]
+    Allowed {
+        /// The form that it must have.
+        expected: &'static str,
+        /// The text.
+        found: String,
+    },
+    /// A secret for signing posts has not the form that receivers expect.
+    #[error("expected a secret for webhooks as `whsec_` and 24 to 64 bytes in Base64")]
+    WebhookSecret,
+    /// Other nodes could not send clients to this one.
+    #[error("clients cannot connect to {address}: name the address of this node with --advertise")]
+    Unadvertised {
+        /// The address that the node listens on.
+        address: SocketAddr,
+    },
+    /// The operating system refused a thread, a socket or the like.
+    #[error("the node could not be started: {0}")]
+    System(io::Error),
+}

@@ -1,0 +1,5 @@
+id: line-without-pace
+invalid:
+  - 'fn f() { tracing::warn!("the store is away"); }'
+valid:
+  - 'fn f() { logging::warn!("the store is away"); }'
