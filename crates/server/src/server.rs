@@ -28,7 +28,7 @@ use crate::tls::{Acceptor, Certificate, CertificateError};
 use crate::writer::NodeLog;
 use crate::{Everview, example, machine};
 use app_file::AppFile;
-pub(crate) use check::Finding;
+pub(crate) use check::Checked;
 pub use error::ServeError;
 use running::Entrance;
 pub use running::Running;

@@ -35,7 +35,7 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) trait Store: Send + Sync {
     /// Checks the store's version and settings, and the rights of the node. Changes nothing unless
     /// it `may_create` what is missing.
-    async fn examine(&self, may_create: bool) -> Result<Findings, LogError>;
+    async fn examine(&self, may_create: bool) -> Result<Examination, LogError>;
 
     /// Creates what is missing in the store, and checks it. Returns its name and version, and the
     /// promises that do not hold with it.
@@ -79,7 +79,7 @@ pub(super) trait Store: Send + Sync {
 
 /// The result of examining a store.
 #[derive(Debug)]
-pub(crate) struct Findings {
+pub(crate) struct Examination {
     /// The name and the version of the store.
     pub(crate) name: String,
     /// The promises that do not hold with it, a sentence each.
@@ -94,7 +94,7 @@ pub(crate) fn check(
     settings: &SharedLog,
     keys: Option<Arc<LogKeys>>,
     (own, is_unguarded): (Option<Arc<Certificate>>, bool),
-) -> Result<Findings, LogError> {
+) -> Result<Examination, LogError> {
     let (address, wrapping) = (StoreAddress::new(settings, own, is_unguarded), Wrapping(keys));
     let examine = async |attempt| {
         let store = address.connect(attempt, Arc::new(|_: &[u8]| {})).await?;

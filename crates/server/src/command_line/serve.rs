@@ -20,7 +20,7 @@ use crate::cluster::SharedLog;
 use crate::logging;
 use crate::logging::stderr::{LineFormat, LineLevel, Lines};
 use crate::region::Region;
-use crate::server::{Finding, ServeError, Server};
+use crate::server::{Checked, ServeError, Server};
 use crate::traces::Export;
 use signals::Signals;
 
@@ -204,20 +204,20 @@ fn reload_settings(first: &ServeSettings, lines: &Lines) {
 
 /// Prints a line for each test. Fails if the node would not start, or could not work.
 fn check(options: ServeOptions, settings: &ServeSettings) -> ExitCode {
-    let set = |(name, source)| Finding::Passed(format!("--{name} is set by {source}"));
+    let set = |(name, source)| Checked::Passed(format!("--{name} is set by {source}"));
     let mut findings: Vec<_> = settings.sources().map(set).collect();
     findings.extend(server(options).check());
     findings.extend(match Export::start() {
         Ok(None) => None,
-        Ok(Some(_)) => Some(Finding::Note("the collector of traces was not asked".into())),
-        Err(error) => Some(Finding::Failed(error.to_string())),
+        Ok(Some(_)) => Some(Checked::Note("the collector of traces was not asked".into())),
+        Err(error) => Some(Checked::Failed(error.to_string())),
     });
     let mut code = ExitCode::SUCCESS;
     for finding in findings {
         let (kind, text) = match finding {
-            Finding::Passed(text) => ("ok", text),
-            Finding::Note(text) => ("note", text),
-            Finding::Failed(text) => {
+            Checked::Passed(text) => ("ok", text),
+            Checked::Note(text) => ("note", text),
+            Checked::Failed(text) => {
                 code = ExitCode::FAILURE;
                 ("failed", text)
             }

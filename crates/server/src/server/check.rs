@@ -21,7 +21,7 @@ const SOON: u64 = 14 * 86_400;
 
 /// The result of one test.
 #[derive(Debug)]
-pub(crate) enum Finding {
+pub(crate) enum Checked {
     Passed(String),
     /// Something that the node cannot promise, or that was not tested.
     Note(String),
@@ -30,26 +30,26 @@ pub(crate) enum Finding {
 }
 
 #[derive(Default)]
-struct CheckReport(Vec<Finding>);
+struct CheckReport(Vec<Checked>);
 
 impl CheckReport {
     fn pass(&mut self, text: impl Into<String>) {
-        self.0.push(Finding::Passed(text.into()));
+        self.0.push(Checked::Passed(text.into()));
     }
 
     fn note(&mut self, text: impl Into<String>) {
-        self.0.push(Finding::Note(text.into()));
+        self.0.push(Checked::Note(text.into()));
     }
 
     /// Records an error, or returns the value.
     fn unless_failed<T>(&mut self, result: Result<T, impl std::fmt::Display>) -> Option<T> {
-        result.map_err(|error| self.0.push(Finding::Failed(error.to_string()))).ok()
+        result.map_err(|error| self.0.push(Checked::Failed(error.to_string()))).ok()
     }
 }
 
 impl Server {
     /// Returns what a start would find, and goes on after a failure as far as it can.
-    pub(crate) fn check(self) -> Vec<Finding> {
+    pub(crate) fn check(self) -> Vec<Checked> {
         let mut report = CheckReport::default();
         let entrance = report.unless_failed(self.entrance());
         if let Some(entrance) = &entrance {
@@ -60,7 +60,7 @@ impl Server {
         match (&keys, &self.log_keys) {
             (Some(Some((_, warning))), Some(file)) => {
                 report.pass(format!("{} has keys for the log", file.display()));
-                report.0.extend(warning.clone().map(Finding::Note));
+                report.0.extend(warning.clone().map(Checked::Note));
             }
             (_, None) => report
                 .note("without --log-keys, the log is not encrypted and nothing can be erased"),
@@ -193,7 +193,7 @@ fn check_certificate(certificate: &Certificate, report: &mut CheckReport) {
     let (from, until) = (time(first), time(last));
     if !(first..=last).contains(&now) {
         let problem = format!("the certificate is valid from {from} until {until}, so not now");
-        report.0.push(Finding::Failed(problem));
+        report.0.push(Checked::Failed(problem));
     } else if last - now < SOON {
         report.note(format!("the certificate ends soon, at {until}"));
     } else {

@@ -123,7 +123,7 @@ impl SharedBuckets {
         }
     }
 
-    async fn connect(&self) -> Result<MultiplexedConnection, Failure> {
+    async fn connect(&self) -> Result<MultiplexedConnection, RedisFailure> {
         let config =
             AsyncConnectionConfig::new().set_connection_timeout(None).set_response_timeout(None);
         let address = self.client.get_connection_info();
@@ -153,7 +153,7 @@ impl SharedBuckets {
         connection: &mut MultiplexedConnection,
         key: &str,
         rate: u32,
-    ) -> Result<Taken, Failure> {
+    ) -> Result<Taken, RedisFailure> {
         let size = f64::from(rate) * BURST_SECONDS;
         let mut call = self.take.key(format!("everview:rate:{key}"));
         let (allowed, left, wait): (u8, _, _) =
@@ -162,7 +162,7 @@ impl SharedBuckets {
     }
 }
 
-type Failure = Box<dyn Error + Send + Sync>;
+type RedisFailure = Box<dyn Error + Send + Sync>;
 
 fn connector((trusted, own): &TlsFiles) -> Result<TlsConnector, CertificateError> {
     let trust = trusted.as_deref().map_or_else(Trust::system, Trust::read)?;
@@ -173,7 +173,7 @@ fn connector((trusted, own): &TlsFiles) -> Result<TlsConnector, CertificateError
 /// Waits for a call. Its error is a reason for the operator.
 async fn within<T>(
     time: Duration,
-    call: impl Future<Output = Result<T, Failure>>,
+    call: impl Future<Output = Result<T, RedisFailure>>,
 ) -> Result<T, String> {
     let answer = timeout(time, call).await.map_err(|_| format!("no answer within {time:?}"))?;
     answer.map_err(|error| match error.downcast_ref().and_then(RedisError::redirect_node) {

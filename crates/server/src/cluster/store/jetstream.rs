@@ -20,7 +20,9 @@ use futures_util::future::select_all;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
-use super::{Findings, Hear, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, StoreAddress, unavailable};
+use super::{
+    Examination, Hear, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, StoreAddress, unavailable,
+};
 use crate::log::LogError;
 use address::Address;
 pub(super) use address::is_of_nats;
@@ -231,7 +233,7 @@ fn reason(error: &Value) -> String {
 
 #[async_trait]
 impl Store for JetStream {
-    async fn examine(&self, may_create: bool) -> Result<Findings, LogError> {
+    async fn examine(&self, may_create: bool) -> Result<Examination, LogError> {
         let version = self.client.server_info().version;
         if !self.client.is_server_compatible(2, 12, 0) {
             return Err(LogError::Unsuitable(format!(
@@ -239,7 +241,7 @@ impl Store for JetStream {
             )));
         }
         let (caveats, has_log) = self.examine_streams(may_create).await?;
-        Ok(Findings { name: format!("NATS JetStream {version}"), caveats, has_log })
+        Ok(Examination { name: format!("NATS JetStream {version}"), caveats, has_log })
     }
 
     fn most_bytes(&self) -> usize {

@@ -17,7 +17,7 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
 
-use super::{Findings, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, Timeline, unavailable};
+use super::{Examination, PAGE_BYTES, PAGE_ENTRIES, Placing, Store, Timeline, unavailable};
 use crate::log::LogError;
 pub(super) use hosts::connect;
 use tables::Schema;
@@ -98,7 +98,7 @@ fn numbered(row: &Row) -> Result<(u64, Bytes), LogError> {
 
 #[async_trait]
 impl Store for Postgres {
-    async fn examine(&self, may_create: bool) -> Result<Findings, LogError> {
+    async fn examine(&self, may_create: bool) -> Result<Examination, LogError> {
         let settings = self.client.query_typed_one(SETTINGS, &[]).await.map_err(unavailable)?;
         let name = format!("PostgreSQL {}", settings.get::<_, &str>(0));
         if !settings.get::<_, bool>(1) {
@@ -120,7 +120,7 @@ impl Store for Postgres {
             ),
         ];
         let caveats = caveats.into_iter().filter(|(holds, _)| *holds).map(|(_, it)| it.into());
-        Ok(Findings { name, caveats: caveats.chain(of_tables).collect(), has_log })
+        Ok(Examination { name, caveats: caveats.chain(of_tables).collect(), has_log })
     }
 
     fn most_bytes(&self) -> usize {

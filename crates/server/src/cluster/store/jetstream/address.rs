@@ -13,7 +13,7 @@ const SCHEMES: [&str; 2] = ["nats://", "tls://"];
 #[derive(Debug, Default)]
 pub(super) struct Address {
     /// Each with its login, which may be empty.
-    pub(super) servers: Vec<(ServerAddr, Login)>,
+    pub(super) servers: Vec<(ServerAddr, UserInfo)>,
     /// True if one of them begins with `tls://`.
     pub(super) has_tls: bool,
     /// The name of the stream, and the beginning of all subjects.
@@ -28,7 +28,7 @@ pub(super) struct Address {
 }
 
 /// A token, or a user and a password.
-pub(super) type Login = Vec<String>;
+pub(super) type UserInfo = Vec<String>;
 
 pub(in crate::cluster::store) fn is_of_nats(address: &str) -> bool {
     SCHEMES.iter().any(|scheme| address.starts_with(scheme))
@@ -73,7 +73,7 @@ impl Address {
         self.has_tls |= scheme == "tls";
         let (login, rest) = rest.rsplit_once('@').unwrap_or(("", rest));
         let login = login.splitn(2, ':').filter(|_| !login.is_empty());
-        let login: Login =
+        let login: UserInfo =
             login.map(|it| percent_decode_str(it).decode_utf8_lossy().into()).collect();
         let (rest, parameters) = rest.split_once('?').unwrap_or((rest, ""));
         let rest = rest.trim_end_matches('/');
@@ -116,7 +116,7 @@ mod tests {
 
     fn shown(text: &str) -> String {
         let Address { servers, name, has_tls, .. } = Address::read(text).unwrap();
-        let server = |(server, login): &(ServerAddr, Login)| {
+        let server = |(server, login): &(ServerAddr, UserInfo)| {
             format!("{}@{}:{}", login.join("+"), server.host(), server.port())
         };
         format!("{} {name} {has_tls}", servers.iter().map(server).collect::<Vec<_>>().join(" "))

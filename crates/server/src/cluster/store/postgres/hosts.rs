@@ -18,7 +18,7 @@ use tokio_postgres::AsyncMessage;
 
 use super::Postgres;
 use super::address::Parameters;
-use super::login::Login;
+use super::login::HostLogin;
 use super::tables::Schema;
 use crate::cluster::store::{
     CONNECT_TIMEOUT, Hear, Store as _, StoreAddress, Timeline, unavailable,
@@ -46,7 +46,7 @@ const WATCH_PAUSE: Duration = Duration::from_secs(5);
 /// One host of an address.
 #[derive(Clone)]
 struct Candidate {
-    login: Login,
+    login: HostLogin,
     schema: Option<String>,
     writes: bool,
     hear: Hear,
@@ -63,6 +63,8 @@ pub(in crate::cluster) async fn connect(
     let mut candidates = candidates(address, &hear)?;
     let (index, (mut primary, end)) = newest(&candidates).await?;
     let listen = format!("LISTEN {}", primary.schema.channel);
+    // A name cannot be a parameter. This one is a constant and hexadecimal digits.
+    // ast-grep-ignore: sql-from-text
     primary.client.batch_execute(&listen).await.map_err(unavailable)?;
     candidates.remove(index);
     primary.has_other_hosts = !candidates.is_empty();
@@ -78,7 +80,8 @@ pub(in crate::cluster) async fn connect(
 fn candidates(address: &StoreAddress, hear: &Hear) -> Result<Vec<Candidate>, LogError> {
     let parameters = Parameters::read(&address.settings.log, |name| env::var(name).ok())?;
     let candidate = |host| {
-        let (login, schema) = (Login::new(address, &parameters, host)?, parameters.get("schema"));
+        let (login, schema) =
+            (HostLogin::new(address, &parameters, host)?, parameters.get("schema"));
         let (schema, writes) = (schema.map(String::from), address.writes());
         Ok(Candidate { login, schema, writes, hear: Arc::clone(hear) })
     };

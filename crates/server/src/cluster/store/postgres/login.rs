@@ -31,16 +31,16 @@ const PASSED: [&str; 10] = [
     "tcp_user_timeout",
 ];
 
-type Stream = <MakeRustlsConnect as MakeTlsConnect<Socket>>::Stream;
+type TlsStream = <MakeRustlsConnect as MakeTlsConnect<Socket>>::Stream;
 
 /// The ways to one host, in the order in which they are tried.
 #[derive(Clone)]
-pub(super) struct Login {
+pub(super) struct HostLogin {
     config: Config,
     ways: Vec<(SslMode, MakeRustlsConnect)>,
 }
 
-impl Login {
+impl HostLogin {
     pub(super) fn new(
         address: &StoreAddress,
         parameters: &Parameters,
@@ -57,7 +57,9 @@ impl Login {
         Ok(Self { config: config(parameters, host)?, ways })
     }
 
-    pub(super) async fn connect(&self) -> Result<(Client, Connection<Socket, Stream>), LogError> {
+    pub(super) async fn connect(
+        &self,
+    ) -> Result<(Client, Connection<Socket, TlsStream>), LogError> {
         let mut reasons = Vec::new();
         for (mode, tls) in &self.ways {
             match self.config.clone().ssl_mode(*mode).connect(tls.clone()).await {

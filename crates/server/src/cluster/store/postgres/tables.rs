@@ -192,6 +192,8 @@ impl Schema {
                 REVOKE ALL ON {schema}.{name} FROM {others}"
             ));
         }
+        // Names cannot be parameters. PostgreSQL itself has quoted those of schema and roles.
+        // ast-grep-ignore: sql-from-text
         client.batch_execute(&statements.join(";")).await.map_err(|error| {
             match error.as_db_error() {
                 Some(refusal) if *refusal.code() == SqlState::RESERVED_NAME => {
