@@ -29,7 +29,7 @@ pub(super) fn LoginMenu() -> impl IntoView {
         });
     };
     part(move || {
-        let Login::As { name, role } = login.get() else { return None };
+        let Login::As { name, role, .. } = login.get() else { return None };
         let who = format!("{name}, {role}");
         Some(view! {
             <details class="menu menu-right login" node_ref=menu>

@@ -31,7 +31,7 @@ pub(crate) fn CommandsPage() -> impl IntoView {
         _ if !store.goes_on() => {
             Some("A file takes no commands: its events have all happened.".to_owned())
         }
-        Login::As { name, role } if role == "viewer" => Some(format!(
+        Login::As { name, role, .. } if role == "viewer" => Some(format!(
             "{name} is a viewer, and may not send commands. To send one, log in as a writer."
         )),
         _ => None,

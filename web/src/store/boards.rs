@@ -6,7 +6,6 @@ use everview_protocol::board::{
     Board, BoardAnswer, BoardReply, BoardRequest, Question, SavedBoards, check,
 };
 use everview_protocol::session::{Reply, Request, Source};
-use everview_protocol::wire::SLICE_HEADER;
 use gloo::timers::future::sleep;
 use js_sys::JSON;
 use leptos::prelude::*;
@@ -14,7 +13,7 @@ use serde::Serialize;
 use wasm_bindgen_futures::spawn_local;
 
 use super::Store;
-use super::node::NodeError;
+use super::node::{Login, NodeError};
 use crate::model::address::Page;
 use crate::model::board::merge;
 use crate::reactive::react;
@@ -80,7 +79,6 @@ impl Store {
                 Some((open.source.clone(), (!is_server).then_some(open.generation)))
             })
         });
-        let is_connected = Memo::new(move |_| self.connection().with(Option::is_some));
         Effect::new(move |before: Option<Option<Source>>| {
             let (now, generation) = open.get()?;
             if before.flatten().as_ref() != Some(&now) {
@@ -91,7 +89,7 @@ impl Store {
             }
             if generation.is_some() {
                 self.read_kept_boards();
-            } else if is_connected.get() {
+            } else if self.login.with(|login| *login != Login::Unknown) {
                 spawn_local(self.read_saved_boards());
             }
             Some(now)
@@ -132,18 +130,18 @@ impl Store {
 
     async fn read_saved_boards(self) {
         let Boards { all, saved, saving, source } = self.boards();
-        if saving.get_untracked() == Saving::Closed {
-            return;
+        match self.login.get_untracked() {
+            _ if saving.get_untracked() == Saving::Closed => return,
+            Login::Unknown => return,
+            // The node would refuse a slice, and note that in its audit.
+            Login::As { has_slice: true, .. } => {
+                all.set(Some(Vec::new()));
+                return saving.set(Saving::Closed);
+            }
+            Login::NotNeeded | Login::As { .. } => {}
         }
         let asked = (source.get_value(), saved.with_untracked(|saved| saved.version));
-        // The node would refuse a slice, and note that in its audit.
-        let has_slice = all.with_untracked(Option::is_none)
-            && self.get("/cluster").await.is_ok_and(|it| it.header(SLICE_HEADER).is_some());
-        let found = if has_slice {
-            Err(NodeError::Refused { status: 403, code: String::new(), detail: String::new() })
-        } else {
-            self.get("/boards").await.and_then(|answer| answer.json::<SavedBoards>())
-        };
+        let found = self.get("/boards").await.and_then(|answer| answer.json::<SavedBoards>());
         let is_idle = saving.with_untracked(|now| matches!(now, Saving::Done | Saving::Unread(_)));
         if !is_idle || asked != (source.get_value(), saved.with_untracked(|saved| saved.version)) {
             return;

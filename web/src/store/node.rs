@@ -3,7 +3,7 @@
 //! They do not pass through the worker, so they are answered while that is busy with a long log.
 
 use everview_protocol::session::Condition;
-use everview_protocol::wire::{ROLE_HEADER, USER_HEADER};
+use everview_protocol::wire::{ROLE_HEADER, SLICE_HEADER, USER_HEADER};
 use js_sys::{JSON, Reflect};
 use leptos::prelude::*;
 use serde::de::DeserializeOwned;
@@ -22,8 +22,8 @@ pub(crate) enum Login {
     Unknown,
     /// The node asks for no key, so everybody may do everything.
     NotNeeded,
-    /// The name and the role of the key or token.
-    As { name: String, role: String },
+    /// The name and the role of the key or token, and true if it sees only a slice of the log.
+    As { name: String, role: String, has_slice: bool },
 }
 
 /// The reason why a request has no result.
@@ -123,8 +123,9 @@ impl Store {
                 };
                 let name = answer.header(USER_HEADER);
                 let name = name.and_then(|name| js_sys::decode_uri_component(&name).ok());
+                let has_slice = answer.header(SLICE_HEADER).is_some();
                 let login = match name.zip(answer.header(ROLE_HEADER)) {
-                    Some((name, role)) => Login::As { name: name.into(), role },
+                    Some((name, role)) => Login::As { name: name.into(), role, has_slice },
                     None if answer.response.ok() => Login::NotNeeded,
                     None => Login::Unknown,
                 };
