@@ -87,6 +87,7 @@ async function visit(browser: BrowserContext, line: { url: string; bytes: number
   await page.goto(`${line.url}/#/views/${view}`, { waitUntil: "commit" });
   note(`${name}-rows`, await when(`main:has(#view-digest[title="${digest}"]) .grid-row`));
   note(`${name}-rows-data`, line.bytes);
+  note(`${name}-paint`, await page.evaluate(() => performance.getEntriesByName("first-contentful-paint")[0].startTime));
   const loaded = await when("main:not(:has(.log-progress))");
   if ((await page.locator("#log-absent").count()) === 0) note(`${name}-log`, loaded);
   note(`${name}-data`, line.bytes);

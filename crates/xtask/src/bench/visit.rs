@@ -36,7 +36,8 @@ pub(super) const FIGURES: [(&str, &str, &str, &str); 7] = [
 ];
 
 /// The figures of the dashboard, in the same form. Those of the log are missing if it is too large for a tab.
-pub(super) const FIRST_ROWS: [(&str, &str, &str, &str); 8] = [
+pub(super) const FIRST_ROWS: [(&str, &str, &str, &str); 9] = [
+    ("first-paint", "ms", "–", "first visit: the first paint"),
     ("first-rows", "ms", "1,500", "first visit: right rows of a view of sums"),
     ("first-rows-data", "bytes", "–", "downloaded until then, with the page"),
     ("first-log", "ms", "–", "first visit: the tab has the log"),
