@@ -1,4 +1,4 @@
-//! What a node tells about its views, in `/views` and in its log.
+//! The notices of a node about its views, in `/views` and in its log.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
