@@ -19,6 +19,7 @@ mod opening;
 mod regions;
 mod row;
 mod sla;
+mod state;
 mod storage;
 mod study;
 mod travel;
@@ -60,6 +61,7 @@ pub use row::{
     WhyQuery,
 };
 pub use sla::{AlertState, SlaState};
+pub use state::{BuildingState, IntakeState, SessionState, Source, TypeCount};
 pub use storage::{Keeping, KeptSession, KeptSessions, MemoryState};
 pub use study::{DesignState, DesignVerdict, StudyQuery, StudyRow, StudyState};
 pub use travel::{FindQuery, Found, Goal, Moment, OnsetQuery, Onsets, Pace};
@@ -461,135 +463,6 @@ pub enum Update {
         /// The panic's message.
         message: String,
     },
-}
-
-/// The source of the open events.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Source {
-    /// The simulated cluster of a seed.
-    Simulation {
-        /// The seed.
-        seed: u64,
-    },
-    /// The simulated cluster of a scenario.
-    Scenario {
-        /// The scenario's script.
-        text: String,
-    },
-    /// A server.
-    Server {
-        /// The server's address.
-        url: String,
-    },
-    /// A file.
-    File {
-        /// The file's name.
-        name: String,
-        /// The file's address, if it was opened from one.
-        url: Option<String>,
-    },
-}
-
-impl Source {
-    /// Returns true if it is a simulated cluster.
-    pub const fn is_simulated(&self) -> bool {
-        matches!(self, Self::Simulation { .. } | Self::Scenario { .. })
-    }
-
-    /// Returns true if it adds events by itself and accepts commands, as a server or a simulated
-    /// cluster does.
-    pub const fn goes_on(&self) -> bool {
-        self.is_simulated() || matches!(self, Self::Server { .. })
-    }
-
-    /// Returns the title of a scenario: its first line, if that is a comment.
-    pub fn title(text: &str) -> &str {
-        let about = text.lines().next().and_then(|line| line.strip_prefix('#'));
-        about.map_or("a scenario", str::trim)
-    }
-}
-
-/// The open log and its playhead.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct SessionState {
-    /// The source of the events.
-    pub source: Source,
-    /// The position of the snapshot from which the log goes on, without the events up to it; 0 if
-    /// the log has all events.
-    pub base: u64,
-    /// The last position.
-    pub head: u64,
-    /// The position of the playhead, which the views reflect.
-    pub position: u64,
-    /// True if the playhead stays at the head.
-    pub is_following: bool,
-    /// True while the node answers, since the tab lacks the log. The state is then the node's.
-    pub is_remote: bool,
-    /// The type of the event at the playhead.
-    pub event_type: Option<String>,
-    /// The time of the event at the playhead, in milliseconds since 1970.
-    pub time_ms: Option<i64>,
-    /// The time between the previous event and the one at the playhead, in milliseconds.
-    pub gap_ms: Option<i64>,
-    /// The epoch at the playhead.
-    pub epoch: u64,
-    /// The digest of all views.
-    pub digest: String,
-    /// The views, in the order of their definitions.
-    pub views: Vec<ViewSummary>,
-    /// The event types, the most frequent first.
-    pub types: Vec<TypeCount>,
-    /// The number of streams.
-    pub streams: u64,
-    /// The numbers of accepted, repeated and refused records.
-    pub intake: IntakeState,
-    /// A number that grows whenever other views, another source or another fork are shown.
-    pub generation: u32,
-    /// A number that grows whenever events were removed, since a position may then mean another
-    /// event.
-    pub rewinds: u32,
-    /// The progress of the views that are being built, if there are any.
-    pub building: Option<BuildingState>,
-    /// True if there are previous definitions to return to.
-    pub can_go_back: bool,
-    /// Tells if the browser keeps the session.
-    pub keeping: Keeping,
-    /// The fork that is shown; none for the log itself.
-    pub fork: Option<u64>,
-    /// The forks, each after the one from which it was made.
-    pub forks: Vec<ForkState>,
-}
-
-/// The progress of views that are being built.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BuildingState {
-    /// The number of events that are folded.
-    pub done: u64,
-    /// The number of events to fold.
-    pub total: u64,
-}
-
-/// An event type and its frequency.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TypeCount {
-    /// The type.
-    pub name: String,
-    /// The number of events of this type.
-    pub count: u64,
-}
-
-/// The numbers of accepted, repeated and refused records.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct IntakeState {
-    /// The number of records that became events.
-    pub accepted: u64,
-    /// The number of records that were dropped because the log has an event with their source and
-    /// id.
-    pub duplicates: u64,
-    /// The number of records that cannot be read as events.
-    pub refused: u64,
-    /// The number of gaps and backward steps in the records' own sequence numbers.
-    pub gaps: u64,
 }
 
 /// The earlier name of [`Mapping`] in messages.
