@@ -131,3 +131,13 @@ export function manyEvents(events: number): Buffer {
   );
   return Buffer.from(`${lines.join("\n")}\n`);
 }
+
+/** Opens the dashboard of a node as another user. */
+export async function logIn(page: Page, url: string, key: string): Promise<void> {
+  await page.context().clearCookies();
+  await page.goto("about:blank");
+  await page.goto(url);
+  await page.locator("[name=key]").fill(key);
+  await page.keyboard.press("Enter");
+  await expect(where(page)).toHaveText(/Live/);
+}

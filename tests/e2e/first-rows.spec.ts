@@ -6,7 +6,7 @@ import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
 
 import { event, Server } from "../../crates/wasm/npm/test/server.mjs";
-import { cells, go, press, test, where } from "./dashboard.js";
+import { cells, go, logIn, press, test, where } from "./dashboard.js";
 
 process.env.EVERVIEW ??= join(import.meta.dirname, "../../target/debug/everview");
 
@@ -53,15 +53,6 @@ function kept(page: Page): Promise<string[]> {
 }
 
 const SEALED = ["EVSEALED", "EVSEALED"];
-
-async function logIn(page: Page, key: string): Promise<void> {
-  await page.context().clearCookies();
-  await page.goto("about:blank");
-  await page.goto(server.url);
-  await page.locator("[name=key]").fill(key);
-  await page.keyboard.press("Enter");
-  await expect(where(page)).toHaveText(/Live/);
-}
 
 let server: Server;
 
@@ -182,7 +173,7 @@ test("a kept log is one user's, and a key for one view sees its live rows", asyn
   await post(1);
   const asked = cursors(page);
   for (const user of [ann, bo]) {
-    await logIn(page, user);
+    await logIn(page, server.url, user);
     await expect(where(page)).toHaveText(/Live\s*\d+ events/);
     await expect.poll(() => kept(page)).toEqual(SEALED);
   }
@@ -192,10 +183,10 @@ test("a kept log is one user's, and a key for one view sees its live rows", asyn
   await page.getByRole("button", { name: "Log out" }).click();
   await expect(page.locator("[name=key]")).toBeVisible();
   expect(await kept(page)).toEqual([]);
-  await logIn(page, bo);
+  await logIn(page, server.url, bo);
   await expect.poll(() => kept(page)).toEqual(SEALED);
 
-  await logIn(page, wall);
+  await logIn(page, server.url, wall);
   await expect(page.locator("#log-absent")).toContainText("only the rows of some views");
   await expect(rows(page)).toHaveText([/o-1/]);
   await post(2);

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
 
-import { go, test } from "./dashboard.js";
+import { go, logIn, test } from "./dashboard.js";
 
 const PASSIVE = ["--mode", "active-passive"];
 
@@ -17,15 +17,6 @@ async function modules() {
     ...(await import("../cluster/stores.mjs")),
     ...(await import("../cluster/users.mjs")),
   };
-}
-
-async function logIn(page: Page, url: string, key: string): Promise<void> {
-  await page.context().clearCookies();
-  await page.goto("about:blank");
-  await page.goto(url);
-  await page.locator("[name=key]").fill(key);
-  await page.keyboard.press("Enter");
-  await expect(page).toHaveTitle(/ runs? · Everview|failed · Everview/);
 }
 
 async function expectAccessible(page: Page): Promise<void> {

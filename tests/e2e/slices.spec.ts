@@ -1,22 +1,13 @@
 // The page of a node with users. EVERVIEW is the server's command.
 
 import { join } from "node:path";
-import { expect, type Page } from "@playwright/test";
+import { expect } from "@playwright/test";
 
 import { Disk } from "../cluster/stores.mjs";
 import { Shop, token } from "../cluster/users.mjs";
-import { go, goToView, press, test, where } from "./dashboard.js";
+import { go, goToView, logIn, press, test, where } from "./dashboard.js";
 
 process.env.EVERVIEW ??= join(import.meta.dirname, "../../target/debug/everview");
-
-async function logIn(page: Page, url: string, key: string): Promise<void> {
-  await page.context().clearCookies();
-  await page.goto("about:blank");
-  await page.goto(url);
-  await page.locator("[name=key]").fill(key);
-  await page.keyboard.press("Enter");
-  await expect(where(page)).toHaveText(/Live/);
-}
 
 test("a user's page follows their slice, and says what they cannot see", async ({ page }) => {
   const shop = new Shop();
