@@ -60,15 +60,6 @@ pub(crate) fn server_of_page() -> Option<String> {
     Some(url.href())
 }
 
-/// Returns the text of the answer to a request without a body, or none if the request failed.
-pub(crate) async fn request(method: &str, address: &str) -> Option<String> {
-    let request = web_sys::RequestInit::new();
-    request.set_method(method);
-    let answer = JsFuture::from(window().fetch_with_str_and_init(address, &request)).await.ok()?;
-    let answer = Some(answer.unchecked_into()).filter(web_sys::Response::ok)?;
-    JsFuture::from(answer.text().ok()?).await.ok()?.as_string()
-}
-
 /// Returns the milliseconds since the page was opened.
 pub(crate) fn now_ms() -> f64 {
     window().performance().map_or_else(js_sys::Date::now, |performance| performance.now())

@@ -42,7 +42,7 @@ pub(crate) use commands::{CommandKind, Draft, SentCommand, fresh_key};
 pub(crate) use definitions::DraftText;
 pub(crate) use find::{Finding, Outcome, Reach};
 pub(crate) use markers::{Stop, Watched, words};
-pub(crate) use node::{Login, NodeError};
+pub(crate) use node::{Login, NodeError, post};
 pub(crate) use publishing::InUse;
 
 /// The seed of the cluster that is simulated if the address names no source.

@@ -137,6 +137,12 @@ impl Store {
     }
 }
 
+/// Posts nothing to an address that is no node's, and returns the text of the answer.
+pub(crate) async fn post(address: &str) -> Result<String, NodeError> {
+    let answer = fetch("POST", address, &[], (None, None)).await;
+    Ok(answer.map_err(|_| NodeError::Unreachable)?.accepted()?.text)
+}
+
 async fn fetch(
     method: &str,
     address: &str,

@@ -5,11 +5,10 @@ use leptos::prelude::*;
 use wasm_bindgen_futures::spawn_local;
 
 use super::Lab;
-use crate::dom::request;
 use crate::model::axis::float;
 use crate::model::incident::deed;
 use crate::page::cluster::{Failovers, Members};
-use crate::store::Store;
+use crate::store::{Store, post};
 
 /// The faults, each with the text of its button and its path.
 const FAULTS: [(&str, &str); 7] = [
@@ -48,7 +47,7 @@ pub(super) fn RealFaults() -> impl IntoView {
     let inject = move |path: &'static str| {
         let address = format!("{}/{path}", report.get_untracked().faults.unwrap_or_default());
         spawn_local(async move {
-            let done = request("POST", &address).await.map(|step| deed(&step, "The log's leader"));
+            let done = post(&address).await.ok().map(|step| deed(&step, "The log's leader"));
             said.try_set(
                 done.clone().unwrap_or_else(|| "That failed. Does the cluster still run?".into()),
             );
