@@ -108,6 +108,20 @@ fn each_point_of_a_line_is_the_growth_of_its_group_in_the_hour_before() {
 }
 
 #[test]
+fn lines_reach_into_yesterday_just_after_midnight() {
+    let mut engine = shop(VIEWS);
+    let (last, _) = engine.log().latest_up_to(engine.position()).unwrap();
+    let midnight = last.millis() - last.millis() % (24 * HOUR) - 24 * HOUR;
+    for (hour, expected) in [(1, midnight - 16 * HOUR), (12, midnight)] {
+        let at = engine.log().at_time(Timestamp::from_millis(midnight + hour * HOUR)).unwrap();
+        engine.seek(at.position);
+        let chart = tile(Kind::Lines, "orders", Some("total_cents"), None, Reach::Period);
+        let TileContent::Lines { times, lines, .. } = shown(&mut engine, chart) else { panic!() };
+        assert_eq!((times, lines[0].points[0].0), ((expected, expected + 24 * HOUR), expected));
+    }
+}
+
+#[test]
 fn a_reader_that_has_been_elsewhere_answers_like_a_new_one() {
     let mut engine = shop(VIEWS);
     let mut tiles = proposed(&mut engine, true);

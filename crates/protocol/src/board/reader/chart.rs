@@ -92,6 +92,11 @@ fn over_log(times: Times, most: i64) -> Vec<i64> {
     steps(times.first - times.first.rem_euclid(step) + step, times.now, step)
 }
 
+/// Returns the time from which a figure counts growth; none for a total.
+fn counted_from(reach: Reach, times: Option<Times>) -> Option<i64> {
+    times.filter(|_| reach != Reach::Total).map(|times| times.start(times.now))
+}
+
 fn points(curve: &[(i64, Growth)], measure: &Measure, group: Option<&Value>) -> Vec<Point> {
     curve.iter().filter_map(|(time, growth)| Some((*time, growth.value(measure, group)?))).collect()
 }
@@ -140,7 +145,7 @@ impl Pass<'_> {
         reach: Reach,
         times: Option<Times>,
     ) -> Result<TileContent, Miss> {
-        let start = times.filter(|_| reach != Reach::Total).map(|times| times.start(times.now));
+        let start = counted_from(reach, times);
         let now = self.growth(measure, start, self.playhead)?;
         let mut line = Series { figure: now.figure(measure, None), points: Vec::new() };
         let Some(times) = times else {
@@ -184,8 +189,11 @@ impl Pass<'_> {
         let window_ms = window.filter(|_| now.since.is_some());
         let (ends, grid) = if reach == Reach::Period {
             self.prepare(measure, times, now.level.0.len());
-            let start = times.start(times.now);
-            ((start, times.end()), steps(start, times.now, times.period.step_ms()))
+            let (start, end, step) = (times.start(times.now), times.end(), times.period.step_ms());
+            // A period that has just begun would leave the chart almost empty.
+            let is_young = times.first < start && times.now - start < (end - start) / 4;
+            let back = if is_young { (end - start) * 2 / 3 / step * step } else { 0 };
+            ((start - back, end - back), steps(start - back, times.now, step))
         } else {
             ((times.first, times.last), over_log(times, CHART_POINTS))
         };
@@ -233,8 +241,7 @@ impl Pass<'_> {
         reach: Reach,
         times: Option<Times>,
     ) -> Result<TileContent, Miss> {
-        let start = times.filter(|_| reach != Reach::Total).map(|times| times.start(times.now));
-        let now = match self.growth(measure, start, self.playhead) {
+        let now = match self.growth(measure, counted_from(reach, times), self.playhead) {
             Err(Miss::Many) => {
                 let view = view(self.engine, &measure.view)?;
                 self.allowance.spend(view.len() as u64)?;
