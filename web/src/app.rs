@@ -80,7 +80,7 @@ pub(crate) fn App() -> impl IntoView {
         >
             <button type="button" class="skip" on:click=|_| focus("main")>"Skip to the page"</button>
             <SimulationFrame />
-            <Header session=store.session address=store.address is_stranded=store.origin().is_stranded calls>
+            <Header session=store.session connection=store.connection() address=store.address is_stranded=store.origin().is_stranded calls>
                 <SharePanel />
                 <LoginMenu />
             </Header>

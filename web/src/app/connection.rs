@@ -168,9 +168,13 @@ fn message(now: &ConnectionState, zone: Zone) -> Option<(Tone, &'static str, Str
             (Tone::Warn, "waiting", format!("The events of {server} have not arrived{problem}."))
         }),
         (Condition::Silent | Condition::Reconnecting, _) => {
-            let since = zone.moment(now.heard_ms);
+            let heard = zone.date(now.heard_ms);
+            // This reason would say the same in the browser's words.
+            let problem = if problem.contains("does not answer") { "" } else { &problem };
             let words = format!(
-                "{server} does not answer{problem}. You see the data as of {since}. It updates once the server is back."
+                "{server} does not answer{problem}. You see the data as of {}, {}. It updates once the server is back.",
+                heard.short(),
+                heard.minute()
             );
             Some((Tone::Warn, "interrupted", words))
         }

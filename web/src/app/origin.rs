@@ -51,7 +51,9 @@ pub(super) fn NothingOpen() -> impl IntoView {
     let wanted = Memo::new(move |_| store.address.with(|address| address.source.clone()));
     let waiting = move || {
         let words = move || {
-            if store.opening.with(Option::is_some) || store.mapping.with(Option::is_some) {
+            if store.opening.with(|it| it.as_ref().is_some_and(|it| it.waiting.is_some())) {
+                ""
+            } else if store.opening.with(Option::is_some) || store.mapping.with(Option::is_some) {
                 "Nothing is open yet."
             } else {
                 "Starting the engine…"

@@ -1,6 +1,6 @@
 //! The header: the source of the events, the pages, and what helps on every page.
 
-use everview_protocol::session::{SessionState, Source};
+use everview_protocol::session::{ConnectionState, SessionState, Source};
 use leptos::prelude::*;
 
 use crate::component::icon::Icon;
@@ -25,6 +25,8 @@ pub(crate) fn Header(
     /// The open session.
     #[prop(into)]
     session: Signal<Option<SessionState>>,
+    /// The connection, which may have moved to another node than the one that was opened.
+    connection: RwSignal<Option<ConnectionState>>,
     /// The current address.
     #[prop(into)]
     address: Signal<Address>,
@@ -35,7 +37,12 @@ pub(crate) fn Header(
     children: Children,
 ) -> impl IntoView {
     let source = move || {
-        let open = session.with(|session| session.as_ref().map(|open| name(&open.source)));
+        let followed = || connection.with(|it| it.as_ref().map(|it| host(&it.url).to_owned()));
+        let open = session.with(|session| {
+            let source = &session.as_ref()?.source;
+            let node = matches!(source, Source::Server { .. }).then(followed).flatten();
+            Some(node.unwrap_or_else(|| name(source)))
+        });
         open.unwrap_or_else(|| if is_stranded.get() { "Nothing open" } else { "…" }.into())
     };
     let theme = Theme::load();

@@ -53,14 +53,15 @@ impl Contents {
         self.all.iter().find(|(known, _)| *known == asked).map(|(_, content)| content.clone())
     }
 
-    fn take(&mut self, tiles: Vec<Tile>, reading: Reading, is_remote: bool) {
+    fn take(&mut self, tiles: Vec<Tile>, reading: Reading, is_remote: bool, is_last: bool) {
         let Reading { time_ms, period, tiles: shown, .. } = reading;
         let content = |(tile, shown): (Tile, TileContent)| {
             let is_missing = match &shown {
                 TileContent::Lines { lines, .. } => {
                     !is_remote && lines.iter().any(|line| line.points.is_empty())
                 }
-                other => *other == TileContent::Later,
+                // An old content would stay for good if no better reading follows.
+                other => !is_last && *other == TileContent::Later,
             };
             let known = is_missing.then(|| self.of(&tile)).flatten();
             let known = known.map(|known| TileReading { is_outdated: true, ..known });
@@ -156,7 +157,8 @@ impl Desk {
             if let BoardAnswer::Reading(reading) = answer {
                 // The node keeps nothing between two readings, so a further one would lack the same.
                 next.is_complete = reading.is_complete || is_remote && is_thorough;
-                self.contents.update(|it| it.take(asked.query.tiles.clone(), reading, is_remote));
+                let tiles = asked.query.tiles.clone();
+                self.contents.update(|it| it.take(tiles, reading, is_remote, next.is_complete));
             } else if let BoardAnswer::Problem(problem) = answer {
                 (next.is_complete, next.at_rest_ms) = (false, now + 2_000.0);
                 self.contents.update(|contents| {
