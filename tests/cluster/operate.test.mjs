@@ -99,6 +99,21 @@ describe("an operator", { concurrency: true }, () => {
     assert.equal((await node.append("gone", "3", {})).status, 410);
   });
 
+  test("stops a node without waiting for its store", { skip: !process.env.EVERVIEW_FULL }, async (context) => {
+    const [cluster, store] = [newCluster(context), new JetStream({ servers: 1 })];
+    const keys = join(cluster.folder, "keys");
+    everview("log-key", keys);
+    const [node] = (await cluster.start(store, { count: 1, rate: 0, options: ["--log-keys", keys] })).nodes;
+    await node.kill();
+    await store.end();
+    await node.start();
+
+    const begun = performance.now();
+    await node.kill("SIGTERM");
+    assert.ok(performance.now() - begun < 15_000);
+    assert.match(node.said, /the audit may be lost.*the node has stopped/s);
+  });
+
   test("keeps the keys of a single node in a read-only folder", async (context) => {
     const { folder } = newCluster(context);
     const [secret, own, program] = ["secret", "own", "everview"].map((name) => join(folder, name));

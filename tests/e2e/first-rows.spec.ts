@@ -219,6 +219,7 @@ test.describe(() => {
       await expect(page.getByText(/^Copied/)).toBeVisible();
       const link = new URL(await page.evaluate(() => navigator.clipboard.readText()));
       expect(link.hash).toBe("#/views/orders");
+      await expect(page.locator(".source-name")).toHaveText(link.host);
       expect((await fetch(`${link.origin}/healthz`)).status).toBe(200);
     } finally {
       await lab.end();

@@ -17,8 +17,9 @@ use crate::access::without_source;
 const PREFIX: &str = "EVERVIEW_";
 
 /// The other commands that work on a node's data, and the options that they take from its settings.
-const COMMANDS: [&str; 2] = ["backup", "restore"];
-const SHARED: [&str; 3] = ["data", "log-keys", "log-subjects"];
+const COMMANDS: [&str; 4] = ["backup", "restore", "import", "verify"];
+const SHARED: [&str; 7] =
+    ["data", "log", "log-keys", "log-subjects", "log-trust", "log-certificate", "log-credentials"];
 
 /// The variables that belong to no option.
 const OTHER_VARIABLES: [&str; 3] = ["KEY", "KEY_FILE", "TOKEN"];
@@ -138,6 +139,14 @@ impl ServeSettings {
             let arguments = values.and_then(|values| arguments(&name, &option, values));
             let arguments = arguments.map_err(|problem| format!("{source}: {problem}"))?;
             settings.insert(name, Setting { source, arguments });
+        }
+        if matches!(command, "import" | "verify") {
+            // These work on one log, and the settings must not put another in its place.
+            let has = |id| matches!(given.try_contains_id(id), Ok(true));
+            let has_store = has("log") || settings.contains_key("log");
+            settings.retain(|name, _| {
+                !(has("node") || has("file") && name != "log-keys" || has_store && name == "data")
+            });
         }
         Ok(Self(settings))
     }

@@ -161,6 +161,6 @@ fn is_told(line: &Metadata<'_>) -> bool {
 /// Returns the subscriber for a program that has none. It does not queue, since nobody would wait
 /// for its lines at the end.
 pub(super) fn fallback() -> Dispatch {
-    let layer = fmt::layer().with_writer(io::stderr).log_internal_errors(false);
+    let layer = fmt::layer().with_target(false).with_writer(io::stderr).log_internal_errors(false);
     tracing_subscriber::registry().with(layer).with(LevelFilter::INFO).into()
 }

@@ -238,8 +238,19 @@ impl Running {
         // The server may have ended already.
         let _ = self.stop.send(());
         let _ = self.runtime.block_on(self.serving);
-        self.runtime.block_on(self.everview.node().audit.flush(true));
+        self.runtime.block_on(finish_audit(self.everview.node()));
         self.runtime.shutdown_timeout(Duration::from_secs(5));
+    }
+}
+
+/// Writes the rest of the audit. A store that is away is not waited for: whoever stops the node
+/// would kill it meanwhile.
+async fn finish_audit(node: &Node) {
+    let flushed = node.audit.flush(true);
+    if node.is_in_touch() {
+        flushed.await;
+    } else if tokio::time::timeout(Duration::from_secs(1), flushed).await.is_err() {
+        logging::warn!("the last events of the audit may be lost, since the shared log is away");
     }
 }
 

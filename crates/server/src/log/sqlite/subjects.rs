@@ -133,7 +133,8 @@ impl SubjectSecrets {
         let secret = secret.ok_or_else(|| {
             self.failed(format!(
                 "expected the keys of more than {slot} subjects, found {}: put back the latest \
-                 copy of this file, or name it with --log-subjects",
+                 copy of this file, or name it with --log-subjects (--secrets for a log that is \
+                 imported or verified)",
                 slots.len()
             ))
         })?;

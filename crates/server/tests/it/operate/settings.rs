@@ -48,6 +48,31 @@ fn the_command_line_comes_before_variables_and_these_before_the_file() {
 }
 
 #[test]
+fn import_and_verify_work_on_the_log_of_the_settings() {
+    let machine = Machine::new();
+    machine.write("a.csv", "specversion,id,source,type,subject\n1.0,1,/shop,Paid,c-1\n");
+    machine.write("node.toml", "data = \"data\"\nlog-keys = \"log.keys\"\n");
+    for line in [
+        "log-key log.keys",
+        "EVERVIEW_CONFIG=node.toml import a.csv",
+        "verify --config node.toml",
+        "EVERVIEW_DATA=other EVERVIEW_LOG=other:// verify data",
+    ] {
+        let (code, said) = machine.run(line);
+        assert_eq!(code, 0, "{line}: {said}");
+    }
+    assert!(!machine.has("everview") && !machine.has("other"));
+    for (line, wanted) in [
+        ("EVERVIEW_DATA=data import a.csv", "encrypted"),
+        ("EVERVIEW_DATA=data verify --log other://", "nats://"),
+        ("EVERVIEW_DATA=data EVERVIEW_LOG=other:// verify", "nats://"),
+    ] {
+        let (code, said) = machine.run(line);
+        assert!(code != 0 && said.contains(wanted), "{line}: {said}");
+    }
+}
+
+#[test]
 fn lists_pairs_switches_and_secrets_are_read_in_each_form() {
     let machine = Machine::new();
     machine.run("certificate");
