@@ -3,27 +3,15 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::super::evaluate::EvaluateError;
-use super::{Function, text};
+use super::argument::{self, text};
+use super::error::{EvaluateError, fits};
 use crate::Value;
-
-/// The longest text, in bytes, that an expression may make. It bounds a row whose text grows with
-/// each event.
-const LONGEST_TEXT: usize = 1 << 20;
-
-/// Returns an error if a text of this length would be too long. The check comes before the text is
-/// made.
-pub(crate) fn fits(operation: &'static str, length: usize) -> Result<(), EvaluateError> {
-    if length > LONGEST_TEXT {
-        return Err(EvaluateError::TooLong { operation, limit: LONGEST_TEXT });
-    }
-    Ok(())
-}
+use crate::sql::tree::function::Function;
 
 impl Function {
     pub(super) fn of_texts(self, arguments: &[Value]) -> Result<Value, EvaluateError> {
         let text = &*text(&arguments[0]);
-        let second = || super::text(&arguments[1]);
+        let second = || argument::text(&arguments[1]);
         Ok(match self {
             Self::Length => count(text).into(),
             Self::Lower => Value::text(&text.to_ascii_lowercase()),
@@ -46,7 +34,7 @@ impl Function {
                 let escape = arguments.get(2).map(|escape| self.escape(escape)).transpose()?;
                 is_like(text, &second(), escape).into()
             }
-            Self::Replace => self.replace(text, &second(), &super::text(&arguments[2]))?,
+            Self::Replace => self.replace(text, &second(), &argument::text(&arguments[2]))?,
             Self::Trim | Self::TrimEnd | Self::TrimStart => {
                 let cut = if arguments.len() > 1 { second() } else { " ".into() };
                 let text = match self {

@@ -4,11 +4,11 @@ use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::SqlError;
-use super::expr::{Expr, Leaf};
-use super::function::{CastType, Function};
 use super::parser::Parser;
 use crate::Value;
+use crate::sql::error::SqlError;
+use crate::sql::tree::expr::{Expr, Leaf};
+use crate::sql::tree::function::{CastType, Function};
 
 impl Parser<'_> {
     /// Parses `CAST(expression AS type)`. The opening parenthesis is already taken.

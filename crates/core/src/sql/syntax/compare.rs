@@ -3,12 +3,12 @@
 use alloc::boxed::Box;
 use alloc::vec;
 
-use super::SqlError;
-use super::expr::{Expr, Leaf, Operator};
-use super::function::Function;
 use super::lexer::TokenKind;
 use super::parser::{Parser, binary, negate_if};
 use crate::Value;
+use crate::sql::error::SqlError;
+use crate::sql::tree::expr::{Expr, Leaf, Operator};
+use crate::sql::tree::function::Function;
 
 impl Parser<'_> {
     #[inline(never)]

@@ -3,10 +3,11 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::super::evaluate::EvaluateError;
-use super::{Function, text};
+use super::argument::text;
+use super::error::EvaluateError;
 use crate::Value;
 use crate::json::Json;
+use crate::sql::tree::function::Function;
 
 impl Function {
     /// Returns the part of a JSON text at `place`, or NULL if there is none. The place is a name,

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::{SqlError, SqlProblem};
+use crate::sql::error::{SqlError, SqlProblem};
 
 /// A token with its offset in the text.
 #[derive(Debug, Clone, PartialEq)]

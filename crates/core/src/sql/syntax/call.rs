@@ -6,12 +6,14 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::expr::{Aggregation, Expr, Leaf};
-use super::function::{DatePart, Function, Modifier, TimeSpan, unknown_format};
 use super::lexer::TokenKind;
 use super::parser::Parser;
-use super::{NO_CLOCK, SqlError, SqlProblem};
 use crate::Value;
+use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
+use crate::sql::tree::expr::{Aggregation, Expr, Leaf};
+use crate::sql::tree::function::Function;
+use crate::sql::tree::modifier::Modifier;
+use crate::sql::tree::time::{DatePart, TimeSpan, unknown_format};
 
 /// The largest number of overlapping windows that `hop` may assign to one moment.
 const MOST_WINDOWS: i64 = 1_000;

@@ -11,34 +11,16 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::SqlError;
-use super::expr::{Aggregation, Expr, Leaf, Name, Operator, PathStep};
-use super::function::Function;
 use super::parser::{Parser, binary};
-use super::select::{
-    FromItem, JoinClause, JoinConstraint, Qualify, Select, SelectItem, SortTerm, Statement,
-    statement,
-};
+use super::scope::{Subquery, SubqueryKind};
+use super::select::statement;
 use crate::Value;
-
-/// A subquery that was parsed but not yet joined.
-#[derive(Debug)]
-pub(super) struct Subquery {
-    /// The kind of the subquery.
-    kind: SubqueryKind,
-    statement: Statement,
-    /// The name of the view that holds its result.
-    name: String,
-    pub(super) offset: usize,
-}
-
-#[derive(Debug)]
-enum SubqueryKind {
-    Exists,
-    /// `IN`, with the expression on its left.
-    Holds(Expr<Leaf>),
-    Value,
-}
+use crate::sql::error::SqlError;
+use crate::sql::tree::expr::{Aggregation, Expr, Leaf, Name, Operator, PathStep, SortTerm};
+use crate::sql::tree::function::Function;
+use crate::sql::tree::select::{
+    FromItem, JoinClause, JoinConstraint, Qualify, Select, SelectItem, Statement,
+};
 
 /// The view that holds the result of a subquery.
 #[derive(Debug, Clone)]
@@ -350,26 +332,6 @@ impl Subquery {
 }
 
 impl Select {
-    fn qualifiers(&self) -> impl Iterator<Item = &str> {
-        let sources =
-            core::iter::once(&self.from).chain(self.joins.iter().map(|join| &join.source));
-        sources.filter(|source| !source.is_helper).map(|source| &*source.qualifier)
-    }
-
-    /// Returns the expressions of all its clauses.
-    pub(crate) fn exprs(&self) -> impl Iterator<Item = &Expr<Leaf>> {
-        let items = self.items.iter().filter_map(SelectItem::expr);
-        let ons = self.joins.iter().filter_map(|join| match &join.on {
-            JoinConstraint::Condition(on) => Some(on),
-            JoinConstraint::Using(_) | JoinConstraint::Natural | JoinConstraint::Every => None,
-        });
-        let parts = self.qualify.iter().flat_map(|qualify| {
-            qualify.partition.iter().chain(qualify.order.iter().map(|term| &term.expr))
-        });
-        let conditions = self.filter.iter().chain(&self.having).chain(&self.group);
-        items.chain(ons).chain(conditions).chain(parts)
-    }
-
     /// Returns the expression of its only column.
     fn value(&self, offset: usize) -> Result<Expr<Leaf>, SqlError> {
         match self.items.as_slice() {

@@ -1,8 +1,9 @@
 //! Evaluates functions of numbers, and `CAST`.
 
-use super::super::evaluate::{EvaluateError, arithmetic};
-use super::{CastType, Function};
-use crate::sql::Operator;
+use super::error::EvaluateError;
+use super::operator::arithmetic;
+use crate::sql::tree::expr::Operator;
+use crate::sql::tree::function::{CastType, Function};
 use crate::{Decimal, Value};
 
 impl Function {

@@ -1,13 +1,15 @@
 //! Expression trees. The type of their leaves is a parameter.
 
 use alloc::boxed::Box;
-use alloc::string::String;
+use alloc::format;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::fmt;
 
 use super::function::Function;
 use crate::Value;
+use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
 
 /// An expression over leaves of type `L`.
 #[derive(Debug, Clone, PartialEq)]
@@ -114,7 +116,7 @@ impl Aggregation {
     }
 
     /// Returns the variant of the aggregate that counts equal values once.
-    pub(super) const fn of_distinct(self) -> Self {
+    pub(in crate::sql) const fn of_distinct(self) -> Self {
         match self {
             Self::Average => Self::AverageDistinct,
             Self::Count => Self::CountDistinct,
@@ -122,6 +124,16 @@ impl Aggregation {
             other => other,
         }
     }
+}
+
+/// A term of ORDER BY. An integer literal is the number of a column, from 1.
+#[derive(Debug, Clone)]
+pub(crate) struct SortTerm {
+    pub(crate) expr: Expr<Leaf>,
+    pub(crate) is_downwards: bool,
+    pub(crate) offset: usize,
+    /// The position of NULLS, if it asks for another order than NULL as the least value.
+    pub(crate) nulls: Option<usize>,
 }
 
 /// A name with its parts, such as `data.items[0]."unit price"`.
@@ -147,6 +159,18 @@ impl Name {
     /// Returns true if the parser made this name for the result of a subquery.
     pub(crate) fn is_of_subquery(&self) -> bool {
         self.qualifier().is_some_and(|view| view.starts_with(SUBQUERY))
+    }
+}
+
+impl SqlError {
+    pub(crate) fn unknown_column(name: &Name, known: &[String]) -> Self {
+        let is_clock = |word: &str| name.to_string().eq_ignore_ascii_case(word);
+        if ["CURRENT_TIMESTAMP", "CURRENT_DATE", "CURRENT_TIME"].into_iter().any(is_clock) {
+            return Self::unsupported(format!("{name}; {NO_CLOCK}"), name.offset);
+        }
+        let known = if known.is_empty() { "none".into() } else { known.join(", ") };
+        let problem = SqlProblem::UnknownColumn { name: name.to_string(), known };
+        Self { offset: name.offset, problem }
     }
 }
 
@@ -192,9 +216,15 @@ impl fmt::Display for Name {
 }
 
 impl Expr<Leaf> {
+    pub(crate) fn has_aggregate(&self) -> bool {
+        let mut found = false;
+        self.for_each_leaf(&mut |leaf| found |= matches!(leaf, Leaf::Aggregate(..)));
+        found
+    }
+
     /// Calls `see` with each node, also with those in the arguments of aggregates.
     pub(crate) fn for_each_node(&self, see: &mut dyn FnMut(&Self)) {
-        let _ = self.try_map::<Leaf, super::SqlError>(&mut |node| {
+        let _ = self.try_map::<Leaf, SqlError>(&mut |node| {
             see(node);
             if let Self::Leaf(Leaf::Aggregate(_, Some(argument), _)) = node {
                 argument.for_each_node(see);
@@ -204,7 +234,7 @@ impl Expr<Leaf> {
     }
 
     /// Returns the number of nodes, with those in the arguments of aggregates.
-    pub(super) fn size(&self) -> usize {
+    pub(in crate::sql) fn size(&self) -> usize {
         let sum = |exprs: &[Self]| exprs.iter().map(Self::size).sum::<usize>();
         1 + match self {
             Self::Literal(_) | Self::Leaf(Leaf::Name(_) | Leaf::Aggregate(_, None, _)) => 0,

@@ -61,7 +61,7 @@ impl Modifier {
     }
 
     /// Returns the modified moment, in microseconds since 1970.
-    pub(super) fn apply(self, micros: i64) -> Option<i64> {
+    pub(in crate::sql) fn apply(self, micros: i64) -> Option<i64> {
         match self {
             Self::Shift(span) => span.after(micros, false),
             Self::Start(unit) => Some(unit.truncate(micros)),

@@ -4,119 +4,14 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::SqlError;
-use super::expr::{Expr, Leaf, Name, PathStep};
-use super::nested::Nested;
-use super::over::OverCall;
 use super::parser::Parser;
+use super::scope::Nested;
 use crate::Value;
-
-/// `SELECT … UNION ALL SELECT … ORDER BY … LIMIT … OFFSET …`.
-#[derive(Debug, Clone)]
-pub(crate) struct Statement {
-    /// The SELECTs joined by UNION ALL, or a single one.
-    pub(crate) selects: Vec<Select>,
-    pub(crate) order: Vec<SortTerm>,
-    pub(crate) limit: Option<u64>,
-    /// The number of rows skipped by OFFSET.
-    pub(crate) skipped: u64,
-}
-
-/// `SELECT items FROM source JOIN … WHERE … GROUP BY … HAVING … QUALIFY …`.
-#[derive(Debug, Clone)]
-pub(crate) struct Select {
-    /// The position in the text.
-    pub(crate) offset: usize,
-    pub(crate) is_distinct: bool,
-    pub(crate) items: Vec<SelectItem>,
-    pub(crate) from: FromItem,
-    pub(crate) joins: Vec<JoinClause>,
-    pub(crate) filter: Option<Expr<Leaf>>,
-    pub(crate) group: Vec<Expr<Leaf>>,
-    pub(crate) having: Option<Expr<Leaf>>,
-    pub(crate) qualify: Option<Qualify>,
-    /// The window functions in its columns.
-    pub(crate) overs: Vec<OverCall>,
-}
-
-/// An entry of FROM or JOIN.
-#[derive(Debug, Clone)]
-pub(crate) struct FromItem {
-    pub(crate) reads: Reads,
-    /// The qualifier of its columns: the alias or the name of the view.
-    pub(crate) qualifier: String,
-    /// The position of the entry in the text.
-    pub(crate) offset: usize,
-    /// True if the parser added the entry to evaluate a subquery. It then matches each row at most
-    /// once, and a name without a qualifier never refers to it.
-    pub(crate) is_helper: bool,
-}
-
-#[derive(Debug, Clone)]
-pub(crate) enum Reads {
-    View(String),
-    /// A SELECT nested in the text, by its index.
-    Inner(usize),
-}
-
-#[derive(Debug, Clone)]
-pub(crate) struct JoinClause {
-    pub(crate) source: FromItem,
-    /// True if rows of the left side that match nothing stay in the result.
-    pub(crate) is_left: bool,
-    pub(crate) on: JoinConstraint,
-}
-
-/// The condition for two rows to match.
-#[derive(Debug, Clone)]
-pub(crate) enum JoinConstraint {
-    Condition(Expr<Leaf>),
-    /// Rows match if they are equal in these columns. The result has each of them once.
-    Using(Vec<Name>),
-    /// Rows match if they are equal in all columns of the same name.
-    Natural,
-    /// All rows match.
-    Every,
-}
-
-/// `QUALIFY ROW_NUMBER() OVER (PARTITION BY … ORDER BY …) <= limit`.
-#[derive(Debug, Clone)]
-pub(crate) struct Qualify {
-    pub(crate) partition: Vec<Expr<Leaf>>,
-    pub(crate) order: Vec<SortTerm>,
-    pub(crate) limit: u64,
-}
-
-/// A term of ORDER BY. An integer literal is the number of a column, from 1.
-#[derive(Debug, Clone)]
-pub(crate) struct SortTerm {
-    pub(crate) expr: Expr<Leaf>,
-    pub(crate) is_downwards: bool,
-    pub(crate) offset: usize,
-    /// The position of NULLS, if it asks for another order than NULL as the least value.
-    pub(crate) nulls: Option<usize>,
-}
-
-/// An entry of the list after `SELECT`.
-#[derive(Debug, Clone)]
-pub(crate) enum SelectItem {
-    /// `*` or `view.*`, with its position.
-    Everything(Option<String>, usize),
-    Column {
-        expr: Expr<Leaf>,
-        /// The alias, or the expression as written if it has none.
-        name: String,
-        offset: usize,
-    },
-}
-
-/// A SELECT of a text. It can read the SELECTs before it, by their indexes.
-#[derive(Debug, Clone)]
-pub(crate) struct Inner {
-    /// Its name in the text.
-    pub(crate) name: String,
-    pub(crate) statement: Statement,
-}
+use crate::sql::error::SqlError;
+use crate::sql::tree::expr::{Expr, Leaf, Name, PathStep, SortTerm};
+use crate::sql::tree::select::{
+    FromItem, Inner, JoinClause, JoinConstraint, Qualify, Reads, Select, SelectItem, Statement,
+};
 
 /// Parses a text that is a SELECT. Returns the SELECTs nested in it and, as the last one, the
 /// whole.

@@ -1,22 +1,6 @@
-//! The scalar functions: their names, their arguments and their evaluation.
+//! The scalar functions: their names and their arguments.
 
-mod json;
-mod modifier;
-mod number;
-mod text;
-mod time;
-
-use alloc::borrow::Cow;
-use alloc::string::ToString as _;
-use alloc::vec::Vec;
-
-use super::evaluate::{EvaluateError, compare, order};
-use crate::Value;
-use crate::cell::{Cell, Dictionary};
-pub(super) use modifier::Modifier;
-pub(super) use text::fits;
-pub(super) use time::unknown_format;
-pub(crate) use time::{DatePart, TimeSpan};
+use super::time::{DatePart, TimeSpan};
 
 /// A function. Arguments that must be literals, such as the part of `extract`, are part of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,7 +72,7 @@ pub(crate) enum CastType {
 
 impl CastType {
     /// Returns the type with this name in SQL.
-    pub(super) fn find(name: &str) -> Option<Self> {
+    pub(in crate::sql) fn find(name: &str) -> Option<Self> {
         Some(match name.to_ascii_lowercase().as_str() {
             "bool" | "boolean" => Self::Boolean,
             "date" => Self::Date,
@@ -106,7 +90,7 @@ impl CastType {
 
 impl Function {
     /// Returns the function with this name, if all its arguments are ordinary expressions.
-    pub(super) fn find(name: &str) -> Option<Self> {
+    pub(in crate::sql) fn find(name: &str) -> Option<Self> {
         Some(match name.to_ascii_lowercase().as_str() {
             "abs" => Self::Abs,
             "ceil" | "ceiling" => Self::Ceil,
@@ -186,7 +170,7 @@ impl Function {
     }
 
     /// Returns the fewest and the most arguments, and both in words.
-    pub(super) const fn arguments(self) -> (usize, usize, &'static str) {
+    pub(in crate::sql) const fn arguments(self) -> (usize, usize, &'static str) {
         match self {
             Self::Instr
             | Self::Is
@@ -214,95 +198,11 @@ impl Function {
         }
     }
 
-    /// Calls the function. `coalesce` is evaluated elsewhere, since it must not evaluate the
-    /// arguments after its result.
-    pub(super) fn call(
-        self,
-        arguments: &[Cell],
-        dictionary: &mut Dictionary,
-    ) -> Result<Cell, EvaluateError> {
-        self.of_moment_text(arguments, dictionary)
-            .map_or_else(|| self.of_cells(arguments, dictionary), Ok)
+    /// Returns true if modifiers may follow the moment.
+    pub(in crate::sql) const fn takes_modifiers(self) -> bool {
+        matches!(self, Self::Date | Self::DateTime | Self::Strftime | Self::Time | Self::UnixEpoch)
     }
 
-    #[inline(never)]
-    fn of_cells(
-        self,
-        arguments: &[Cell],
-        dictionary: &mut Dictionary,
-    ) -> Result<Cell, EvaluateError> {
-        if self == Self::NullIf {
-            let [a, b] = *arguments else { return Ok(Cell::NULL) };
-            let is_equal = || compare(&dictionary.value(a), &dictionary.value(b)).is_eq();
-            return Ok(if !b.is_null() && is_equal() { Cell::NULL } else { a });
-        }
-        if self == Self::Is {
-            let [a, b] = *arguments else { return Ok(Cell::NULL) };
-            let is_equal = || compare(&dictionary.value(a), &dictionary.value(b)).is_eq();
-            return Ok((a == b || !a.is_null() && !b.is_null() && is_equal()).into());
-        }
-        if self == Self::Common {
-            return Ok(dictionary.common(arguments[0]));
-        }
-        if matches!(self, Self::Concat | Self::ConcatWith) {
-            let joined = self.joined(dictionary.values(arguments))?;
-            return Ok(dictionary.cell(&joined));
-        }
-        if arguments.iter().any(|argument| argument.is_null()) {
-            return Ok(Cell::NULL);
-        }
-        if let Some(cell) = self.of_moment(arguments, dictionary)? {
-            return Ok(cell);
-        }
-        let result = self.of_values(dictionary.values(arguments))?;
-        Ok(dictionary.cell(&result))
-    }
-
-    /// Calls a function that needs its arguments as values. It is not inlined because few views
-    /// call one.
-    #[inline(never)]
-    fn of_values(self, values: Vec<Value>) -> Result<Value, EvaluateError> {
-        Ok(match self {
-            Self::Abs
-            | Self::Cast(_)
-            | Self::Ceil
-            | Self::Floor
-            | Self::Mod
-            | Self::Round
-            | Self::Sign => self.of_numbers(&values)?,
-            Self::Greatest | Self::Least => {
-                let order = |a: &Value, b: &Value| match self {
-                    Self::Least => order(a, b),
-                    _ => order(b, a),
-                };
-                values.into_iter().min_by(order).unwrap_or_default()
-            }
-            Self::Member | Self::Part => self.of_json(&values[0], &values[1])?,
-            _ => self.of_texts(&values)?,
-        })
-    }
-
-    fn wrong(self, expected: &'static str, found: &Value) -> EvaluateError {
-        EvaluateError::Type { operation: self.name(), expected, found: found.kind() }
-    }
-
-    fn misread(self, expected: &'static str, text: &str) -> EvaluateError {
-        let text = text.chars().take(60).collect();
-        EvaluateError::Text { operation: self.name(), expected, text }
-    }
-
-    fn integer(self, value: &Value) -> Result<i64, EvaluateError> {
-        match value {
-            Value::Int(number) => Ok(*number),
-            _ => Err(self.wrong("an integer", value)),
-        }
-    }
-}
-
-/// Returns the text of a value. A number gives its digits.
-fn text(value: &Value) -> Cow<'_, str> {
-    match value {
-        Value::Text(text) => Cow::Borrowed(text),
-        value => Cow::Owned(value.to_string()),
-    }
+    /// The conversions of `strftime` as error messages list them.
+    pub(in crate::sql) const FORMATS: &str = "%Y %m %d %H %M %S %f %j %w %s %F %T or %%";
 }

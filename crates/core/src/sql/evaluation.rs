@@ -1,0 +1,11 @@
+//! Computes the values of expressions whose names are bound.
+
+mod argument;
+mod call;
+pub(super) mod error;
+pub(super) mod expr;
+mod json;
+mod number;
+pub(super) mod operator;
+mod text;
+mod time;

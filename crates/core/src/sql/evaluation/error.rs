@@ -1,0 +1,74 @@
+//! The errors of evaluation.
+
+use alloc::string::String;
+
+/// An error while evaluating an expression. No row was changed.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum EvaluateError {
+    /// The result is beyond 64 bits, or beyond 38 digits for decimals.
+    #[error("`{operation}` overflows")]
+    Overflow {
+        /// The operator or function.
+        operation: &'static str,
+    },
+    /// The divisor is zero.
+    #[error("`{operation}` by zero")]
+    DivisionByZero {
+        /// The operator.
+        operation: &'static str,
+    },
+    /// The operation does not take operands of this kind.
+    #[error("`{operation}` expected {expected}, found {found}{}", cast_hint(expected, found))]
+    Type {
+        /// The operator or function.
+        operation: &'static str,
+        /// The kind that the operation takes.
+        expected: &'static str,
+        /// The kind found.
+        found: &'static str,
+    },
+    /// The operation cannot read this text.
+    #[error("`{operation}` expected {expected}, found '{text}'")]
+    Text {
+        /// The operator or function.
+        operation: &'static str,
+        /// The form that the operation takes.
+        expected: &'static str,
+        /// The text found, or its beginning.
+        text: String,
+    },
+    /// The text would be longer than expressions may make.
+    #[error("`{operation}` makes a text of more than {limit} bytes")]
+    TooLong {
+        /// The operator or function.
+        operation: &'static str,
+        /// The limit in bytes.
+        limit: usize,
+    },
+    /// A number in an event is too large to be kept.
+    #[error("the number {text} in `{path}` is beyond 10^309")]
+    Number {
+        /// The path of the number in the event.
+        path: String,
+        /// The number as written in the event.
+        text: String,
+    },
+}
+
+fn cast_hint(expected: &str, found: &str) -> &'static str {
+    if (expected, found) == ("a number", "text") { "; write CAST(… AS DECIMAL)" } else { "" }
+}
+
+/// The longest text, in bytes, that an expression may make. It bounds a row whose text grows with
+/// each event.
+const LONGEST_TEXT: usize = 1 << 20;
+
+/// Returns an error if a text of this length would be too long. The check comes before the text is
+/// made.
+pub(super) fn fits(operation: &'static str, length: usize) -> Result<(), EvaluateError> {
+    if length > LONGEST_TEXT {
+        return Err(EvaluateError::TooLong { operation, limit: LONGEST_TEXT });
+    }
+    Ok(())
+}

@@ -1,0 +1,8 @@
+//! The trees that the parser makes, and that binding and evaluation read.
+
+pub(super) mod expr;
+pub(super) mod function;
+pub(super) mod modifier;
+pub(super) mod over;
+pub(super) mod select;
+pub(super) mod time;
