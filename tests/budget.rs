@@ -28,8 +28,11 @@ fn failure(engine: &Engine, view: &str) -> Option<OverBudget> {
 #[test]
 fn a_view_fails_alone_whatever_grows_in_it() {
     let memory = OverBudget::Memory { bytes: BUDGET };
-    let list =
-        "[views.a]\nkey = \"type\"\non.T.append.all = { value = \"data.v\", limit = 1000 }\n";
+    let text = "[views.a]\nkey = \"type\"\non.T.set.seen = \"concat(seen, data.v)\"\n";
+    let list = format!(
+        "[views.a]\nkey = \"type\"\non.T.append.all = {{ value = \"'{}' || data.v\", limit = 9 }}\n",
+        "x".repeat(500)
+    );
     for (views, reason) in [
         (query("a", PAIRS), memory),
         (query("a", &format!("{PAIRS} ORDER BY x LIMIT 1")), memory),
@@ -39,7 +42,8 @@ fn a_view_fails_alone_whatever_grows_in_it() {
         (query("a", "SELECT COUNT(a.subject || b.subject) FROM t a, t b"), memory),
         (query("a", "SELECT SUM(a.v / 0) FROM t a, t b"), memory),
         (query("a", "SELECT COUNT(*) FROM t a, t b"), OverBudget::Pairs { pairs: BUDGET }),
-        (list.to_owned(), memory),
+        (text.to_owned(), memory),
+        (list, memory),
     ] {
         let others = query("b", "SELECT COUNT(*) FROM a") + &query("n", "SELECT COUNT(*) FROM t");
         let mut engine = limited(&(views.clone() + &others));

@@ -4,6 +4,9 @@
 //! Two cells of one dictionary are equal if and only if their values are equal and of the same
 //! kind. So rows are copied, compared and kept for undoing without decoding them.
 
+mod lists;
+
+use alloc::borrow::Cow;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
@@ -14,6 +17,7 @@ use crate::text::{Texts, hash};
 use crate::time::{TEXT_BYTES, moment};
 use crate::value::number_of;
 use crate::{Decimal, Timestamp, Value};
+use lists::{Lists, ListsMark};
 
 /// A value in a table. The lowest three bits are its kind, and the others are the value or its
 /// code.
@@ -42,6 +46,9 @@ const SCALE_BITS: u32 = 5;
 /// This bit is set in the cell of a text that names a moment in another format than that of
 /// [`Timestamp`]. It is above the bits of all codes.
 const NAMES_MOMENT: u64 = 1 << 44;
+
+/// This bit is set in the cell of a text whose code is one of [`Lists`].
+const IS_LIST: u64 = 1 << 43;
 
 impl Cell {
     pub(crate) const NULL: Self = Self(NULL);
@@ -86,7 +93,15 @@ impl Cell {
     }
 
     fn code(self) -> usize {
-        usize::try_from((self.0 & !NAMES_MOMENT) >> KIND_BITS).unwrap_or(usize::MAX)
+        usize::try_from((self.0 & !(NAMES_MOMENT | IS_LIST)) >> KIND_BITS).unwrap_or(usize::MAX)
+    }
+
+    fn of_list(code: usize) -> Self {
+        Self(Self::of_code(TEXT, code).0 | IS_LIST)
+    }
+
+    const fn is_list(self) -> bool {
+        self.kind() == TEXT && self.0 & IS_LIST != 0
     }
 
     /// Returns true if the cell is a text that names a moment, in any format.
@@ -113,9 +128,9 @@ impl Cell {
         (self.kind() == INT).then_some(self.content())
     }
 
-    /// Returns the code of a text, unless the text is a moment in the format of [`Timestamp`].
+    /// Returns the code of a text, unless it is a moment in the format of [`Timestamp`] or a list.
     pub(crate) fn text_code(self) -> Option<usize> {
-        (self.kind() == TEXT).then(|| self.code())
+        (self.kind() == TEXT && !self.is_list()).then(|| self.code())
     }
 
     /// Returns true if the cell means the same with any dictionary.
@@ -149,6 +164,8 @@ impl From<bool> for Cell {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Dictionary {
     texts: Texts,
+    /// A text is here or in `texts`, wherever it came first.
+    lists: Lists,
     numbers: Vec<Value>,
     /// The last text that looked like a moment. Reading one takes long, and it often comes again.
     last_moment: Cell,
@@ -171,6 +188,7 @@ fn number_name(number: &Value) -> NumberName {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct DictionaryMark {
     texts: usize,
+    lists: ListsMark,
     numbers: usize,
 }
 
@@ -201,12 +219,17 @@ impl Dictionary {
 
     /// Returns the current size.
     pub(crate) fn mark(&self) -> DictionaryMark {
-        DictionaryMark { texts: self.texts.len(), numbers: self.numbers.len() }
+        DictionaryMark {
+            texts: self.texts.len(),
+            lists: self.lists.mark(),
+            numbers: self.numbers.len(),
+        }
     }
 
     /// Removes the entries after a mark. No table may have a cell of them.
     pub(crate) fn forget_since(&mut self, mark: DictionaryMark) {
         self.texts.truncate(mark.texts);
+        self.lists.truncate(mark.lists);
         self.last_moment = Cell::NULL;
         for number in self.numbers.drain(mark.numbers..) {
             self.number_codes.remove(&number_name(&number));
@@ -225,7 +248,7 @@ impl Dictionary {
 
     /// Returns the cell of a text.
     pub(crate) fn text(&mut self, text: &str) -> Cell {
-        moment(text).unwrap_or_else(|| {
+        moment(text).or_else(|| self.find_list(text.as_bytes())).unwrap_or_else(|| {
             let next = self.texts.len();
             let code = self.texts.add(text);
             if code == next {
@@ -233,6 +256,34 @@ impl Dictionary {
             }
             of_text(text, code)
         })
+    }
+
+    /// Returns the cell of a JSON array of `count` elements, without space between them. After its
+    /// bracket, it begins with `kept` bytes that end the elements of `before`, and shares them.
+    pub(crate) fn list(&mut self, text: &str, count: usize, (before, kept): (Cell, usize)) -> Cell {
+        if text.len() < lists::SHORTEST || self.texts.find(text).is_some() {
+            return self.text(text);
+        }
+        let before = before.is_list().then(|| (before.code(), kept));
+        let (code, bytes) = self.lists.add(text, count, before);
+        self.computed += bytes as u64;
+        Cell::of_list(code)
+    }
+
+    /// Returns the number of elements, if [`Dictionary::list`] has kept it. The text is then as that
+    /// function expects it.
+    pub(crate) fn list_len(&self, cell: Cell) -> Option<usize> {
+        cell.is_list().then(|| self.lists.count(cell.code()))
+    }
+
+    /// Returns the bytes of the elements of a list, and 0 for other cells.
+    pub(crate) fn list_bytes(&self, cell: Cell) -> usize {
+        if cell.is_list() { self.lists.elements(cell.code()).len() } else { 0 }
+    }
+
+    #[inline]
+    fn find_list(&self, text: &[u8]) -> Option<Cell> {
+        if text.len() < lists::SHORTEST { None } else { self.lists.find(text).map(Cell::of_list) }
     }
 
     /// Returns the bytes of all computed values that were ever added. They count towards the budget
@@ -249,6 +300,9 @@ impl Dictionary {
                 self.last_moment = self.text(core::str::from_utf8(text).unwrap_or_default());
             }
             return self.last_moment;
+        }
+        if let Some(list) = self.find_list(text) {
+            return list;
         }
         Cell::of_code(TEXT, self.texts.add_hashed(hash(text), text))
     }
@@ -268,7 +322,7 @@ impl Dictionary {
     pub(crate) fn time(&self, cell: Cell) -> Option<Timestamp> {
         match cell.kind() {
             MOMENT => Some(moment_of(cell)),
-            TEXT => self.texts.get(cell.code()).parse().ok(),
+            TEXT => self.texts.get(cell.text_code()?).parse().ok(),
             _ => None,
         }
     }
@@ -277,7 +331,8 @@ impl Dictionary {
     pub(crate) fn find(&self, value: &Value) -> Option<Cell> {
         match value {
             Value::Text(text) => {
-                moment(text).or_else(|| Some(of_text(text, self.texts.find(text)?)))
+                let plain = || Some(of_text(text, self.texts.find(text)?));
+                moment(text).or_else(plain).or_else(|| self.find_list(text.as_bytes()))
             }
             Value::Null | Value::Bool(_) | Value::Int(_) | Value::Decimal(_) => {
                 let known = || self.number_codes.get(&number_name(value));
@@ -299,6 +354,7 @@ impl Dictionary {
     /// Returns the memory that the dictionary takes, in bytes.
     pub(crate) fn memory(&self) -> usize {
         self.texts.memory()
+            + self.lists.memory()
             + self.numbers.capacity() * size_of::<Value>()
             + self.number_codes.allocation_size()
     }
@@ -311,6 +367,7 @@ impl Dictionary {
             INT => Value::Int(cell.content()),
             DECIMAL => Value::Decimal(small_decimal(cell)),
             MOMENT => Value::text(moment_of(cell).write(&mut [0; TEXT_BYTES])),
+            TEXT if cell.is_list() => Value::text(&self.lists.text(cell.code())),
             TEXT => Value::text(self.texts.get(cell.code())),
             _ => self.numbers[cell.code()].clone(),
         }
@@ -337,7 +394,7 @@ impl Dictionary {
         match cell {
             Cell::FALSE => return self.integer(0),
             Cell::TRUE => return self.integer(1),
-            cell if cell.kind() != TEXT => return self.canonical(cell),
+            cell if cell.text_code().is_none() => return self.canonical(cell),
             _ => {}
         }
         let text = self.texts.get(cell.code());
@@ -374,15 +431,17 @@ impl Dictionary {
     fn with_texts(&self, a: Cell, b: Cell, compare: impl Fn(&str, &str) -> Ordering) -> Ordering {
         let mut buffers = [[0; TEXT_BYTES]; 2];
         let [first, second] = &mut buffers;
-        compare(self.text_of(a, first), self.text_of(b, second))
+        compare(&self.text_of(a, first), &self.text_of(b, second))
     }
 
     /// Returns the text of a cell.
-    fn text_of<'a>(&'a self, cell: Cell, buffer: &'a mut [u8; TEXT_BYTES]) -> &'a str {
+    fn text_of<'a>(&'a self, cell: Cell, buffer: &'a mut [u8; TEXT_BYTES]) -> Cow<'a, str> {
         if cell.kind() == MOMENT {
-            moment_of(cell).write(buffer)
+            moment_of(cell).write(buffer).into()
+        } else if cell.is_list() {
+            self.lists.text(cell.code()).into()
         } else {
-            self.texts.get(cell.code())
+            self.texts.get(cell.code()).into()
         }
     }
 
@@ -407,7 +466,7 @@ impl Dictionary {
         match (a.kind(), b.kind()) {
             _ if a == b => Ordering::Equal,
             (MOMENT, MOMENT) => a.content().cmp(&b.content()),
-            (TEXT, TEXT) if !a.names_moment() && !b.names_moment() => {
+            (TEXT, TEXT) if (a.0 | b.0) & (NAMES_MOMENT | IS_LIST) == 0 => {
                 self.texts.bytes(a.code()).cmp(self.texts.bytes(b.code()))
             }
             (TEXT | MOMENT, TEXT | MOMENT) => self.with_texts(a, b, moment::compare),
@@ -418,7 +477,7 @@ impl Dictionary {
     /// Appends what [`Value::encode`] appends for the cell's value.
     pub(crate) fn encode(&self, cell: Cell, out: &mut Vec<u8>) {
         match cell.kind() {
-            TEXT => Value::encode_text(self.texts.bytes(cell.code()), out),
+            TEXT if !cell.is_list() => Value::encode_text(self.texts.bytes(cell.code()), out),
             MOMENT => Value::encode_text(moment_of(cell).write_bytes(&mut [0; TEXT_BYTES]), out),
             INT => Value::encode_integer(cell.content(), out),
             _ => self.value(cell).encode(out),
@@ -475,122 +534,4 @@ fn moment(text: &str) -> Option<Cell> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::{Cell, Dictionary};
-    use crate::Value;
-    use alloc::vec::Vec;
-
-    fn decimal(text: &str) -> Value {
-        Value::Decimal(text.parse().unwrap())
-    }
-
-    #[test]
-    fn a_cell_has_the_value_that_it_was_made_from() {
-        let mut dictionary = Dictionary::default();
-        let values = [
-            Value::Null,
-            false.into(),
-            true.into(),
-            0.into(),
-            (-1).into(),
-            i64::MAX.into(),
-            i64::MIN.into(),
-            ((1 << 60) - 1).into(),
-            (1 << 60).into(),
-            decimal("1.0"),
-            decimal("0.5"),
-            decimal("-12.34"),
-            decimal("36028797018963967.5"),
-            decimal("0.000000000000000001"),
-            "".into(),
-            "a".into(),
-            "2026-01-02T03:04:05.678Z".into(),
-            "2026-01-02T03:04:05.678900Z".into(),
-            "2026-01-02T03:04:05.678001Z".into(),
-            "2026-01-02T03:04:05Z".into(),
-            "2026-01-02T03:04:60.000Z".into(),
-            "2026-01-02t03:04:05.678Z".into(),
-            "2026-01-02 03:04:05".into(),
-            "2026-01-02T04:04:05.678+01:00".into(),
-            "2026-01-02T03:04:05.678000001Z".into(),
-        ];
-        let cells: Vec<Cell> = values.iter().map(|value| dictionary.cell(value)).collect();
-        for (index, (cell, value)) in cells.iter().zip(&values).enumerate() {
-            let back = dictionary.value(*cell);
-            assert_eq!((back.kind(), &back), (value.kind(), value));
-            assert_eq!(dictionary.cell(value), *cell);
-            assert_eq!(dictionary.find(value), Some(*cell));
-            assert_eq!(cells.iter().position(|other| other == cell), Some(index), "{value}");
-            let (mut encoded, mut expected) = (Vec::new(), Vec::new());
-            dictionary.encode(*cell, &mut encoded);
-            value.encode(&mut expected);
-            assert_eq!(encoded, expected);
-        }
-        for (a, x) in cells.iter().zip(&values) {
-            for (b, y) in cells.iter().zip(&values) {
-                assert_eq!(dictionary.compare(*a, *b), x.cmp(y), "{x} and {y}");
-            }
-        }
-    }
-
-    #[test]
-    fn entries_after_a_mark_are_removed() {
-        let mut dictionary = Dictionary::default();
-        let kept = [dictionary.text("a"), dictionary.integer(i64::MAX)];
-        let mark = dictionary.mark();
-        for number in 0..100 {
-            dictionary.text(&alloc::format!("text {number}"));
-            dictionary.integer(i64::MIN + number);
-        }
-        dictionary.forget_since(mark);
-        assert_eq!(dictionary.find(&"text 7".into()), None);
-        assert_eq!(dictionary.find(&i64::MIN.into()), None);
-        let found = [&"a".into(), &i64::MAX.into()].map(|value| dictionary.find(value));
-        assert_eq!(found, kept.map(Some));
-        let next = dictionary.text("b");
-        assert_eq!(dictionary.value(next), "b".into());
-    }
-
-    #[test]
-    fn a_value_that_no_table_has_is_not_found() {
-        let dictionary = Dictionary::default();
-        assert_eq!(dictionary.find(&"a".into()), None);
-        assert_eq!(dictionary.find(&i64::MAX.into()), None);
-        assert_eq!(dictionary.find(&1.into()), Some(Dictionary::default().integer(1)));
-    }
-
-    #[test]
-    fn equal_values_have_one_common_cell() {
-        let mut dictionary = Dictionary::default();
-        let mut common = |value: Value| {
-            let cell = dictionary.cell(&value);
-            let common = dictionary.common(cell);
-            dictionary.value(common)
-        };
-        for (value, expected) in [
-            (true.into(), 1.into()),
-            ("42".into(), 42.into()),
-            ("-0.5".into(), decimal("-0.5")),
-            ("042".into(), "042".into()),
-            ("1.10".into(), "1.10".into()),
-            ("-0".into(), "-0".into()),
-            ("2026-01-02T03:04:05Z".into(), "2026-01-02T03:04:05.000Z".into()),
-            ("2026-01-02 04:04:05+01:00".into(), "2026-01-02T03:04:05.000Z".into()),
-            ("2026-01-02T03:04:05.1234567Z".into(), "2026-01-02T03:04:05.123456700Z".into()),
-            ("a".into(), "a".into()),
-        ] {
-            let found = common(Value::clone(&value));
-            assert_eq!((found.kind(), &found), (Value::kind(&expected), &expected), "{value}");
-        }
-    }
-
-    #[test]
-    fn equal_numbers_have_one_canonical_cell() {
-        let mut dictionary = Dictionary::default();
-        let one = dictionary.integer(1);
-        let decimal = dictionary.cell(&decimal("1.0"));
-        assert_ne!(decimal, one);
-        assert_eq!(dictionary.canonical(decimal), one);
-        assert!(dictionary.compare(decimal, one).is_eq());
-    }
-}
+mod tests;

@@ -1,6 +1,7 @@
 mod batched;
 mod build;
 mod kept;
+mod lists;
 mod quarantine;
 mod retention;
 mod values;

@@ -145,7 +145,7 @@ impl Views {
             for (slot, _, row) in table.rows() {
                 bytes += ROW_BYTES;
                 for cell in table.key(slot).iter().chain(row.unwrap_or_default()) {
-                    bytes += size_of_val(cell);
+                    bytes += size_of_val(cell) + self.dictionary.list_bytes(*cell);
                     if let Some(code) = cell.text_code()
                         && !core::mem::replace(&mut is_counted[code], true)
                     {
