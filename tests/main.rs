@@ -13,6 +13,8 @@ mod docs;
 mod fuzz;
 mod laws;
 #[cfg(not(target_family = "wasm"))]
+mod many_types;
+#[cfg(not(target_family = "wasm"))]
 mod oracle;
 #[cfg(not(target_family = "wasm"))]
 mod real_logs;

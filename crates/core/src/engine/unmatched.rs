@@ -117,8 +117,10 @@ impl Engine {
             }
         }
         unmatched.extend(missing);
+        // Without `*`, only as many types are read as the definition names.
+        let reads_all = mentioned.contains(&"*");
         let is_left_out = |(name, events): &(&str, u64)| {
-            *events > 0 && !read.contains(name) && !lifted.contains(name)
+            *events > 0 && !reads_all && !read.contains(name) && !lifted.contains(name)
         };
         for (name, events) in self.log.types().filter(is_left_out) {
             if let Some(closest) = read.iter().find(|read| is_alike(read, name)) {

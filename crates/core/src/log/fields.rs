@@ -23,12 +23,16 @@ impl Log {
     /// Returns true if an event of one of these types has a value at a path in its data. Also
     /// returns true if that is unknown.
     pub(crate) fn has_field(&self, types: &[&str], path: &[PathStep]) -> bool {
-        let mut shapes = self.shapes_of(types);
-        if shapes.any(|shape| !matches!(shape.find(path), Finding::Nothing)) {
-            return true;
+        let types = self.among(types);
+        let mut shapeless = types.clone();
+        for shape in self.shapes_of(&types) {
+            if !matches!(shape.find(path), Finding::Nothing) {
+                return true;
+            }
+            shapeless[shape.event_type as usize] = false;
         }
         // Forgotten events without a shape may have had it.
-        if self.is_window && types.iter().any(|name| self.shapes_of(&[name]).next().is_none()) {
+        if self.is_window && shapeless.contains(&true) {
             return true;
         }
         let mut read = 0;
@@ -39,7 +43,7 @@ impl Log {
             }
             let Some((segment, within)) = self.segment_at(index) else { return true };
             let Some((_, Kept::Whole(whole))) = segment.open(within) else { continue };
-            if !types.contains(&self.types.name(whole.event_type)) {
+            if !types[whole.event_type as usize] {
                 continue;
             }
             read += 1;
@@ -60,7 +64,7 @@ impl Log {
     /// lack.
     pub(crate) fn fields_beside(&self, types: &[&str], path: &[PathStep]) -> FieldsBeside {
         let mut beside = FieldsBeside::default();
-        for shape in self.shapes_of(types) {
+        for shape in self.shapes_of(&self.among(types)) {
             let (depth, names) = shape.fields_beside(path);
             if depth > beside.depth {
                 beside = FieldsBeside { depth, names: Vec::new() };
@@ -76,8 +80,17 @@ impl Log {
         beside
     }
 
-    fn shapes_of(&self, types: &[&str]) -> impl Iterator<Item = &Shape> {
-        let is_one = move |shape: &&Shape| types.contains(&self.types.name(shape.event_type));
+    /// Returns true for the code of each of these types. Every event may have a type of its own.
+    fn among(&self, types: &[&str]) -> Vec<bool> {
+        let mut among = alloc::vec![false; self.types.len()];
+        for code in types.iter().filter_map(|name| self.types.code(name)) {
+            among[code as usize] = true;
+        }
+        among
+    }
+
+    fn shapes_of(&self, types: &[bool]) -> impl Iterator<Item = &Shape> {
+        let is_one = move |shape: &&Shape| types[shape.event_type as usize];
         self.shapes.iter().map(|(_, shape)| shape).filter(is_one)
     }
 
