@@ -8,6 +8,7 @@ mod dialects;
 mod generate;
 mod nested;
 mod overs;
+mod windows;
 mod world;
 
 use std::env;

@@ -290,6 +290,7 @@ impl Query {
             branch.finish(&mut self.result, &mut context);
         }
         self.result.finish(&mut context);
+        self.work += context.work;
         self.computed += dictionary.computed() - before;
         self.is_new = false;
         if self.bytes(table) > *budget {

@@ -20,7 +20,7 @@ pub(crate) struct Sorted<T> {
 }
 
 /// The place where an item is, or would be.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct SortedPlace {
     block: usize,
     index: usize,
@@ -122,14 +122,39 @@ impl<T: Copy> Sorted<T> {
     }
 
     pub(crate) fn before(&self, place: SortedPlace) -> Option<T> {
-        if place.index > 0 {
-            return self.blocks.get(place.block)?.get(place.index - 1).copied();
-        }
-        self.blocks.get(place.block.checked_sub(1)?)?.last().copied()
+        self.get(self.place_before(place)?)
     }
 
     pub(crate) fn after(&self, place: SortedPlace) -> Option<T> {
         self.get(SortedPlace { index: place.index + 1, ..place })
+    }
+
+    /// Returns the place of the item that [`Sorted::get`] returns.
+    pub(crate) fn place_at(&self, place: SortedPlace) -> SortedPlace {
+        match self.blocks.get(place.block) {
+            Some(block) if place.index < block.len() => place,
+            _ => SortedPlace { block: place.block + 1, index: 0 },
+        }
+    }
+
+    /// Returns the place of the item that [`Sorted::after`] returns.
+    pub(crate) fn place_after(&self, place: SortedPlace) -> SortedPlace {
+        self.place_at(SortedPlace { index: place.index + 1, ..place })
+    }
+
+    /// Returns the place of the item that [`Sorted::before`] returns.
+    pub(crate) fn place_before(&self, place: SortedPlace) -> Option<SortedPlace> {
+        if let Some(index) = place.index.checked_sub(1) {
+            return Some(SortedPlace { index, ..place });
+        }
+        let block = place.block.checked_sub(1)?;
+        Some(SortedPlace { block, index: self.blocks.get(block)?.len() - 1 })
+    }
+
+    /// Returns the number of items from one place up to a later one.
+    pub(crate) fn distance(&self, from: SortedPlace, to: SortedPlace) -> usize {
+        let blocks = self.blocks[from.block..to.block].iter().map(|block| block.len());
+        blocks.sum::<usize>() + to.index - from.index
     }
 
     /// Returns the items from a place on.
@@ -139,7 +164,7 @@ impl<T: Copy> Sorted<T> {
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = T> {
-        self.blocks.iter().flat_map(|block| block.iter()).copied()
+        self.iter_from(SortedPlace { block: 0, index: 0 })
     }
 }
 

@@ -283,6 +283,7 @@ impl Views {
             let shapes: Vec<_> = sources.iter().map(shape).collect();
             let (mut query, columns) = query::bind(statement, &shapes, &mut self.dictionary)
                 .map_err(|problem| error(waiting.name, "sql", problem))?;
+            query.limit_ranks(&waiting.selects, inner.len(), &columns);
             let mut table = Table::new(columns, query.key_width());
             query.begin(&mut table, &mut self.dictionary);
             let index = self.all.len();

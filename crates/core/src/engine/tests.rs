@@ -2,6 +2,7 @@ mod batched;
 mod build;
 mod kept;
 mod lists;
+mod overs;
 mod quarantine;
 mod retention;
 mod values;

@@ -93,7 +93,7 @@ struct AggregateInput {
 ///
 /// Whole and fractional parts are summed separately, each with room for 2^32 rows. So no
 /// intermediate sum can overflow if the result fits.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Sum {
     /// The number of values that are not NULL.
     values: i64,

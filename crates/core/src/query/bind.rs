@@ -3,6 +3,7 @@
 mod join;
 mod names;
 mod overs;
+mod ranks;
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;

@@ -118,7 +118,12 @@ impl ResultRows {
         let is_kept = self.order.is_some()
             || self.overs.is_some()
             || self.qualify.iter().any(Option::is_some);
-        if is_kept { self.rows.row_bytes() + 32 } else { 0 }
+        let overs = self.overs.as_ref().map_or(0, Overs::row_bytes);
+        if is_kept { self.rows.row_bytes() + overs + 32 } else { 0 }
+    }
+
+    pub(super) const fn overs_mut(&mut self) -> Option<&mut Overs> {
+        self.overs.as_mut()
     }
 
     pub(super) fn ordered(&self) -> Option<impl Iterator<Item = Slot>> {

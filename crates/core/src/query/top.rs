@@ -73,6 +73,13 @@ impl<'a> Ground<'a> {
 /// A row that is now shown (true) or hidden (false).
 pub(super) type Shown = (Slot, bool);
 
+/// A row with its place in an order. It holds until a row is added or removed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct RowAt {
+    pub(super) place: SortedPlace,
+    pub(super) slot: Slot,
+}
+
 /// An order of rows that shows only the first ones of each partition.
 #[derive(Debug, Clone)]
 pub(super) struct Top {
@@ -177,18 +184,54 @@ impl Top {
     }
 
     /// Returns the number of a row's partition.
-    pub(super) fn partition_of(&self, slot: Slot) -> u32 {
+    fn partition_of(&self, slot: Slot) -> u32 {
         self.state.placed(slot).partition
     }
 
-    /// Returns the rows of a partition in order.
-    pub(super) fn rows_of(&self, partition: u32) -> impl Iterator<Item = Slot> {
-        let start = self
-            .state
-            .sorted
-            .find(|other| self.partition_of(other).cmp(&partition).then(Ordering::Greater));
-        let rows = self.state.sorted.iter_from(start.unwrap_or_else(|place| place));
-        rows.take_while(move |slot| self.partition_of(*slot) == partition)
+    /// Returns the place of a row, if it exists.
+    pub(super) fn at(&self, slot: Slot, ground: Ground<'_>) -> Option<RowAt> {
+        ground.rows.get(slot)?;
+        Some(RowAt { place: self.find(slot, ground).ok()?, slot })
+    }
+
+    /// Returns the row before another one in its partition.
+    pub(super) fn before(&self, row: RowAt) -> Option<RowAt> {
+        self.in_partition(self.state.sorted.place_before(row.place)?, row.slot)
+    }
+
+    /// Returns the row after another one in its partition.
+    pub(super) fn after(&self, row: RowAt) -> Option<RowAt> {
+        self.in_partition(self.state.sorted.place_after(row.place), row.slot)
+    }
+
+    /// Returns the row at a place, if it is in the partition of `other`.
+    #[inline(never)]
+    fn in_partition(&self, place: SortedPlace, other: Slot) -> Option<RowAt> {
+        let slot = self.state.sorted.get(place)?;
+        (self.partition_of(slot) == self.partition_of(other)).then_some(RowAt { place, slot })
+    }
+
+    /// Returns the first or the last of a row's peers: the rows of its partition that are equal to
+    /// it in the order, and itself.
+    pub(super) fn outer_peer(&self, row: RowAt, is_last: bool, ground: Ground<'_>) -> RowAt {
+        let next = if is_last { self.after(row) } else { self.before(row) };
+        if !next.is_some_and(|next| self.is_equal(next.slot, row.slot, ground)) {
+            return row;
+        }
+        let (sorted, partition) = (&self.state.sorted, self.partition_of(row.slot));
+        let edge = sorted.find(|other| {
+            let by_terms = || self.by_terms(ground.row(other), ground.row(row.slot), ground);
+            let of_peer = if is_last { Ordering::Less } else { Ordering::Greater };
+            self.partition_of(other).cmp(&partition).then_with(by_terms).then(of_peer)
+        });
+        let edge = edge.unwrap_or_else(|place| place);
+        let place = if is_last { sorted.place_before(edge) } else { Some(sorted.place_at(edge)) };
+        place.and_then(|place| self.in_partition(place, row.slot)).unwrap_or(row)
+    }
+
+    /// Returns the number of rows from one up to a later one.
+    pub(super) fn distance(&self, from: RowAt, to: RowAt) -> usize {
+        self.state.sorted.distance(from.place, to.place)
     }
 
     /// Returns true if the terms say nothing about which of two rows comes first.
@@ -234,12 +277,24 @@ impl Top {
         Ordering::Equal
     }
 
-    /// Adds a row. Returns the row that is now shown, and the one that is hidden in exchange.
-    pub(super) fn insert(&mut self, slot: Slot, ground: Ground<'_>) -> [Option<Shown>; 2] {
+    /// Adds a row without showing it. Returns the number of its partition.
+    #[inline]
+    pub(super) fn add(&mut self, slot: Slot, ground: Ground<'_>) -> u32 {
         let number = self.number(slot, ground);
         *self.state.placed_mut(slot) = Placed { partition: number, is_shown: false };
         let place = self.find(slot, ground);
         self.state.sorted.insert(place.unwrap_or_else(|place| place), slot);
+        number
+    }
+
+    /// Removes a row that is not shown.
+    pub(super) fn take(&mut self, row: RowAt) {
+        self.state.sorted.remove(row.place);
+    }
+
+    /// Adds a row. Returns the row that is now shown, and the one that is hidden in exchange.
+    pub(super) fn insert(&mut self, slot: Slot, ground: Ground<'_>) -> [Option<Shown>; 2] {
+        let number = self.add(slot, ground);
         let partition = self.state.partition(number);
         let is_last = partition.shown == 0
             || self.order(partition.last, (slot, ground.row(slot)), ground).is_lt();

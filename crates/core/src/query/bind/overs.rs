@@ -27,7 +27,9 @@ pub(super) fn bind(
             Ok::<_, SqlError>(wide.column(argument))
         });
         let OverCall { function, frame, .. } = *call;
-        let column = OverColumn { function, argument: argument.transpose()?, frame, number };
+        let is_it = |item: &Expr<Leaf>| matches!(item, Expr::Leaf(Leaf::Name(name)) if name.over() == Some(call.number));
+        let (argument, column) = (argument.transpose()?, items.iter().position(is_it));
+        let column = OverColumn { function, argument, frame, number, column, most: i64::MAX };
         bound.push((order(wide, call)?, column));
     }
     let mut computed = Vec::new();

@@ -7,6 +7,7 @@ use super::select::{partition_and_order, whole};
 use crate::Value;
 use crate::sql::error::SqlError;
 use crate::sql::tree::expr::{Aggregation, Expr, Leaf, Name};
+use crate::sql::tree::function::Function;
 use crate::sql::tree::over::{Frame, OverCall, OverFunction};
 
 impl OverFunction {
@@ -16,8 +17,8 @@ impl OverFunction {
             "row_number" => (Self::RowNumber, (0, 0)),
             "rank" => (Self::Rank, (0, 0)),
             "dense_rank" => (Self::DenseRank, (0, 0)),
-            "lag" => (Self::Lag(1), (1, 2)),
-            "lead" => (Self::Lag(-1), (1, 2)),
+            "lag" => (Self::Lag(1), (1, 3)),
+            "lead" => (Self::Lag(-1), (1, 3)),
             "first_value" => (Self::First, (1, 1)),
             "last_value" => (Self::Last, (1, 1)),
             _ => return None,
@@ -37,10 +38,11 @@ impl Parser<'_> {
         };
         let mut arguments = if self.take_symbol(")") { Vec::new() } else { self.list()? };
         if !(fewest..=most).contains(&arguments.len()) {
-            let construct = "this number of arguments before OVER; write coalesce(LAG(…) OVER (…), …) \
-                             for a default";
+            let construct = "this number of arguments before OVER; ranks take none, FIRST_VALUE and \
+                             LAST_VALUE one, LAG and LEAD a value, a distance and a default";
             return Err(SqlError::unsupported(construct, offset));
         }
+        let default = if arguments.len() == 3 { arguments.pop() } else { None };
         if let OverFunction::Lag(distance) = &mut function
             && arguments.len() == 2
         {
@@ -51,7 +53,18 @@ impl Parser<'_> {
             *distance *= rows;
         }
         self.expect_word("OVER")?;
-        self.over(function, arguments.pop(), offset).map(Some)
+        let value = self.over(function, arguments.pop(), offset)?;
+        let (Some(default), Some(call)) = (default, self.nested.overs.last().cloned()) else {
+            return Ok(Some(value));
+        };
+        require_plain(&default, offset)?;
+        // The default stands in for a missing row, not for a NULL in a row. A second call, of a
+        // constant, tells them apart.
+        let (number, argument) = (self.nested.next_number(), Some(Expr::Literal(true.into())));
+        self.nested.overs.push(OverCall { number, argument, ..call });
+        let is_missing = Expr::IsNull(Expr::Leaf(Leaf::Name(Name::of_over(number, offset))).into());
+        let default = Expr::Case([(is_missing, default)].into(), Expr::Literal(Value::Null).into());
+        Ok(Some(Expr::Call(Function::Coalesce, [value, default].into())))
     }
 
     /// Parses `OVER (…)` after an aggregate. The word is already taken.
@@ -85,19 +98,9 @@ impl Parser<'_> {
         let (partition, order) = partition_and_order(self)?;
         let frame = self.frame()?;
         self.expect_symbol(")", "`)`")?;
-        let is_plain = |expr: &Expr<Leaf>| {
-            let mut is_plain = true;
-            expr.for_each_leaf(&mut |leaf| {
-                is_plain &= !matches!(leaf, Leaf::Name(name)
-                    if name.over().is_some() || name.is_of_subquery());
-            });
-            is_plain
-        };
         let terms = order.iter().map(|term| &term.expr);
-        if !argument.iter().chain(&partition).chain(terms).all(is_plain) {
-            let construct = "a SELECT or a window function within another one; name it in a SELECT \
-                             in FROM";
-            return Err(SqlError::unsupported(construct, offset));
+        for expr in argument.iter().chain(&partition).chain(terms) {
+            require_plain(expr, offset)?;
         }
         let number = self.nested.next_number();
         self.nested.overs.push(OverCall {
@@ -127,4 +130,15 @@ impl Parser<'_> {
         }
         Ok(Frame::Rows(rows))
     }
+}
+
+/// Returns an error if a part of a window function has another one, or a SELECT.
+fn require_plain(expr: &Expr<Leaf>, offset: usize) -> Result<(), SqlError> {
+    let mut is_plain = true;
+    expr.for_each_leaf(&mut |leaf| {
+        is_plain &=
+            !matches!(leaf, Leaf::Name(name) if name.over().is_some() || name.is_of_subquery());
+    });
+    let construct = "a SELECT or a window function within another one; name it in a SELECT in FROM";
+    if is_plain { Ok(()) } else { Err(SqlError::unsupported(construct, offset)) }
 }

@@ -143,7 +143,7 @@ impl Select {
 
     /// Returns true if the SELECT groups rows, or has QUALIFY or a window function, so that it does
     /// more than filter rows.
-    pub(in crate::sql) fn is_more(&self) -> bool {
+    pub(crate) fn is_more(&self) -> bool {
         self.is_grouped() || self.qualify.is_some() || !self.overs.is_empty()
     }
 
