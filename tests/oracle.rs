@@ -5,6 +5,7 @@
 //! case is one statement that is checked after one step.
 
 mod dialects;
+mod forms;
 mod generate;
 mod nested;
 mod overs;

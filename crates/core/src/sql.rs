@@ -19,7 +19,8 @@ pub(crate) use tree::expr::{Aggregation, Expr, Leaf, Name, Operator, PathStep, S
 pub(crate) use tree::function::Function;
 pub(crate) use tree::over::{Frame, OverCall, OverFunction, first_over};
 pub(crate) use tree::select::{
-    FromItem, Inner, JoinConstraint, Reads, Select, SelectItem, Statement,
+    FromItem, HIDDEN, Inner, JoinConstraint, MAX_COLUMNS, Reads, Select, SelectItem, Statement,
+    too_many_columns,
 };
 
 #[cfg(test)]

@@ -97,11 +97,12 @@ pub fn app_of(text: &str) -> Option<String> {
 /// ```
 pub fn with_toml(text: &str, addition: &str) -> String {
     let is_json = text.trim_start().starts_with('{');
-    let (true, Ok(mut file), Ok(more)) = (is_json, tree::read(text), tree::read(addition)) else {
-        return alloc::format!("{}\n\n{addition}", text.trim_end());
-    };
-    let mut json = String::new();
-    file.add(more);
-    file.write_json(&mut json);
-    json
+    if let (true, Ok(mut file), Ok(more)) = (is_json, tree::read(text), tree::read(addition))
+        && file.add(more).is_ok()
+    {
+        let mut json = String::new();
+        file.write_json(&mut json);
+        return json;
+    }
+    alloc::format!("{}\n\n{addition}", text.trim_end())
 }

@@ -6,6 +6,7 @@ mod deploy;
 mod e2e;
 mod gate;
 mod javascript;
+mod layers;
 mod package;
 mod packaged;
 mod readme;

@@ -120,6 +120,12 @@ pub enum DefineProblem {
     /// More than 65,535 views.
     #[error("a view after the first 65,535")]
     TooManyViews,
+    /// A derived view at the end of too many others, each of which reads the one before it.
+    #[error("a chain of more than {limit} derived views, each of which reads the one before it")]
+    LongChain {
+        /// How many there may be.
+        limit: usize,
+    },
     /// An upcaster that cannot be used.
     #[error("{0}")]
     Upcaster(#[from] UpcasterProblem),

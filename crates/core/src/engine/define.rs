@@ -16,7 +16,7 @@ use crate::order;
 use crate::projection::Declared;
 use crate::query;
 use crate::reading::Index;
-use crate::sql::{Inner, Reads, parse_select};
+use crate::sql::{Inner, MAX_COLUMNS, Reads, parse_select};
 use crate::table::{Retention, Table};
 use crate::upcast::{Coded, Unusable, Upcasters};
 use crate::{
@@ -182,8 +182,9 @@ impl Views {
         if self.index(name).is_some() {
             return Err(error(name, "name", DefineProblem::SameView));
         }
-        let (found, limit) = (table.columns.len(), usize::from(u16::MAX) - 1);
-        if found > limit {
+        // A derived view is checked when its names are bound.
+        let (found, limit) = (table.columns.len(), MAX_COLUMNS);
+        if found > limit && !matches!(fold, Fold::Query { .. }) {
             return Err(error(name, "columns", DefineProblem::TooManyColumns { limit, found }));
         }
         if self.all.len() == usize::from(u16::MAX) {
@@ -244,11 +245,13 @@ impl Views {
                 let read = selects.iter().flat_map(|select| query::sources(&select.statement));
                 let sources = read.filter_map(|(reads, offset)| match reads {
                     Reads::View(view) => Some((view.clone(), offset)),
-                    Reads::Inner(_) => None,
+                    Reads::Inner(_) | Reads::Nothing => None,
                 });
-                Ok(Waiting { name, sources: sources.collect(), selects })
+                Ok(Waiting { name, sources: sources.collect(), selects, chain: 0 })
             })
             .collect::<Result<Vec<_>, DefineError>>()?;
+        measure_chains(&mut waiting)?;
+        order::sort(&mut waiting, |a, b| a.chain.cmp(&b.chain));
         while !waiting.is_empty() {
             let before = waiting.len();
             let mut still = Vec::new();
@@ -274,13 +277,17 @@ impl Views {
             let source = |(reads, _): (&Reads, usize)| match reads {
                 Reads::View(view) => self.defined(view),
                 Reads::Inner(number) => inner.get(*number).copied(),
+                Reads::Nothing => None,
             };
             let sources: Vec<usize> = query::sources(statement).filter_map(source).collect();
             let shape = |index: &usize| {
                 let table = &self.all[*index].table;
                 query::SourceShape { columns: &table.columns, key_width: table.key_width() }
             };
-            let shapes: Vec<_> = sources.iter().map(shape).collect();
+            let mut shapes: Vec<_> = sources.iter().map(shape).collect();
+            if sources.is_empty() {
+                shapes.push(query::SourceShape { columns: &[], key_width: 0 });
+            }
             let (mut query, columns) = query::bind(statement, &shapes, &mut self.dictionary)
                 .map_err(|problem| error(waiting.name, "sql", problem))?;
             query.limit_ranks(&waiting.selects, inner.len(), &columns);
@@ -346,21 +353,26 @@ impl Views {
 
     /// Sorts the views by `rank`, and updates the indexes by which they refer to each other.
     fn list_by(&mut self, rank: impl Fn(&str) -> usize) {
-        let rank = |view: &ViewState| rank(view.definition());
-        let order =
-            order::order(self.all.len(), &mut |a, b| rank(&self.all[a]).cmp(&rank(&self.all[b])));
-        let place = |old: usize| order.iter().position(|index| *index == old).unwrap_or(old);
+        let ranks: Vec<usize> = self.all.iter().map(|view| rank(view.definition())).collect();
+        let order = order::order(ranks.len(), &mut |a, b| ranks[a].cmp(&ranks[b]));
+        let mut places = order::order(order.len(), &mut |a, b| order[a].cmp(&order[b]));
         for view in &mut self.all {
             if let Fold::Query { sources, .. } = &mut view.fold {
                 for source in sources {
-                    *source = place(*source);
+                    *source = places[*source];
                 }
             }
         }
         for index in &mut self.derived {
-            *index = place(*index);
+            *index = places[*index];
         }
-        order::sort(&mut self.all, |a, b| rank(a).cmp(&rank(b)));
+        for old in 0..places.len() {
+            while places[old] != old {
+                let new = places[old];
+                self.all.swap(old, new);
+                places.swap(old, new);
+            }
+        }
     }
 }
 
@@ -375,6 +387,45 @@ struct Waiting<'a> {
     selects: Vec<Inner>,
     /// The views that they read, with their positions in the text.
     sources: Vec<(String, usize)>,
+    /// The most derived views that a change passes up to this one, with itself. It is 0 if that is not
+    /// known, as in a cycle.
+    chain: usize,
+}
+
+/// The most derived views that a change may pass, one after the other.
+const LONGEST_CHAIN: usize = 1_000;
+
+/// Sets the length of each view's chain, and returns an error if one is too long.
+fn measure_chains(waiting: &mut [Waiting<'_>]) -> Result<(), DefineError> {
+    let by_name = order::order(waiting.len(), &mut |a, b| waiting[a].name.cmp(waiting[b].name));
+    let find = |(name, _): &(String, usize)| {
+        let at = by_name.binary_search_by(|index| waiting[*index].name.cmp(name));
+        at.ok().map(|at| by_name[at])
+    };
+    let mut readers = vec![Vec::new(); waiting.len()];
+    let (mut missing, mut ready) = (vec![0_usize; waiting.len()], Vec::new());
+    for (index, query) in waiting.iter().enumerate() {
+        for source in query.sources.iter().filter_map(find) {
+            readers[source].push(index);
+            missing[index] += 1;
+        }
+        if missing[index] == 0 {
+            ready.push(index);
+        }
+    }
+    for chain in 1..=LONGEST_CHAIN {
+        for index in core::mem::take(&mut ready) {
+            waiting[index].chain = chain;
+            for reader in &readers[index] {
+                missing[*reader] -= 1;
+                if missing[*reader] == 0 {
+                    ready.push(*reader);
+                }
+            }
+        }
+    }
+    let Some(last) = ready.first() else { return Ok(()) };
+    Err(error(waiting[*last].name, "sql", DefineProblem::LongChain { limit: LONGEST_CHAIN }))
 }
 
 fn error(view: &str, place: &str, problem: impl Into<DefineProblem>) -> DefineError {

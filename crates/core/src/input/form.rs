@@ -26,11 +26,14 @@ pub(super) struct Form {
 
 impl Format {
     /// Detects the format of an input from its first bytes: an array after `[`, NDJSON after `{` or
-    /// if lines have JSON objects after other text, and CSV otherwise.
+    /// if lines have JSON objects after other text, and CSV otherwise. Comments may stand before JSON.
     pub fn detect(bytes: &[u8]) -> Self {
         let decoded = decoded(&bytes[..bytes.len().min(LOOKED_AT)]);
         let text = decoded.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&decoded).trim_ascii_start();
+        let rest = after_comments(text);
         match text.first().copied() {
+            Some(b'/' | b'#') if is_array_of_objects(rest) => Self::JsonArray,
+            Some(b'/' | b'#') if rest.starts_with(b"{") => Self::Ndjson,
             Some(b'[') if !framed::is_log(first_line(text)) => Self::JsonArray,
             Some(b'{' | b'[' | framed::RECORD_SEPARATOR) | None => Self::Ndjson,
             Some(_) if framed::are_lines(lines(text).take(LINES)) => Self::Ndjson,
@@ -149,7 +152,8 @@ impl Form {
         let decoded = decoded(start);
         let text = decoded.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&decoded);
         let is_return_only = format != Format::JsonArray && is_return_only(format, text, is_clear)?;
-        let is_multiline = format == Format::Ndjson && is_multiline(text, is_clear)?;
+        let is_multiline =
+            format == Format::Ndjson && is_multiline(after_comments(text), is_clear)?;
         Some(Ok(Self { utf16: Utf16::of(start), is_return_only, is_multiline }))
     }
 }
@@ -163,6 +167,27 @@ impl Form {
         };
         if self.is_return_only { Cow::Owned(with_line_feeds(&text)) } else { text }
     }
+}
+
+/// Returns a text without the comments at its beginning: after `//` or `#`, or between `/*` and `*/`.
+fn after_comments(mut text: &[u8]) -> &[u8] {
+    loop {
+        let rest = text.trim_ascii_start();
+        let end = match rest {
+            [b'/', b'*', inside @ ..] => memchr::memmem::find(inside, b"*/").map(|at| at + 4),
+            // A line of a log may begin so, and end with its event.
+            [b'/', b'/', ..] | [b'#', ..] if !first_line(rest).ends_with(b"}") => {
+                memchr::memchr2(b'\n', b'\r', rest)
+            }
+            _ => return rest,
+        };
+        text = &rest[end.unwrap_or(rest.len())..];
+    }
+}
+
+fn is_array_of_objects(text: &[u8]) -> bool {
+    let inside = text.strip_prefix(b"[").map(<[u8]>::trim_ascii_start);
+    matches!(inside, Some([] | [b'{' | b']', ..]))
 }
 
 fn decoded(start: &[u8]) -> Cow<'_, [u8]> {
@@ -198,7 +223,7 @@ fn is_multiline(text: &[u8], is_clear: bool) -> Option<bool> {
         return Some(true);
     }
     let mut lines = lines(text);
-    let first = lines.next()?;
+    let Some(first) = lines.next() else { return is_clear.then_some(false) };
     let is_whole = memchr::memchr2(b'\n', b'\r', text.trim_ascii_start()).is_some();
     if !is_whole || !is_unfinished(first) {
         return if is_whole || is_clear { Some(false) } else { None };

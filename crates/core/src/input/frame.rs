@@ -72,6 +72,12 @@ enum Csv {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Array {
     Before,
+    /// In a comment before the array: after its first `/`, up to the end of the line, up to `*/`, and
+    /// after a `*` there.
+    Slash,
+    LineComment,
+    Comment,
+    Star,
     Between,
     /// Inside an element, with the number of open brackets.
     Element(u64),
@@ -310,7 +316,15 @@ impl Array {
         let (next, step) = match (*self, byte) {
             (Self::Before, b'[') | (Self::Between, b',') => (Self::Between, FrameStep::Skip),
             (Self::Between, b']') => (Self::After, FrameStep::Skip),
-            (Self::Before, _) => (*self, FrameStep::Skip),
+            (Self::Before, b'/') => (Self::Slash, FrameStep::Skip),
+            (Self::Before, b'#') | (Self::Slash, b'/') => (Self::LineComment, FrameStep::Skip),
+            (Self::Comment | Self::Star, b'*') => (Self::Star, FrameStep::Skip),
+            (Self::LineComment, b'\n' | b'\r') | (Self::Star, b'/') => {
+                (Self::Before, FrameStep::Skip)
+            }
+            (Self::Slash, b'*') | (Self::Star, _) => (Self::Comment, FrameStep::Skip),
+            (Self::Slash, _) => (Self::Before, FrameStep::Skip),
+            (Self::Before | Self::LineComment | Self::Comment, _) => (*self, FrameStep::Skip),
             (Self::Between | Self::After, _) if space => (*self, FrameStep::Skip),
             (Self::After, _) => (Self::Rest, FrameStep::Take),
             (Self::Between, b'"') => (Self::String(0), FrameStep::Take),

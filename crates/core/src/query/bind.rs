@@ -66,9 +66,10 @@ pub(crate) fn bind(
         rest = after;
         inputs.extend((0..shapes.len()).map(|input| (number, input)));
         let order = if statement.selects.len() == 1 { &*statement.order } else { &[] };
-        bound.push(bind_select(select, shapes, order, dictionary)?);
+        bound.push(bind_select(select, shapes, order, number == 0, dictionary)?);
         let (expected, found) = (bound[0].columns.len(), bound[number].columns.len());
         if expected != found {
+            let [expected, found] = [0, number].map(|at| names::shown(&bound[at].columns));
             let problem = SqlProblem::Columns { expected, found };
             return Err(SqlError { offset: select.offset, problem });
         }
@@ -173,11 +174,12 @@ fn bind_select(
     select: &Select,
     shapes: &[SourceShape<'_>],
     order: &[SortTerm],
+    is_first: bool,
     dictionary: &mut Dictionary,
 ) -> Result<BoundSelect, SqlError> {
     let mut names = SelectNames::new(inputs(select, shapes)?, dictionary, select.offset);
     let joins = Joins::bind(select, &mut names)?;
-    let (columns, items) = names.items(select)?;
+    let (columns, items) = names.items(select, is_first)?;
     let filter = select.filter.as_ref().map(|filter| names.scalar(filter)).transpose()?;
     names.aliases = Some((columns.clone(), items.clone()));
     if select.is_distinct || select.is_grouped() {

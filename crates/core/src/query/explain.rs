@@ -46,6 +46,10 @@ impl Query {
         most: usize,
         (table, dictionary): (&mut Table, &mut Dictionary),
     ) -> (Vec<Origin>, usize) {
+        // The row that a SELECT without FROM reads has no source.
+        if sources.is_empty() {
+            return Default::default();
+        }
         let prefix = |branch: &Branch| key.starts_with(&branch.prefix);
         let Some(number) = self.branches.iter().position(prefix) else { return Default::default() };
         let of_branch =

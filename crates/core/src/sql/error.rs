@@ -65,12 +65,20 @@ pub enum SqlProblem {
         /// The name.
         name: String,
     },
-    /// The parts of a UNION ALL have different numbers of columns.
+    /// The parts of a UNION, EXCEPT or INTERSECT have different numbers of columns.
     #[error("expected {expected} columns as in the first SELECT, found {found}")]
     Columns {
         /// The number of columns in the first part.
         expected: usize,
         /// The number of columns in this part.
+        found: usize,
+    },
+    /// A list after the name of a view or a SELECT has more names than there are columns.
+    #[error("expected at most {expected} names of columns, found {found}")]
+    Names {
+        /// The number of columns.
+        expected: usize,
+        /// The number of names.
         found: usize,
     },
     /// Two columns of the result have the same name.

@@ -3,11 +3,16 @@
 mod call;
 mod cast;
 mod compare;
+mod compound;
 pub(super) mod expression;
 mod lexer;
+mod literal;
 mod nested;
 mod over;
 mod parser;
+mod refusal;
+mod row;
 mod scope;
 pub(super) mod select;
+mod source;
 mod subquery;

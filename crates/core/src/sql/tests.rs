@@ -1,3 +1,5 @@
+mod forms;
+
 use alloc::format;
 use alloc::string::{String, ToString as _};
 
@@ -246,7 +248,11 @@ fn an_unsupported_expression_is_refused_by_name_and_place() {
         ("1 2", "expected the end, found `2` at byte 2"),
         ("'abc", "expected a closing `'`, found the end at byte 0"),
         ("n GLOB 'a*'", "GLOB is not supported at byte 2; write LIKE with % and _"),
-        ("hash(n)", "the function `hash` is not supported at byte 0"),
+        (
+            "hash(n)",
+            "the function `hash` is not supported at byte 0; compute the value before the event is \
+ written, or in a view written as code",
+        ),
         ("substr(t)", "substr takes 2 or 3 arguments, found 1 at byte 0"),
         (
             "strftime('%W', t)",
@@ -283,12 +289,12 @@ fn an_unsupported_expression_is_refused_by_name_and_place() {
             "tumble(t, '1 month')",
             "expected a length of time such as '5 minutes' or '1 hour 30 seconds', found '1 month' at byte 10",
         ),
-        ("n ? 1", "expected an SQL expression, found `?` at byte 2"),
+        ("n ? 1", "`?` is not supported at byte 2; a view has no parameters, so write the value"),
         (
             "9223372036854775808",
             "the number 9223372036854775808 is beyond 64 bits or 38 digits, 18 of them after the point at byte 0",
         ),
-        ("n + group", "expected a value, found `group` at byte 4"),
+        ("n + group", "the keyword group as a name is not supported at byte 4; write \"group\""),
     ] {
         assert_eq!(eval(text), message, "{text}");
     }
@@ -300,7 +306,7 @@ fn deep_nesting_does_not_overflow_the_stack() {
         "(".repeat(100_000),
         "NOT ".repeat(100_000),
         "-".repeat(99_999) + "1",
-        format!("1{}", " + 1".repeat(100_000)),
+        format!("1{}", " * 1".repeat(100_000)),
         "CASE ".repeat(100_000),
     ] {
         assert!(eval(&text).contains("nested deeper") || eval(&text).contains("found the end"));
@@ -362,11 +368,9 @@ fn a_select_outside_the_subset_is_refused_by_name_and_place() {
             "RIGHT is not supported at byte 16; write LEFT JOIN with the two views exchanged",
         ),
         (
-            "SELECT a FROM v EXCEPT SELECT a FROM w",
-            "EXCEPT is not supported at byte 16; write WHERE NOT EXISTS (SELECT …)",
+            "SELECT a FROM v ORDER BY 1.5",
+            "a constant in ORDER BY is not supported at byte 25; write a column or an expression",
         ),
-        ("SELECT a FROM v ORDER BY 1.5", "a constant in ORDER BY is not supported at byte 25"),
-        ("SELECT MEDIAN(a) FROM v", "the function `MEDIAN` is not supported at byte 7"),
         (
             "SELECT a FROM v WHERE a > now()",
             "the function `now` is not supported at byte 26; \
@@ -392,13 +396,9 @@ fn a_select_outside_the_subset_is_refused_by_name_and_place() {
             "a window function outside of the columns is not supported at byte 22; name it there, and \
              use the name in an outer SELECT",
         ),
-        (
-            "SELECT SUM(a) OVER (ORDER BY b ROWS 2 FOLLOWING) FROM v",
-            "expected PRECEDING, found `FOLLOWING` at byte 38",
-        ),
         ("SELECT RANK() FROM v", "expected OVER, found `FROM` at byte 14"),
         ("SELECT a b c FROM v", "expected FROM, found `c` at byte 11"),
-        ("INSERT INTO v", "expected SELECT, found `INSERT` at byte 0"),
+        ("SELEKT a", "expected SELECT, found `SELEKT` at byte 0"),
     ] {
         assert_eq!(parse_select(text).unwrap_err().to_string(), message, "{text}");
     }

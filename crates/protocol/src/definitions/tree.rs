@@ -35,6 +35,35 @@ enum Value<'t> {
 struct Table<'t> {
     form: Form,
     entries: Vec<(Name<'t>, Node<'t>)>,
+    /// The indexes of the entries in the order of their names.
+    by_name: Vec<u16>,
+}
+
+impl<'t> Table<'t> {
+    const fn new(form: Form) -> Self {
+        Self { form, entries: Vec::new(), by_name: Vec::new() }
+    }
+
+    fn search(&self, name: &Name<'_>) -> Result<usize, usize> {
+        self.by_name.binary_search_by(|at| (*self.entries[usize::from(*at)].0.text).cmp(&name.text))
+    }
+
+    /// Returns the index of the entry with this name.
+    fn place(&self, name: &Name<'_>) -> Option<usize> {
+        self.search(name).ok().map(|at| self.by_name[at].into())
+    }
+
+    /// Adds an entry with a new name, and returns its index.
+    fn push(&mut self, name: Name<'t>, node: Node<'t>) -> Result<usize, Wrong> {
+        let Ok(index) = u16::try_from(self.entries.len()) else {
+            let problem = "too many columns, views or types: a table has at most 65,536 entries";
+            return Err(Wrong::at(name.at, problem));
+        };
+        let (Ok(at) | Err(at)) = self.search(&name);
+        self.by_name.insert(at, index);
+        self.entries.push((name, node));
+        Ok(index.into())
+    }
 }
 
 /// The way in which a table was written. TOML allows additions to it accordingly.

@@ -148,7 +148,7 @@ fn mark_readers(views: &mut [ViewChange], engine: &Engine) -> bool {
 /// Returns true if a query has a name where it may name a source.
 fn is_source(sql: &str, name: &str) -> bool {
     sql.match_indices(name).any(|(at, _)| {
-        let before = sql[..at].trim_end_matches('"').trim_end().to_ascii_uppercase();
+        let before = sql[..at].trim_end_matches(['"', '`']).trim_end().to_ascii_uppercase();
         let goes_on = |sign: char| sign.is_alphanumeric() || sign == '_';
         ["FROM", "JOIN", ","].iter().any(|word| before.ends_with(word))
             && !sql[at + name.len()..].starts_with(goes_on)

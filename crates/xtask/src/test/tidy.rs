@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result, ensure};
 
 use super::gate::Gate;
+use super::layers;
 use crate::{project, shell};
 
 /// The crates on which each crate may depend: arrows point from the leaves to the core.
@@ -37,6 +38,7 @@ pub(super) fn run(_: &mut Gate) -> Result<()> {
         problems.extend(file_problems(Path::new(file), text));
     }
     problems.extend(type_problems(&files));
+    problems.extend(layers::problems(&files));
     ensure!(problems.is_empty(), "\n  {}", problems.join("\n  "));
     Ok(())
 }

@@ -213,3 +213,20 @@ fn a_mapping_for_cloudevents_may_name_only_some_fields() {
     let mapping = Mapping { subject: Some("data.n".into()), ..Mapping::default() };
     assert_eq!(read(Format::Ndjson, &mapping, event("1")), ["/s 1 T 1 {\"n\":1}"]);
 }
+
+#[test]
+fn comments_may_stand_before_json() {
+    let array = format!("[\n  {},\n  {}\n]\n", event("1"), event("2"));
+    for comment in
+        ["// exported [on Monday]\n", "# a\r\n\n# [b\n", "/* a * b\n[1] **/ ", "/**/// c\n"]
+    {
+        let input = format!("{comment}{array}");
+        assert_eq!(Format::detect(input.as_bytes()), Format::JsonArray, "{comment}");
+        assert_eq!(read(Format::JsonArray, &Mapping::cloud_events(), &input), BOTH, "{comment}");
+    }
+    let spread = format!("// exported\n{}", event("1").replace(",\"", ",\n  \""));
+    assert_eq!(Format::detect(spread.as_bytes()), Format::Ndjson);
+    let read = ndjson(&spread);
+    assert!(read.len() == 2 && read.iter().any(|line| line == BOTH[0]), "{read:?}");
+    assert_eq!(Format::detect(b"# exported\n[id],[type]\n1,a\n"), Format::Csv);
+}

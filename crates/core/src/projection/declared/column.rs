@@ -137,6 +137,7 @@ impl InferredType {
             | Function::Lower
             | Function::Replace
             | Function::Right
+            | Function::SplitPart
             | Function::Substr
             | Function::Trim
             | Function::TrimEnd

@@ -10,7 +10,8 @@ use crate::cell::Dictionary;
 use crate::query::Operand;
 use crate::query::aggregate::Aggregates;
 use crate::sql::{
-    Aggregation, Expr, Function, Leaf, Name, PathStep, Select, SelectItem, SqlError, SqlProblem,
+    Aggregation, Expr, Function, HIDDEN, Leaf, MAX_COLUMNS, Name, PathStep, Select, SelectItem,
+    SqlError, SqlProblem, too_many_columns,
 };
 
 /// A source of the SELECT.
@@ -56,15 +57,21 @@ impl<'a> SelectNames<'a> {
         Self { inputs, dictionary, offset, aliases, group, aggregates }
     }
 
-    /// Returns the names and expressions of the result's columns, with `*` expanded.
+    /// Returns the names and expressions of the result's columns, with `*` expanded. `is_named` is
+    /// false if another SELECT gives the names, so that these may repeat.
     pub(super) fn items(
         &self,
         select: &Select,
+        is_named: bool,
     ) -> Result<(Vec<String>, Vec<Expr<Leaf>>), SqlError> {
         let mut columns: Vec<String> = Vec::new();
         let mut exprs = Vec::new();
         let mut add = |name: &String, expr, offset| {
-            if columns.contains(name) {
+            if columns.len() > MAX_COLUMNS {
+                return Err(too_many_columns(offset));
+            }
+            let name = select.names.get(columns.len()).unwrap_or(name);
+            if is_named && columns.contains(name) {
                 let problem = SqlProblem::DuplicateColumn { name: name.clone() };
                 return Err(SqlError { offset, problem });
             }
@@ -92,7 +99,7 @@ impl<'a> SelectNames<'a> {
                     }
                     for input in self.inputs.iter().filter(is_meant) {
                         for (column, name) in input.columns.iter().enumerate() {
-                            if of.is_none() && input.merged.contains(&column) {
+                            if of.is_none() && input.merged.contains(&column) || name == HIDDEN {
                                 continue;
                             }
                             let steps = vec![
@@ -106,6 +113,13 @@ impl<'a> SelectNames<'a> {
                 }
                 SelectItem::Column { expr, name, offset } => add(name, expr.clone(), *offset)?,
             }
+        }
+        if columns.len() < select.names.len() {
+            let problem = SqlProblem::Names { expected: columns.len(), found: select.names.len() };
+            return Err(SqlError { offset: select.offset, problem });
+        }
+        if shown(&columns) > MAX_COLUMNS {
+            return Err(too_many_columns(select.offset));
         }
         Ok((columns, exprs))
     }
@@ -164,7 +178,8 @@ impl<'a> SelectNames<'a> {
             }
             (None, _) => {
                 let own = self.inputs.iter().filter(|input| !input.is_helper);
-                let known: Vec<String> = own.flat_map(|input| input.columns).cloned().collect();
+                let known = own.flat_map(|input| &input.columns[..shown(input.columns)]);
+                let known: Vec<String> = known.cloned().collect();
                 Err(SqlError::unknown_column(name, &known))
             }
         }
@@ -291,6 +306,11 @@ impl<'a> SelectNames<'a> {
         let keys = self.group.as_ref().map_or(0, Vec::len);
         Ok(Expr::Leaf(Operand::Column(keys + self.aggregates.add_measure(aggregate, argument))))
     }
+}
+
+/// Returns the number of columns, without the hidden one at their end.
+pub(super) fn shown(columns: &[String]) -> usize {
+    columns.len() - usize::from(columns.last().is_some_and(|last| last == HIDDEN))
 }
 
 /// Returns the index of the column with this name. An exact match comes before one that ignores

@@ -125,7 +125,7 @@ impl<'a> Rank<'a> {
         let ([select], None, 0) = (&*statement.selects, statement.limit, statement.skipped) else {
             return None;
         };
-        if !select.joins.is_empty() || select.is_more() {
+        if !select.joins.is_empty() || select.is_more() || !select.names.is_empty() {
             return None;
         }
         let name = select.items.iter().find_map(|item| match item {

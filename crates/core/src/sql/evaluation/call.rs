@@ -64,7 +64,8 @@ impl Function {
             | Self::Floor
             | Self::Mod
             | Self::Round
-            | Self::Sign => self.of_numbers(&values)?,
+            | Self::Sign
+            | Self::Truncate => self.of_numbers(&values)?,
             Self::Greatest | Self::Least => {
                 let order = |a: &Value, b: &Value| match self {
                     Self::Least => order(a, b),

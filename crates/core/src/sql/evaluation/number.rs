@@ -24,7 +24,9 @@ impl Function {
                 Decimal::ZERO.checked_sub(number).map(Value::Decimal).ok_or(overflow)
             }
             Self::Sign => Ok(Value::Int(self.number(first)?.mantissa().signum() as i64)),
-            Self::Ceil | Self::Floor | Self::Round if !matches!(first, Value::Decimal(_)) => {
+            Self::Ceil | Self::Floor | Self::Round | Self::Truncate
+                if !matches!(first, Value::Decimal(_)) =>
+            {
                 self.number(first)?;
                 Ok(first.clone())
             }
@@ -43,7 +45,14 @@ impl Function {
             _ => {
                 let digits = arguments.get(1).map_or(Ok(0), |digits| self.integer(digits))?;
                 let digits = u32::try_from(digits.clamp(0, 18)).unwrap_or(0);
-                Ok(self.number(first)?.round(digits).into())
+                let (number, rounded) = (self.number(first)?, self.number(first)?.round(digits));
+                let is_negative = number < Decimal::ZERO;
+                if self == Self::Round || rounded == number || (rounded < number) != is_negative {
+                    return Ok(rounded.into());
+                }
+                let step = Decimal::from(if is_negative { -1_i64 } else { 1 });
+                let step = step.checked_div(10_i64.pow(digits).into());
+                step.and_then(|step| rounded.checked_sub(step)).map(Value::Decimal).ok_or(overflow)
             }
         }
     }

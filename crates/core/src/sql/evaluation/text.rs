@@ -30,6 +30,23 @@ impl Function {
                 let found = text.find(&*second());
                 found.map_or(0, |byte| count(&text[..byte]) + 1).into()
             }
+            Self::Contains => text.contains(&*second()).into(),
+            Self::StartsWith => text.starts_with(&*second()).into(),
+            Self::EndsWith => text.ends_with(&*second()).into(),
+            Self::Reverse => Value::text(&text.chars().rev().collect::<String>()),
+            Self::Repeat => {
+                let times =
+                    usize::try_from(self.integer(&arguments[1])?.max(0)).unwrap_or(usize::MAX);
+                fits(self.name(), text.len().saturating_mul(times))?;
+                Value::text(&text.repeat(times))
+            }
+            Self::PadEnd | Self::PadStart => {
+                let filling = arguments.get(2).map_or(" ".into(), argument::text);
+                self.pad(text, self.integer(&arguments[1])?.max(0), &filling)?
+            }
+            Self::SplitPart => {
+                Value::text(split_part(text, &second(), self.integer(&arguments[2])?))
+            }
             Self::Like => {
                 let escape = arguments.get(2).map(|escape| self.escape(escape)).transpose()?;
                 is_like(text, &second(), escape).into()
@@ -80,6 +97,19 @@ impl Function {
         Ok(Value::text(&out))
     }
 
+    /// Evaluates `lpad` and `rpad`, which also cut a text that is too long.
+    fn pad(self, text: &str, length: i64, filling: &str) -> Result<Value, EvaluateError> {
+        let text = substr(text, 1, Some(length));
+        let missing = usize::try_from(length - count(text)).unwrap_or(usize::MAX);
+        let mut out = String::new();
+        for letter in filling.chars().cycle().take(missing) {
+            fits(self.name(), out.len() + letter.len_utf8() + text.len())?;
+            out.push(letter);
+        }
+        out.insert_str(if self == Self::PadEnd { 0 } else { out.len() }, text);
+        Ok(Value::text(&out))
+    }
+
     fn replace(self, text: &str, from: &str, to: &str) -> Result<Value, EvaluateError> {
         if from.is_empty() {
             return Ok(Value::text(text));
@@ -101,6 +131,18 @@ impl Function {
 fn count(text: &str) -> i64 {
     let count = if text.is_ascii() { text.len() } else { text.chars().count() };
     i64::try_from(count).unwrap_or(i64::MAX)
+}
+
+/// Returns the part with this number, which counts from 1 or, if negative, from the end. A part that
+/// does not exist is empty.
+fn split_part<'a>(text: &'a str, between: &str, number: i64) -> &'a str {
+    if between.is_empty() {
+        return if number.unsigned_abs() == 1 { text } else { "" };
+    }
+    let parts = || text.split(between);
+    let count = || i64::try_from(parts().count()).unwrap_or(i64::MAX);
+    let index = if number < 0 { count() + number } else { number - 1 };
+    usize::try_from(index).ok().and_then(|index| parts().nth(index)).unwrap_or("")
 }
 
 /// Returns true if a text matches a pattern. `%` stands for any characters and `_` for one. As in

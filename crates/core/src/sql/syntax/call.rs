@@ -2,12 +2,12 @@
 
 use alloc::boxed::Box;
 use alloc::format;
-use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
 use super::lexer::TokenKind;
 use super::parser::Parser;
+use super::refusal::no_function;
 use crate::Value;
 use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
 use crate::sql::tree::expr::{Aggregation, Expr, Leaf};
@@ -31,7 +31,25 @@ impl Parser<'_> {
             "cast" => self.cast(),
             "extract" => self.extract(),
             "position" => self.position(),
-            "iif" => {
+            "substr" | "substring" => self.substring(offset),
+            "trim" => self.trim(offset),
+            "any_value" | "bool_and" | "every" => self.aggregate(Aggregation::Min, offset),
+            "bool_or" => self.aggregate(Aggregation::Max, offset),
+            "count_if" | "countif" => {
+                let [when] = self.arguments("count_if", "1 argument", offset)?;
+                let counted = vec![(when, Expr::Literal(Value::Int(1)))];
+                let argument = Expr::Case(counted, Box::new(Expr::Literal(Value::Null)));
+                Ok(Expr::Leaf(Leaf::Aggregate(
+                    Aggregation::Count,
+                    Some(Box::new(argument)),
+                    offset,
+                )))
+            }
+            "locate" => {
+                let [part, text] = self.arguments("locate", "2 arguments", offset)?;
+                Ok(Expr::Call(Function::Instr, vec![text, part]))
+            }
+            "if" | "iif" => {
                 let [when, then, otherwise] = self.arguments("iif", "3 arguments", offset)?;
                 Ok(Expr::Case(vec![(when, then)], Box::new(otherwise)))
             }
@@ -67,10 +85,7 @@ impl Parser<'_> {
 
     #[inline(never)]
     fn function(&mut self, word: &str, offset: usize) -> Result<Expr<Leaf>, SqlError> {
-        let Some(function) = Function::find(word) else {
-            let construct = format!("the function `{word}`{}", instead_of(word));
-            return Err(SqlError::unsupported(construct, offset));
-        };
+        let Some(function) = Function::find(word) else { return Err(no_function(word, offset)) };
         self.refuse(&["DISTINCT"])?;
         let place = self.offset();
         let arguments = if self.take_symbol(")") { Vec::new() } else { self.list()? };
@@ -97,15 +112,21 @@ impl Parser<'_> {
 
     fn aggregate(&mut self, aggregate: Aggregation, offset: usize) -> Result<Expr<Leaf>, SqlError> {
         let mut aggregate = aggregate;
-        let argument = if aggregate == Aggregation::Count && self.take_symbol("*") {
-            None
-        } else {
-            if self.is_word("DISTINCT") {
-                self.advance();
-                aggregate = aggregate.of_distinct();
-            }
-            Some(Box::new(self.expr()?))
-        };
+        let argument =
+            if aggregate == Aggregation::Count && (self.take_symbol("*") || self.is_symbol(")")) {
+                None
+            } else {
+                if self.is_word("DISTINCT") {
+                    self.advance();
+                    aggregate = aggregate.of_distinct();
+                }
+                Some(Box::new(self.expr()?))
+            };
+        if self.is_symbol(",") {
+            let construct = "an aggregate of several values; count the rows of a SELECT DISTINCT \
+                             in FROM";
+            return Err(SqlError::unsupported(construct, offset));
+        }
         self.expect_symbol(")", "`)`")?;
         Ok(Expr::Leaf(Leaf::Aggregate(aggregate, argument, offset)))
     }
@@ -147,6 +168,58 @@ impl Parser<'_> {
         let text = self.sum()?;
         self.expect_symbol(")", "`)`")?;
         Ok(Expr::Call(Function::Instr, vec![text, part]))
+    }
+
+    /// Parses `substring(text, 2, 3)` or `substring(text FROM 2 FOR 3)`.
+    fn substring(&mut self, offset: usize) -> Result<Expr<Leaf>, SqlError> {
+        let mut arguments = vec![self.expr()?];
+        if self.is_word("FROM") || self.is_word("FOR") {
+            let first = Expr::Literal(Value::Int(1));
+            arguments.push(if self.take_word("FROM") { self.expr()? } else { first });
+            if self.take_word("FOR") {
+                arguments.push(self.expr()?);
+            }
+        }
+        if let [_, Expr::Literal(Value::Text(_)), ..] = arguments.as_slice() {
+            let construct = "substring with a pattern; write split_part, or positions from instr";
+            return Err(SqlError::unsupported(construct, offset));
+        }
+        self.rest_of_call(Function::Substr, arguments, offset)
+    }
+
+    /// Parses `trim(text, 'x')` or `trim(LEADING 'x' FROM text)`.
+    fn trim(&mut self, offset: usize) -> Result<Expr<Leaf>, SqlError> {
+        let ends = [
+            ("BOTH", Function::Trim),
+            ("LEADING", Function::TrimStart),
+            ("TRAILING", Function::TrimEnd),
+        ];
+        // Before a symbol, such a word is a column.
+        let is_keyword = !matches!(self.peek_second(), TokenKind::Symbol(_));
+        let end = ends.into_iter().find(|(word, _)| is_keyword && self.take_word(word));
+        let mut arguments = if self.is_word("FROM") { Vec::new() } else { vec![self.expr()?] };
+        if self.take_word("FROM") {
+            arguments.insert(0, self.expr()?);
+        }
+        self.rest_of_call(end.map_or(Function::Trim, |(_, function)| function), arguments, offset)
+    }
+
+    /// Parses the arguments after the first ones.
+    fn rest_of_call(
+        &mut self,
+        function: Function,
+        mut arguments: Vec<Expr<Leaf>>,
+        offset: usize,
+    ) -> Result<Expr<Leaf>, SqlError> {
+        while self.take_symbol(",") {
+            arguments.push(self.expr()?);
+        }
+        self.expect_symbol(")", "`,` or `)`")?;
+        let (fewest, most, expected) = function.arguments();
+        if !(fewest..=most).contains(&arguments.len()) {
+            return Err(miscounted(function.name(), expected, arguments.len(), offset));
+        }
+        Ok(Expr::Call(function, arguments))
     }
 
     fn date_call(&mut self, word: &str, offset: usize) -> Result<Expr<Leaf>, SqlError> {
@@ -212,8 +285,15 @@ impl Parser<'_> {
         let span = text
             .and_then(|(text, tokens)| Some((TimeSpan::parse(&text).and_then(convert)?, tokens)));
         let (span, tokens) = span.ok_or_else(|| not_a_span(self.peek(), self.offset()))?;
-        for _ in 0..tokens {
-            self.advance();
+        self.skip(tokens);
+        // The number in `INTERVAL '90' DAY (3)` only says how many digits there may be.
+        if tokens == 2 && self.take_symbol("(") {
+            self.number();
+            self.expect_symbol(")", "`)`")?;
+        }
+        if has_keyword && (self.is_symbol("*") || self.is_symbol("/")) {
+            let construct = "a multiple of an INTERVAL; write datetime(moment, days || ' days')";
+            return Err(SqlError::unsupported(construct, self.offset()));
         }
         Ok(span)
     }
@@ -246,23 +326,6 @@ fn check_moment(
         }
     }
     Ok(())
-}
-
-/// Returns what to write instead of a function of other databases, or an empty text.
-fn instead_of(word: &str) -> String {
-    match word.to_ascii_lowercase().as_str() {
-        "now" | "getdate" | "sysdate" | "current_timestamp" => format!("; {NO_CLOCK}"),
-        "group_concat" | "string_agg" | "array_agg" | "json_group_array" => {
-            "; a table view keeps a list with `append`".into()
-        }
-        "to_char" | "date_format" => "; write strftime('%Y-%m-%d', moment)".into(),
-        "datediff" | "date_diff" | "julianday" | "timestampdiff" | "age" => {
-            "; write unixepoch(later) - unixepoch(earlier), which is in seconds".into()
-        }
-        "dateadd" | "date_add" | "date_sub" => "; write moment + INTERVAL '1 day'".into(),
-        "total" => "; write coalesce(SUM(…), 0)".into(),
-        _ => String::new(),
-    }
 }
 
 fn unit(name: &str, is_known: fn(DatePart) -> bool, offset: usize) -> Result<DatePart, SqlError> {

@@ -24,12 +24,18 @@ impl Parser<'_> {
     pub(super) fn cast_to(&mut self, expr: Expr<Leaf>) -> Result<Expr<Leaf>, SqlError> {
         let offset = self.offset();
         let name = self.identifier("a type")?;
+        if name.eq_ignore_ascii_case("INTERVAL") {
+            let construct = "CAST AS INTERVAL; write moment + INTERVAL '1 day', or date(moment, days \
+                             || ' days')";
+            return Err(SqlError::unsupported(construct, offset));
+        }
         let Some(kind) = CastType::find(&name) else {
             let known = "INTEGER, DECIMAL, REAL, TEXT, BOOLEAN, DATE and TIMESTAMP";
             let construct = format!("CAST AS {name}; there are {known}");
             return Err(SqlError::unsupported(construct, offset));
         };
-        let _ = self.take_word("PRECISION") || self.take_word("VARYING");
+        let _ =
+            self.take_word("PRECISION") || self.take_word("VARYING") || self.take_word("INTEGER");
         let sizes = self.sizes()?;
         if kind == CastType::Moment && (self.take_word("WITH") || self.take_word("WITHOUT")) {
             self.expect_word("TIME")?;

@@ -2,6 +2,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec;
+use alloc::vec::Vec;
 
 use super::lexer::TokenKind;
 use super::parser::{Parser, binary, negate_if};
@@ -18,8 +19,20 @@ impl Parser<'_> {
             return self.is(first);
         }
         let negated = self.take_word("NOT");
+        if negated && self.take_word("NULL") || self.take_word("NOTNULL") {
+            return Ok(Expr::Not(Box::new(Expr::IsNull(Box::new(first)))));
+        }
+        if !negated && self.take_word("ISNULL") {
+            return Ok(Expr::IsNull(Box::new(first)));
+        }
+        if !negated && self.take_symbol("<=>") {
+            return Ok(Expr::Call(Function::Is, vec![first, self.sum()?]));
+        }
         if self.take_word("IN") {
             self.expect_symbol("(", "`(`")?;
+            if self.take_symbol(")") {
+                return Ok(Expr::Literal(Value::Bool(negated)));
+            }
             if self.is_select() {
                 return Ok(negate_if(negated, self.in_select(first)?));
             }
@@ -54,7 +67,115 @@ impl Parser<'_> {
             return Err(self.unexpected("IN, LIKE or BETWEEN"));
         }
         let Some(operator) = self.comparison_operator() else { return Ok(first) };
-        Ok(binary(operator, first, self.sum()?))
+        let is_all = self.is_word("ALL");
+        if (is_all || self.is_word("ANY") || self.is_word("SOME"))
+            && *self.peek_second() == TokenKind::Symbol("(")
+        {
+            return self.quantified(first, operator, is_all);
+        }
+        let comparison = binary(operator, first, self.sum()?);
+        let offset = self.offset();
+        if self.is_word("IS") || self.comparison_operator().is_some() {
+            let construct = "a row of comparisons; write AND between them, or parentheses";
+            return Err(SqlError::unsupported(construct, offset));
+        }
+        Ok(comparison)
+    }
+
+    /// Parses `= ANY (SELECT …)` or `<> ALL (SELECT …)`. The operator is already taken.
+    #[inline(never)]
+    fn quantified(
+        &mut self,
+        first: Expr<Leaf>,
+        operator: Operator,
+        is_all: bool,
+    ) -> Result<Expr<Leaf>, SqlError> {
+        let offset = self.offset();
+        self.skip(2);
+        let construct = if !self.is_select() {
+            "ANY or ALL of a list; write IN (…) or NOT IN (…)"
+        } else if operator == if is_all { Operator::NotEqual } else { Operator::Equal } {
+            return Ok(negate_if(is_all, self.in_select(first)?));
+        } else {
+            "ANY or ALL after this operator; compare with (SELECT MIN(…) …) or (SELECT MAX(…) …), \
+             or write EXISTS"
+        };
+        Err(SqlError::unsupported(construct, offset))
+    }
+
+    /// Parses `(a, b) = (c, d)` or `(a, b) IN ((c, d), …)` after the first comma.
+    #[inline(never)]
+    pub(super) fn tuple(
+        &mut self,
+        first: Expr<Leaf>,
+        offset: usize,
+    ) -> Result<Expr<Leaf>, SqlError> {
+        let mut left = self.list()?;
+        left.insert(0, first);
+        let negated = self.take_word("NOT");
+        let is_list = self.take_word("IN") && self.take_symbol("(");
+        let operator = if is_list { Some(Operator::Equal) } else { self.comparison_operator() };
+        let refused = || {
+            let construct = "a list of values here; write each by itself, or compare them in \
+                             EXISTS (SELECT … WHERE …)";
+            SqlError::unsupported(construct, offset)
+        };
+        let Some(operator) = operator.filter(|_| is_list || !negated) else {
+            return Err(refused());
+        };
+        let mut others = Vec::new();
+        loop {
+            if !self.take_symbol("(") || self.is_select() {
+                return Err(refused());
+            }
+            let right = self.list()?;
+            if right.len() != left.len() {
+                let construct = "a list of another length; write as many values on both sides";
+                return Err(SqlError::unsupported(construct, offset));
+            }
+            others.push((Operator::Or, self.pairwise(&left, operator, right)?));
+            if !is_list || !self.take_symbol(",") {
+                break;
+            }
+        }
+        if is_list {
+            self.expect_symbol(")", "`,` or `)`")?;
+        }
+        let (_, first) = others.remove(0);
+        Ok(negate_if(negated, self.row(first, &mut others)?))
+    }
+
+    /// Compares two lists of one length. The first pair that differs decides their order.
+    fn pairwise(
+        &mut self,
+        left: &[Expr<Leaf>],
+        operator: Operator,
+        right: Vec<Expr<Leaf>>,
+    ) -> Result<Expr<Leaf>, SqlError> {
+        let strictly = match operator {
+            Operator::LessOrEqual => Operator::Less,
+            Operator::GreaterOrEqual => Operator::Greater,
+            operator => operator,
+        };
+        let mut later = None;
+        for (a, b) in left.iter().zip(right).rev() {
+            let a = self.copy(a)?;
+            later = Some(match (later, operator) {
+                (None, _) => binary(operator, a, b),
+                (Some(later), Operator::Equal) => {
+                    self.row(binary(operator, a, b), &mut vec![(Operator::And, later)])?
+                }
+                (Some(later), Operator::NotEqual) => {
+                    self.row(binary(operator, a, b), &mut vec![(Operator::Or, later)])?
+                }
+                (Some(later), _) => {
+                    let equal = binary(Operator::Equal, self.copy(&a)?, self.copy(&b)?);
+                    let tied = (Operator::Or, binary(Operator::And, equal, later));
+                    self.row(binary(strictly, a, b), &mut vec![tied])?
+                }
+            });
+        }
+        Ok(later.unwrap_or(Expr::Literal(Value::Null)))
     }
 
     /// Parses the rest of a comparison after `IS`.

@@ -1,24 +1,24 @@
 //! Parses tokens into expressions, by precedence.
 
 use alloc::boxed::Box;
-use alloc::string::{String, ToString as _};
 use alloc::vec;
 use alloc::vec::Vec;
 
 use super::lexer::TokenKind;
+use super::literal::number;
 use super::parser::{Parser, binary, is_reserved};
 use crate::Value;
-use crate::sql::error::{SqlError, SqlProblem};
+use crate::sql::error::SqlError;
 use crate::sql::tree::expr::{Expr, Leaf, Name, Operator, PathStep};
 use crate::sql::tree::function::Function;
 use crate::sql::tree::time::TimeSpan;
 
+const LONE_INTERVAL: &str = "INTERVAL; write it after a moment and a + or -, or compare \
+                             unixepoch(later) - unixepoch(earlier) with seconds";
+
 /// Parses a text that consists of one scalar expression.
 pub(crate) fn parse_expr(text: &str) -> Result<Expr<Leaf>, SqlError> {
-    let mut parser = Parser::new(text)?;
-    let expr = parser.expr()?;
-    parser.end()?;
-    Ok(expr)
+    Parser::new(text)?.all(Parser::expr)
 }
 
 impl Parser<'_> {
@@ -26,21 +26,17 @@ impl Parser<'_> {
         self.deeper(Self::or)
     }
 
-    /// Parses operands joined by operators of one precedence, which associate to the left. Each
-    /// operator makes the tree deeper.
+    /// Parses operands joined by operators of one precedence, which associate to the left.
     fn chain(
         &mut self,
         operand: fn(&mut Self) -> Result<Expr<Leaf>, SqlError>,
         operator: fn(&mut Self) -> Option<Operator>,
     ) -> Result<Expr<Leaf>, SqlError> {
-        let mut expr = operand(self)?;
-        let depth = self.depth;
+        let (first, mut rest) = (operand(self)?, Vec::new());
         while let Some(operator) = operator(self) {
-            self.deepen()?;
-            expr = Expr::Binary(operator, Box::new(expr), Box::new(operand(self)?));
+            rest.push((operator, operand(self)?));
         }
-        self.depth = depth;
-        Ok(expr)
+        self.row(first, &mut rest)
     }
 
     fn or(&mut self) -> Result<Expr<Leaf>, SqlError> {
@@ -59,20 +55,31 @@ impl Parser<'_> {
     }
 
     pub(super) fn sum(&mut self) -> Result<Expr<Leaf>, SqlError> {
-        let mut expr = self.product()?;
-        let depth = self.depth;
+        let mut expr = if self.is_word("INTERVAL") { self.after_span()? } else { self.product()? };
+        let (depth, mut rest) = (self.depth, Vec::new());
         while let Some(operator) = self.one_of(&[("+", Operator::Add), ("-", Operator::Subtract)]) {
-            self.deepen()?;
-            expr = if self.is_word("INTERVAL") {
+            if self.is_word("INTERVAL") {
+                self.deepen()?;
                 let is_sum = operator == Operator::Add;
                 let span = self.span(if is_sum { Some } else { TimeSpan::negated })?;
-                Expr::Call(Function::Shift(span), vec![expr])
+                expr = Expr::Call(Function::Shift(span), vec![self.row(expr, &mut rest)?]);
             } else {
-                binary(operator, expr, self.product()?)
-            };
+                rest.push((operator, self.product()?));
+            }
         }
         self.depth = depth;
-        Ok(expr)
+        self.row(expr, &mut rest)
+    }
+
+    /// Parses `INTERVAL '1 day' + moment`.
+    #[inline(never)]
+    fn after_span(&mut self) -> Result<Expr<Leaf>, SqlError> {
+        let offset = self.offset();
+        let span = self.span(Some)?;
+        if !self.take_symbol("+") {
+            return Err(SqlError::unsupported(LONE_INTERVAL, offset));
+        }
+        Ok(Expr::Call(Function::Shift(span), vec![self.product()?]))
     }
 
     fn product(&mut self) -> Result<Expr<Leaf>, SqlError> {
@@ -87,24 +94,21 @@ impl Parser<'_> {
 
     fn concat(&mut self) -> Result<Expr<Leaf>, SqlError> {
         let mut expr = self.unary()?;
-        let depth = self.depth;
+        let (depth, mut rest) = (self.depth, Vec::new());
         loop {
             let function = if self.take_symbol("||") {
-                None
+                rest.push((Operator::Concat, self.unary()?));
+                continue;
             } else if self.take_symbol("->>") {
-                Some(Function::Member)
+                Function::Member
             } else if self.take_symbol("->") {
-                Some(Function::Part)
+                Function::Part
             } else {
                 self.depth = depth;
-                return Ok(expr);
+                return self.row(expr, &mut rest);
             };
             self.deepen()?;
-            let other = self.unary()?;
-            expr = match function {
-                None => binary(Operator::Concat, expr, other),
-                Some(function) => Expr::Call(function, vec![expr, other]),
-            };
+            expr = Expr::Call(function, vec![self.row(expr, &mut rest)?, self.unary()?]);
         }
     }
 
@@ -149,6 +153,9 @@ impl Parser<'_> {
                     return self.value_of_select();
                 }
                 let expr = self.expr()?;
+                if self.take_symbol(",") {
+                    return self.tuple(expr, offset);
+                }
                 self.expect_symbol(")", "`)`")?;
                 Ok(expr)
             }
@@ -168,7 +175,7 @@ impl Parser<'_> {
                 if self.take_word("EXISTS") {
                     return self.exists();
                 }
-                self.refuse(&["NOT", "INTERVAL; write it after a moment and a + or -"])?;
+                self.refuse(&["NOT; write (NOT …) in parentheses here", LONE_INTERVAL])?;
                 let is_call = *self.peek_second() == TokenKind::Symbol("(");
                 let is_function = ["CAST", "LEFT", "RIGHT"].iter().any(|name| self.is_word(name));
                 if is_call && (is_function || !is_reserved(&word)) {
@@ -176,10 +183,17 @@ impl Parser<'_> {
                     self.advance();
                     return self.call(&word, offset);
                 }
+                if !is_reserved(&word)
+                    && let Some(literal) = self.typed(&word)?
+                {
+                    return Ok(literal);
+                }
                 self.name()
             }
             TokenKind::Quoted(_) => self.name(),
-            TokenKind::Symbol(_) | TokenKind::End => Err(self.unexpected("a value")),
+            TokenKind::Symbol(_) | TokenKind::Sign(_) | TokenKind::End => {
+                Err(self.unexpected("a value"))
+            }
         }
     }
 
@@ -237,13 +251,4 @@ impl Parser<'_> {
         self.expect_symbol(")", "`,` or `)`")?;
         Ok(list)
     }
-}
-
-fn number(text: String, offset: usize) -> Result<Value, SqlError> {
-    let value = if text.contains(['.', 'e', 'E']) {
-        text.trim_end_matches('.').to_string().parse().map(Value::Decimal).ok()
-    } else {
-        text.parse().map(Value::Int).ok()
-    };
-    value.ok_or(SqlError { offset, problem: SqlProblem::Number { text } })
 }

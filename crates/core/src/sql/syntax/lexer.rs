@@ -17,11 +17,13 @@ pub(super) struct Token {
 pub(super) enum TokenKind {
     /// A word without quotes: a keyword, a function or a column.
     Word(String),
-    /// A name in double quotes: always a column.
+    /// A name in double quotes or backticks: always a column.
     Quoted(String),
     Number(String),
     Text(String),
     Symbol(&'static str),
+    /// A character that has no meaning here.
+    Sign(char),
     End,
 }
 
@@ -33,15 +35,16 @@ impl TokenKind {
             Self::Quoted(name) => format!("\"{name}\""),
             Self::Text(text) => format!("'{text}'"),
             Self::Symbol(symbol) => format!("`{symbol}`"),
+            Self::Sign(sign) => format!("`{}`", sign.escape_debug()),
             Self::End => "the end".into(),
         }
     }
 }
 
 /// The symbols. A longer one comes before its own prefix, such as `<=` before `<`.
-const SYMBOLS: [&str; 24] = [
-    "->>", "->", "::", "<>", "!=", "<=", ">=", "||", "==", "(", ")", ",", ".", "[", "]", "+", "-",
-    "*", "/", "%", "=", "<", ">", ";",
+const SYMBOLS: [&str; 25] = [
+    "<=>", "->>", "->", "::", "<>", "!=", "<=", ">=", "||", "==", "(", ")", ",", ".", "[", "]",
+    "+", "-", "*", "/", "%", "=", "<", ">", ";",
 ];
 
 /// Returns the tokens of a text. The last one is [`TokenKind::End`].
@@ -69,8 +72,10 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Token>, SqlError> {
                 continue;
             }
             '\'' => TokenKind::Text(quoted(text, &mut at, '\'')?),
-            '"' => TokenKind::Quoted(quoted(text, &mut at, '"')?),
-            '0'..='9' => TokenKind::Number(number(text, &mut at)),
+            '"' | '`' => TokenKind::Quoted(quoted(text, &mut at, c)?),
+            c if c.is_ascii_digit() || is_fraction(text, at) => {
+                TokenKind::Number(number(text, &mut at)?)
+            }
             c if c.is_alphabetic() || c == '_' => {
                 let rest = &text[at..];
                 let end =
@@ -79,15 +84,9 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Token>, SqlError> {
                 TokenKind::Word(rest[..end].to_string())
             }
             c => {
-                let Some(symbol) =
-                    SYMBOLS.into_iter().find(|symbol| text[at..].starts_with(symbol))
-                else {
-                    let found = format!("`{}`", c.escape_debug());
-                    let problem = SqlProblem::Unexpected { expected: "an SQL expression", found };
-                    return Err(SqlError { offset, problem });
-                };
-                at += symbol.len();
-                TokenKind::Symbol(symbol)
+                let symbol = SYMBOLS.into_iter().find(|symbol| text[at..].starts_with(symbol));
+                at += symbol.map_or(c.len_utf8(), str::len);
+                symbol.map_or(TokenKind::Sign(c), TokenKind::Symbol)
             }
         };
         tokens.push(Token { kind, offset });
@@ -103,7 +102,11 @@ fn quoted(text: &str, at: &mut usize, quote: char) -> Result<String, SqlError> {
     let mut rest = &text[offset + 1..];
     loop {
         let Some(end) = rest.find(quote) else {
-            let expected = if quote == '"' { "a closing `\"`" } else { "a closing `'`" };
+            let expected = match quote {
+                '"' => "a closing `\"`",
+                '`' => "a closing backtick",
+                _ => "a closing `'`",
+            };
             let problem = SqlProblem::Unexpected { expected, found: "the end".into() };
             return Err(SqlError { offset, problem });
         };
@@ -118,7 +121,13 @@ fn quoted(text: &str, at: &mut usize, quote: char) -> Result<String, SqlError> {
     }
 }
 
-fn number(text: &str, at: &mut usize) -> String {
+/// Returns true if a number such as `.5` begins at this place, and not a part of a name.
+fn is_fraction(text: &str, at: usize) -> bool {
+    matches!(text.as_bytes()[at..], [b'.', b'0'..=b'9', ..])
+        && !text[..at].ends_with(|c: char| c.is_alphanumeric() || "_\"`])".contains(c))
+}
+
+fn number(text: &str, at: &mut usize) -> Result<String, SqlError> {
     let bytes = text.as_bytes();
     let start = *at;
     let digits = |mut at: usize| {
@@ -138,5 +147,11 @@ fn number(text: &str, at: &mut usize) -> String {
             *at = end;
         }
     }
-    text[start..*at].to_string()
+    // The rest of such a number would be taken for the name of the column.
+    if matches!(bytes[start..], [b'0', b'x' | b'X', b'0'..=b'9' | b'a'..=b'f' | b'A'..=b'F', ..])
+        || matches!(bytes[*at..], [b'_', b'0'..=b'9', ..])
+    {
+        return Err(SqlError::unsupported("a number with 0x or _; write decimal digits", start));
+    }
+    Ok(text[start..*at].to_string())
 }

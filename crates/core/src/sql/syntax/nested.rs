@@ -5,10 +5,11 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec;
 
+use super::lexer::TokenKind;
 use super::parser::Parser;
 use crate::sql::error::{SqlError, SqlProblem};
-use crate::sql::tree::expr::SUBQUERY;
-use crate::sql::tree::select::{FromItem, Reads, Select, SelectItem, Statement};
+use crate::sql::tree::expr::{Aggregation, Expr, Leaf, SUBQUERY};
+use crate::sql::tree::select::{FromItem, HIDDEN, Reads, Select, SelectItem, Statement};
 
 /// The deepest nesting of SELECTs.
 const MAX_DEPTH: usize = 8;
@@ -16,7 +17,9 @@ const MAX_DEPTH: usize = 8;
 impl Parser<'_> {
     /// Returns true if a SELECT comes next.
     pub(super) fn is_select(&self) -> bool {
-        self.is_word("SELECT") || self.is_word("WITH")
+        self.is_word("SELECT")
+            || self.is_word("WITH")
+            || self.is_word("VALUES") && *self.peek_second() == TokenKind::Symbol("(")
     }
 
     /// Enters a SELECT. Returns the value that [`Parser::end_select`] takes.
@@ -59,6 +62,19 @@ impl Parser<'_> {
         let qualifier = name.unwrap_or_else(|| self.new_name());
         let reads = Reads::Inner(self.nested.add(qualifier.clone(), statement));
         FromItem { reads, qualifier, offset, is_helper: false }
+    }
+
+    /// Returns the source of a SELECT without FROM. It is a count, which always has one row.
+    pub(super) fn one_row(&mut self, offset: usize) -> FromItem {
+        let from = |reads| FromItem { reads, qualifier: HIDDEN.into(), offset, is_helper: false };
+        let inner = self.nested.one_row.unwrap_or_else(|| {
+            let expr = Expr::Leaf(Leaf::Aggregate(Aggregation::Count, None, offset));
+            let items = vec![SelectItem::Column { expr, name: HIDDEN.into(), offset }];
+            let count = Select::new(items, from(Reads::Nothing), offset);
+            self.nested.add("(one row)".into(), Statement::new(vec![count]))
+        });
+        self.nested.one_row = Some(inner);
+        from(Reads::Inner(inner))
     }
 
     /// Returns `SELECT * FROM (statement)`.

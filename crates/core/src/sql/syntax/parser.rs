@@ -5,9 +5,11 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::lexer::{Token, TokenKind, tokens};
+use super::refusal::explained;
 use super::scope::Nested;
 use crate::sql::error::{SqlError, SqlProblem};
 use crate::sql::tree::expr::{Expr, Leaf, Operator};
+use crate::sql::tree::select::{MAX_COLUMNS, too_many_columns};
 
 /// The deepest nesting of an expression. It bounds the stack, since functions recurse over the
 /// tree.
@@ -92,8 +94,30 @@ impl<'a> Parser<'a> {
 
     /// Returns the token after the next one.
     pub(super) fn peek_second(&self) -> &TokenKind {
-        let last = self.tokens.len() - 1;
-        &self.tokens[(self.at + 1).min(last)].kind
+        self.peek_at(1)
+    }
+
+    /// Returns the token that is this many after the next one.
+    pub(super) fn peek_at(&self, ahead: usize) -> &TokenKind {
+        &self.tokens[(self.at + ahead).min(self.tokens.len() - 1)].kind
+    }
+
+    pub(super) fn skip(&mut self, tokens: usize) {
+        self.at = (self.at + tokens).min(self.tokens.len() - 1);
+    }
+
+    /// Parses a whole text. An error names the form that was met, if it is one of another database.
+    pub(super) fn all<T>(
+        &mut self,
+        parse: fn(&mut Self) -> Result<T, SqlError>,
+    ) -> Result<T, SqlError> {
+        let parsed = parse(self).and_then(|parsed| self.end().map(|()| parsed));
+        parsed.map_err(|error| explained(error, &self.tokens))
+    }
+
+    /// Returns an error if a list has more columns than a view may have.
+    pub(super) fn check_columns(&self, count: usize) -> Result<(), SqlError> {
+        if count <= MAX_COLUMNS { Ok(()) } else { Err(too_many_columns(self.offset())) }
     }
 
     pub(super) fn offset(&self) -> usize {
@@ -114,7 +138,11 @@ impl<'a> Parser<'a> {
 
     /// Returns true if the next token is this keyword.
     pub(super) fn is_word(&self, keyword: &str) -> bool {
-        matches!(self.peek(), TokenKind::Word(word) if word.eq_ignore_ascii_case(keyword))
+        self.is_word_at(0, keyword)
+    }
+
+    pub(super) fn is_word_at(&self, ahead: usize, keyword: &str) -> bool {
+        matches!(self.peek_at(ahead), TokenKind::Word(word) if word.eq_ignore_ascii_case(keyword))
     }
 
     pub(super) fn take_word(&mut self, keyword: &str) -> bool {
@@ -159,7 +187,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    pub(super) fn end(&mut self) -> Result<(), SqlError> {
+    fn end(&mut self) -> Result<(), SqlError> {
         self.take_symbol(";");
         if *self.peek() == TokenKind::End { Ok(()) } else { Err(self.unexpected("the end")) }
     }
@@ -169,11 +197,24 @@ impl<'a> Parser<'a> {
         match self.peek() {
             TokenKind::Word(word) if !is_reserved(word) => {}
             TokenKind::Quoted(_) => {}
+            TokenKind::Word(word) if self.is_used_as_name() => {
+                let construct = alloc::format!("the keyword {word} as a name; write \"{word}\"");
+                return Err(SqlError::unsupported(construct, self.offset()));
+            }
             _ => return Err(self.unexpected(expected)),
         }
         match self.advance() {
             TokenKind::Word(name) | TokenKind::Quoted(name) => Ok(name),
             _ => Err(self.unexpected(expected)),
+        }
+    }
+
+    /// Returns true if the token after the next one shows that the next one is meant as a name.
+    fn is_used_as_name(&self) -> bool {
+        match self.peek_second() {
+            TokenKind::Symbol(symbol) => !["(", "-", "*", "+"].contains(symbol),
+            TokenKind::End => true,
+            _ => ["FROM", "AS", "IS", "IN", "WHERE"].iter().any(|word| self.is_word_at(1, word)),
         }
     }
 

@@ -21,6 +21,8 @@ pub(super) struct Nested {
     pub(super) subqueries: Vec<Subquery>,
     /// The window functions in the columns of the SELECT that is parsed.
     pub(super) overs: Vec<OverCall>,
+    /// The index in `made` of the one row that SELECTs without FROM read.
+    pub(super) one_row: Option<usize>,
     /// The number of names that the parser made.
     count: usize,
 }

@@ -4,22 +4,34 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use super::lexer::TokenKind;
 use super::parser::Parser;
 use super::scope::Nested;
+use super::source::{alias, values, view};
 use crate::Value;
-use crate::sql::error::SqlError;
-use crate::sql::tree::expr::{Expr, Leaf, Name, PathStep, SortTerm};
+use crate::sql::error::{SqlError, SqlProblem};
+use crate::sql::tree::expr::{Expr, Leaf, PathStep, SortTerm};
 use crate::sql::tree::select::{
     FromItem, Inner, JoinClause, JoinConstraint, Qualify, Reads, Select, SelectItem, Statement,
 };
+
+/// The most SELECTs in a text that are kept as views of their own.
+const MAX_NESTED: usize = 4_096;
+
+/// The words that may follow the columns of a SELECT without FROM.
+const AFTER_COLUMNS: [&str; 8] =
+    ["WHERE", "GROUP", "HAVING", "UNION", "EXCEPT", "INTERSECT", "ORDER", "LIMIT"];
 
 /// Parses a text that is a SELECT. Returns the SELECTs nested in it and, as the last one, the
 /// whole.
 pub(crate) fn parse_select(text: &str) -> Result<Vec<Inner>, SqlError> {
     let mut parser = Parser::new(text)?;
     parser.nested = Nested::allowed();
-    let statement = statement(&mut parser)?;
-    parser.end()?;
+    let statement = parser.all(statement)?;
+    if let Some(inner) = parser.nested.made.get(MAX_NESTED) {
+        let problem = SqlProblem::TooMany { limit: MAX_NESTED, parts: "nested SELECTs" };
+        return Err(SqlError { offset: inner.statement.selects[0].offset, problem });
+    }
     if let Some(over) = parser.nested.overs.first() {
         let construct = "a window function outside of the columns; name it there, and use the name in \
                          an outer SELECT";
@@ -36,7 +48,6 @@ pub(super) fn statement(parser: &mut Parser<'_>) -> Result<Statement, SqlError> 
     if parser.take_word("WITH") {
         with(parser)?;
     }
-    parser.refuse(&["VALUES; write SELECT … UNION ALL SELECT …"])?;
     let statement = compound(parser)?;
     parser.end_select(named);
     Ok(statement)
@@ -47,16 +58,14 @@ fn with(parser: &mut Parser<'_>) -> Result<(), SqlError> {
     parser.refuse(&["RECURSIVE; a view cannot read itself"])?;
     loop {
         let name = parser.identifier("a name")?;
-        let columns = if parser.take_symbol("(") { identifiers(parser)? } else { Vec::new() };
+        let columns = parser.column_names()?;
         parser.expect_word("AS")?;
         parser.take_word("NOT");
         parser.take_word("MATERIALIZED");
         parser.expect_symbol("(", "`(`")?;
-        let mut inner = statement(parser)?;
+        let inner = statement(parser)?;
         parser.expect_symbol(")", "`)`")?;
-        if !columns.is_empty() {
-            rename(&mut inner, columns)?;
-        }
+        let inner = parser.renamed(inner, &columns, true)?;
         parser.name_select(name, inner);
         if !parser.take_symbol(",") {
             return Ok(());
@@ -64,61 +73,32 @@ fn with(parser: &mut Parser<'_>) -> Result<(), SqlError> {
     }
 }
 
-/// Renames the columns of a statement.
-fn rename(statement: &mut Statement, names: Vec<String>) -> Result<(), SqlError> {
-    let Select { items, offset, .. } = &mut statement.selects[0];
-    if items.len() != names.len()
-        || items.iter().any(|item| matches!(item, SelectItem::Everything(..)))
-    {
-        let construct = "a list of other columns before AS; name them with AS in the SELECT";
-        return Err(SqlError::unsupported(construct, *offset));
-    }
-    for (item, new) in items.iter_mut().zip(names) {
-        if let SelectItem::Column { name, .. } = item {
-            *name = new;
-        }
-    }
-    Ok(())
-}
-
-fn identifiers(parser: &mut Parser<'_>) -> Result<Vec<String>, SqlError> {
-    let mut names = vec![parser.identifier("a column")?];
-    while parser.take_symbol(",") {
-        names.push(parser.identifier("a column")?);
-    }
-    parser.expect_symbol(")", "`,` or `)`")?;
-    Ok(names)
-}
-
 fn compound(parser: &mut Parser<'_>) -> Result<Statement, SqlError> {
     let first = select(parser)?;
     let items = first.items.clone();
     let mut is_apart = !first.overs.is_empty() || (first.is_distinct && first.is_more());
-    let mut selects = Vec::new();
-    selects.push(parser.without_copies(first));
-    while parser.is_word("UNION") {
-        let offset = parser.offset();
-        parser.advance();
-        let is_all = parser.take_word("ALL");
-        if !is_all {
-            parser.take_word("DISTINCT");
-        }
+    is_apart |= parser.is_word("INTERSECT");
+    let mut selects = vec![intersection(parser, first)?];
+    while parser.is_word("UNION") || parser.is_word("EXCEPT") {
+        let (offset, is_union) = (parser.offset(), parser.is_word("UNION"));
+        let is_all = set_operator(parser, is_union)?;
         if let Some(last) = selects.pop() {
             selects.push(parser.without_overs(last));
         }
         let next = select(parser)?;
-        let next = parser.without_copies(next);
-        selects.push(parser.without_overs(next));
+        let next = intersection(parser, next)?;
+        let next = parser.without_overs(next);
+        is_apart = true;
+        if !is_union {
+            selects = vec![parser.compared(selects, next, false)];
+            continue;
+        }
+        selects.push(next);
         if !is_all {
             let all = Statement::new(core::mem::take(&mut selects));
             selects.push(Select { is_distinct: true, ..parser.all_of(all, offset) });
         }
-        is_apart = true;
     }
-    parser.refuse(&[
-        "INTERSECT; write WHERE … IN (SELECT …)",
-        "EXCEPT; write WHERE NOT EXISTS (SELECT …)",
-    ])?;
     let offset = parser.offset();
     let mut order = Vec::new();
     if parser.take_word("ORDER") {
@@ -126,6 +106,12 @@ fn compound(parser: &mut Parser<'_>) -> Result<Statement, SqlError> {
             parser.expect_word("BY")?;
             order_terms(parser, true)
         })?;
+    }
+    if let ([Select { qualify: Some(first), .. }], false) = (selects.as_mut_slice(), is_apart)
+        && first.order.is_empty()
+    {
+        // DISTINCT ON keeps the row that comes first in the result.
+        first.order.clone_from(&order);
     }
     if is_apart {
         for term in &mut order {
@@ -141,11 +127,43 @@ fn compound(parser: &mut Parser<'_>) -> Result<Statement, SqlError> {
         }
     }
     let (limit, skipped) = cut(parser)?;
-    parser.refuse(&["UNION", "FOR"])?;
+    parser.refuse(&[
+        "UNION; write the SELECT with ORDER BY or LIMIT before it in parentheses",
+        "EXCEPT; write the SELECT with ORDER BY or LIMIT before it in parentheses",
+        "INTERSECT; write the SELECT with ORDER BY or LIMIT before it in parentheses",
+        "FOR; a view locks nothing, so leave it out",
+    ])?;
     if !order.is_empty() || limit.is_some() || skipped > 0 {
         selects = selects.into_iter().map(|select| parser.without_overs(select)).collect();
     }
     Ok(Statement { selects, order, limit, skipped })
+}
+
+/// Parses the `INTERSECT`s after a SELECT. They bind more tightly than `UNION` and `EXCEPT`.
+fn intersection(parser: &mut Parser<'_>, first: Select) -> Result<Select, SqlError> {
+    let mut left = parser.without_copies(first);
+    while parser.is_word("INTERSECT") {
+        set_operator(parser, false)?;
+        let right = select(parser)?;
+        let right = parser.without_copies(right);
+        let sides = (parser.without_overs(left), parser.without_overs(right));
+        left = parser.compared(vec![sides.0], sides.1, true);
+    }
+    Ok(left)
+}
+
+/// Parses `UNION`, `EXCEPT` or `INTERSECT`. Returns true if `ALL` follows.
+fn set_operator(parser: &mut Parser<'_>, is_union: bool) -> Result<bool, SqlError> {
+    let offset = parser.offset();
+    parser.advance();
+    let is_all = !parser.take_word("DISTINCT") && parser.take_word("ALL");
+    if is_all && !is_union {
+        let construct = "ALL after EXCEPT or INTERSECT; leave it out, and number equal rows on both \
+                         sides with ROW_NUMBER() OVER (PARTITION BY …)";
+        return Err(SqlError::unsupported(construct, offset));
+    }
+    parser.refuse(&["BY; write the columns of all SELECTs in one order"])?;
+    Ok(is_all)
 }
 
 /// Returns the number of the column that an expression refers to, or the expression itself. A name
@@ -176,67 +194,124 @@ fn select(parser: &mut Parser<'_>) -> Result<Select, SqlError> {
         parser.expect_symbol(")", "`)`")?;
         return Ok(parser.all_of(inner, offset));
     }
+    if parser.take_word("VALUES") {
+        let rows = values(parser)?;
+        return Ok(parser.all_of(rows, offset));
+    }
     let (subqueries, overs) = (parser.nested.subqueries.len(), parser.nested.overs.len());
     parser.expect_word("SELECT")?;
-    let is_distinct = parser.take_word("DISTINCT");
-    if !is_distinct {
+    let mut is_distinct = parser.take_word("DISTINCT");
+    let mut qualified = None;
+    if is_distinct && parser.take_word("ON") {
+        parser.expect_symbol("(", "`(`")?;
+        let partition = terms(parser, "DISTINCT ON")?;
+        parser.expect_symbol(")", "`,` or `)`")?;
+        (is_distinct, qualified) =
+            (false, Some(Qualify { partition, order: Vec::new(), limit: 1 }));
+    } else if !is_distinct {
         parser.take_word("ALL");
     }
-    parser.refuse(&[
-        "ON; write QUALIFY ROW_NUMBER() OVER (PARTITION BY … ORDER BY …) = 1",
-        "TOP; write LIMIT after ORDER BY",
-    ])?;
+    parser.refuse(&["TOP; write LIMIT after ORDER BY"])?;
     let mut items = Vec::new();
     loop {
         items.push(item(parser)?);
-        if !parser.take_symbol(",") {
+        parser.check_columns(items.len())?;
+        if !parser.take_symbol(",") || parser.is_word("FROM") {
             break;
         }
     }
     let overs = parser.nested.overs.split_off(overs);
-    parser.expect_word("FROM")?;
-    let from = source(parser)?;
+    let is_end = matches!(parser.peek(), TokenKind::End | TokenKind::Symbol(")" | ";"))
+        || AFTER_COLUMNS.iter().any(|word| parser.is_word(word));
+    let from = if is_end && items.iter().all(|item| item.expr().is_some()) {
+        parser.one_row(offset)
+    } else {
+        parser.refuse(&["EXCEPT; after `*`, write the columns that are wanted"])?;
+        parser.expect_word("FROM")?;
+        source(parser)?
+    };
     let joins = joins(parser)?;
     let filter = if parser.take_word("WHERE") { Some(parser.expr()?) } else { None };
-    let group = if parser.take_word("GROUP") { terms(parser, "GROUP BY")? } else { Vec::new() };
+    let group = if parser.take_word("GROUP") { group(parser, &items)? } else { Vec::new() };
     let having = if parser.take_word("HAVING") { Some(parser.expr()?) } else { None };
     parser.refuse(&["WINDOW; write the window after OVER"])?;
-    let qualify = if parser.take_word("QUALIFY") { Some(qualify(parser)?) } else { None };
+    let qualify = if qualified.is_none() && parser.take_word("QUALIFY") {
+        Some(qualify(parser)?)
+    } else {
+        qualified
+    };
     if let (Some(_), Some(over)) = (&qualify, overs.first()) {
-        let construct = "a window function beside QUALIFY; write QUALIFY in an outer SELECT";
+        let construct =
+            "a window function beside QUALIFY or DISTINCT ON; write that in an outer SELECT";
         return Err(SqlError::unsupported(construct, over.offset));
     }
-    let select =
-        Select { offset, is_distinct, items, from, joins, filter, group, having, qualify, overs };
+    let select = Select {
+        is_distinct,
+        joins,
+        filter,
+        group,
+        having,
+        qualify,
+        overs,
+        ..Select::new(items, from, offset)
+    };
     parser.join_subqueries(select, subqueries)
+}
+
+/// Parses the rest of GROUP BY. `ALL` stands for the columns without an aggregate.
+fn group(parser: &mut Parser<'_>, items: &[SelectItem]) -> Result<Vec<Expr<Leaf>>, SqlError> {
+    parser.expect_word("BY")?;
+    let mut is_all = parser.is_word("ALL")
+        && matches!(
+            parser.peek_second(),
+            TokenKind::Word(_) | TokenKind::End | TokenKind::Symbol(")" | ";")
+        );
+    let mut numbers = Vec::new();
+    for (number, item) in (1..).zip(items) {
+        // A column may be called `all`.
+        is_all &=
+            matches!(item, SelectItem::Column { name, .. } if !name.eq_ignore_ascii_case("ALL"));
+        if item.expr().is_some_and(|expr| !expr.has_aggregate()) {
+            numbers.push(Expr::Literal(Value::Int(number)));
+        }
+    }
+    if is_all && !numbers.is_empty() {
+        parser.advance();
+        return Ok(numbers);
+    }
+    let terms = terms(parser, "GROUP BY")?;
+    if parser.is_word("WITH") && parser.is_word_at(1, "ROLLUP") {
+        parser.advance();
+    }
+    Ok(terms)
 }
 
 fn source(parser: &mut Parser<'_>) -> Result<FromItem, SqlError> {
     let offset = parser.offset();
-    if parser.take_symbol("(") {
+    let (inner, name) = if parser.take_symbol("(") {
         if !parser.is_select() && !parser.is_symbol("(") {
             return Err(SqlError::unsupported("a join in parentheses; write it without", offset));
         }
         let inner = statement(parser)?;
         parser.expect_symbol(")", "`)`")?;
-        let name = alias(parser)?;
-        return Ok(parser.source_of(inner, name, offset));
-    }
-    let view = parser.identifier("the name of a view")?;
-    let qualifier = alias(parser)?.unwrap_or_else(|| view.clone());
-    let reads = match parser.nested.named(&view) {
-        Some(inner) => Reads::Inner(inner),
-        None => Reads::View(view),
+        (inner, alias(parser)?)
+    } else {
+        let view = view(parser)?;
+        let qualifier = alias(parser)?.unwrap_or_else(|| view.clone());
+        let reads = match parser.nested.named(&view) {
+            Some(inner) => Reads::Inner(inner),
+            None => Reads::View(view),
+        };
+        let from = FromItem { reads, qualifier: qualifier.clone(), offset, is_helper: false };
+        if !parser.is_symbol("(") {
+            return Ok(from);
+        }
+        let all = Select::new(vec![SelectItem::Everything(None, offset)], from, offset);
+        (Statement::new(vec![all]), Some(qualifier))
     };
-    Ok(FromItem { reads, qualifier, offset, is_helper: false })
-}
-
-/// Parses an alias, with `AS` or without.
-fn alias(parser: &mut Parser<'_>) -> Result<Option<String>, SqlError> {
-    if parser.take_word("AS") {
-        return parser.identifier("an alias").map(Some);
-    }
-    Ok(parser.identifier("").ok())
+    let columns = parser.column_names()?;
+    let inner = parser.renamed(inner, &columns, false)?;
+    Ok(parser.source_of(inner, name, offset))
 }
 
 fn joins(parser: &mut Parser<'_>) -> Result<Vec<JoinClause>, SqlError> {
@@ -271,27 +346,19 @@ fn joins(parser: &mut Parser<'_>) -> Result<Vec<JoinClause>, SqlError> {
         } else if is_natural {
             JoinConstraint::Natural
         } else if parser.take_word("USING") {
-            JoinConstraint::Using(using(parser)?)
+            if !parser.is_symbol("(") {
+                return Err(parser.unexpected("`(`"));
+            }
+            JoinConstraint::Using(parser.column_names()?)
         } else {
-            parser.expect_word("ON")?;
+            if !parser.take_word("ON") {
+                return Err(parser.unexpected("ON or USING, or CROSS JOIN for all pairs"));
+            }
             JoinConstraint::Condition(
                 parser.without_subqueries("ON; write it in WHERE", Parser::expr)?,
             )
         };
         joins.push(JoinClause { source, is_left, on });
-    }
-}
-
-fn using(parser: &mut Parser<'_>) -> Result<Vec<Name>, SqlError> {
-    parser.expect_symbol("(", "`(`")?;
-    let mut names = Vec::new();
-    loop {
-        let offset = parser.offset();
-        names.push(Name::of(vec![parser.identifier("a column")?], offset));
-        if !parser.take_symbol(",") {
-            parser.expect_symbol(")", "`,` or `)`")?;
-            return Ok(names);
-        }
     }
 }
 
@@ -352,8 +419,12 @@ fn qualify(parser: &mut Parser<'_>) -> Result<Qualify, SqlError> {
 pub(super) fn partition_and_order(
     parser: &mut Parser<'_>,
 ) -> Result<(Vec<Expr<Leaf>>, Vec<SortTerm>), SqlError> {
-    let partition =
-        if parser.take_word("PARTITION") { terms(parser, "PARTITION BY")? } else { Vec::new() };
+    let partition = if parser.take_word("PARTITION") {
+        parser.expect_word("BY")?;
+        terms(parser, "PARTITION BY")?
+    } else {
+        Vec::new()
+    };
     let mut order = Vec::new();
     if parser.take_word("ORDER") {
         parser.expect_word("BY")?;
@@ -363,10 +434,10 @@ pub(super) fn partition_and_order(
 }
 
 fn terms(parser: &mut Parser<'_>, clause: &'static str) -> Result<Vec<Expr<Leaf>>, SqlError> {
-    parser.expect_word("BY")?;
     let mut terms = Vec::new();
     loop {
         terms.push(term(parser, clause, clause == "GROUP BY")?);
+        parser.check_columns(terms.len())?;
         if !parser.take_symbol(",") {
             return Ok(terms);
         }
@@ -387,17 +458,17 @@ fn term(
         return Ok(term);
     }
     if is_number(&term) || matches!(&term, Expr::Negate(inner) if is_number(inner)) {
-        return Err(SqlError::unsupported(alloc::format!("a constant in {clause}"), offset));
+        return Err(SqlError::unsupported(
+            alloc::format!("a constant in {clause}; write a column or an expression"),
+            offset,
+        ));
     }
     Ok(term)
 }
 
 /// Parses a text that consists of the terms of an ORDER BY.
 pub(crate) fn parse_order(text: &str) -> Result<Vec<SortTerm>, SqlError> {
-    let mut parser = Parser::new(text)?;
-    let terms = order_terms(&mut parser, false)?;
-    parser.end()?;
-    Ok(terms)
+    Parser::new(text)?.all(|parser| order_terms(parser, false))
 }
 
 fn order_terms(parser: &mut Parser<'_>, has_numbers: bool) -> Result<Vec<SortTerm>, SqlError> {
@@ -417,6 +488,7 @@ fn order_terms(parser: &mut Parser<'_>, has_numbers: bool) -> Result<Vec<SortTer
             nulls = (is_last != is_downwards).then_some(place);
         }
         terms.push(SortTerm { expr, is_downwards, offset, nulls });
+        parser.check_columns(terms.len())?;
         if !parser.take_symbol(",") {
             return Ok(terms);
         }
@@ -427,7 +499,11 @@ fn order_terms(parser: &mut Parser<'_>, has_numbers: bool) -> Result<Vec<SortTer
 /// of rows to skip.
 fn cut(parser: &mut Parser<'_>) -> Result<(Option<u64>, u64), SqlError> {
     let (mut limit, mut skipped) = (None, 0);
-    if parser.take_word("LIMIT") {
+    let is_skipped_first = parser.take_word("OFFSET");
+    if is_skipped_first {
+        skipped = rows(parser)?;
+    }
+    if parser.take_word("LIMIT") && !parser.take_word("ALL") {
         if parser.take_symbol("-") {
             // As in `SQLite`, a negative limit means no limit.
             whole(parser)?;
@@ -438,17 +514,25 @@ fn cut(parser: &mut Parser<'_>) -> Result<(Option<u64>, u64), SqlError> {
             (skipped, limit) = (limit.unwrap_or(0), Some(whole(parser)?));
         }
     }
-    if parser.take_word("OFFSET") {
-        skipped = whole(parser)?;
-        let _ = parser.take_word("ROWS") || parser.take_word("ROW");
+    if !is_skipped_first && parser.take_word("OFFSET") {
+        skipped = rows(parser)?;
     }
     if parser.take_word("FETCH") {
         let _ = parser.take_word("FIRST") || parser.take_word("NEXT");
-        limit = Some(if parser.is_word("ROW") { 1 } else { whole(parser)? });
-        let _ = parser.take_word("ROWS") || parser.take_word("ROW");
+        limit = Some(if parser.take_word("ROW") { 1 } else { rows(parser)? });
+        if parser.is_word("WITH") && parser.is_word_at(1, "TIES") {
+            parser.advance();
+        }
         parser.expect_word("ONLY")?;
     }
     Ok((limit, skipped))
+}
+
+/// Parses a number of rows.
+fn rows(parser: &mut Parser<'_>) -> Result<u64, SqlError> {
+    let rows = whole(parser)?;
+    let _ = parser.take_word("ROWS") || parser.take_word("ROW");
+    Ok(rows)
 }
 
 pub(super) fn whole(parser: &mut Parser<'_>) -> Result<u64, SqlError> {

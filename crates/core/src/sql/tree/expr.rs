@@ -168,6 +168,19 @@ impl SqlError {
         if ["CURRENT_TIMESTAMP", "CURRENT_DATE", "CURRENT_TIME"].into_iter().any(is_clock) {
             return Self::unsupported(format!("{name}; {NO_CLOCK}"), name.offset);
         }
+        if name.to_string().eq_ignore_ascii_case("ALL") {
+            return Self::unsupported("ALL here; write the columns, or their numbers", name.offset);
+        }
+        let is_known = |step: &PathStep| known.iter().any(|column| step.is_field(column));
+        if let Some(column) = name.steps.iter().take(2).position(is_known)
+            && column + 1 < name.steps.len()
+        {
+            let whole = name.to_string();
+            let column = Name { steps: name.steps[..=column].to_vec(), offset: 0 }.to_string();
+            let path = &whole[column.len()..];
+            let construct = format!("a path into a column; write {column} ->> '${path}'");
+            return Self::unsupported(construct, name.offset);
+        }
         let known = if known.is_empty() { "none".into() } else { known.join(", ") };
         let problem = SqlProblem::UnknownColumn { name: name.to_string(), known };
         Self { offset: name.offset, problem }
@@ -231,6 +244,25 @@ impl Expr<Leaf> {
             }
             Ok(matches!(node, Self::Leaf(_)).then_some(Self::Literal(Value::Null)))
         });
+    }
+
+    /// Returns the number of nodes on the longest way from the root to a leaf.
+    pub(in crate::sql) fn height(&self) -> usize {
+        let most = |exprs: &[Self]| exprs.iter().map(Self::height).max().unwrap_or(0);
+        1 + match self {
+            Self::Leaf(Leaf::Aggregate(_, Some(inner), _))
+            | Self::Not(inner)
+            | Self::Negate(inner)
+            | Self::IsNull(inner) => inner.height(),
+            Self::Literal(_) | Self::Leaf(_) => 0,
+            Self::Binary(_, a, b) => a.height().max(b.height()),
+            Self::In(first, rest) => first.height().max(most(rest)),
+            Self::Case(arms, otherwise) => {
+                let arms = arms.iter().map(|(when, then)| when.height().max(then.height()));
+                arms.fold(otherwise.height(), usize::max)
+            }
+            Self::Call(_, arguments) => most(arguments),
+        }
     }
 
     /// Returns the number of nodes, with those in the arguments of aggregates.

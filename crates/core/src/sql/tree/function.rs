@@ -16,10 +16,12 @@ pub(crate) enum Function {
     Concat,
     /// Concatenates the arguments after the first, with the first as the separator.
     ConcatWith,
+    Contains,
     Date,
     DatePart(DatePart),
     DateTime,
     DateTrunc(DatePart),
+    EndsWith,
     Floor,
     Greatest,
     /// The starts of the windows that contain a moment. Only GROUP BY may use it.
@@ -39,20 +41,27 @@ pub(crate) enum Function {
     Member,
     Mod,
     NullIf,
+    PadEnd,
+    PadStart,
     /// `->`: a part of a JSON text, as JSON.
     Part,
+    Repeat,
     Replace,
+    Reverse,
     Right,
     Round,
     /// Adds a length of time to a moment.
     Shift(TimeSpan),
     Sign,
+    SplitPart,
+    StartsWith,
     Strftime,
     Substr,
     Time,
     Trim,
     TrimEnd,
     TrimStart,
+    Truncate,
     /// The start of the window that contains a moment.
     Tumble(TimeSpan),
     UnixEpoch,
@@ -94,33 +103,41 @@ impl Function {
         Some(match name.to_ascii_lowercase().as_str() {
             "abs" => Self::Abs,
             "ceil" | "ceiling" => Self::Ceil,
-            "coalesce" | "ifnull" => Self::Coalesce,
+            "coalesce" | "ifnull" | "nvl" => Self::Coalesce,
             "concat" => Self::Concat,
             "concat_ws" => Self::ConcatWith,
+            "contains" => Self::Contains,
             "date" => Self::Date,
             "datetime" => Self::DateTime,
+            "ends_with" => Self::EndsWith,
             "floor" => Self::Floor,
             "greatest" => Self::Greatest,
-            "instr" => Self::Instr,
+            "instr" | "strpos" => Self::Instr,
             "json_extract" => Self::Member,
             "least" => Self::Least,
             "left" => Self::Left,
-            "char_length" | "length" => Self::Length,
-            "lower" => Self::Lower,
+            "char_length" | "character_length" | "len" | "length" => Self::Length,
+            "lcase" | "lower" => Self::Lower,
+            "lpad" => Self::PadStart,
             "ltrim" => Self::TrimStart,
             "mod" => Self::Mod,
             "nullif" => Self::NullIf,
+            "repeat" => Self::Repeat,
             "replace" => Self::Replace,
+            "reverse" => Self::Reverse,
             "right" => Self::Right,
             "round" => Self::Round,
+            "rpad" => Self::PadEnd,
             "rtrim" => Self::TrimEnd,
             "sign" => Self::Sign,
+            "split_part" => Self::SplitPart,
+            "starts_with" => Self::StartsWith,
             "strftime" => Self::Strftime,
-            "substr" | "substring" => Self::Substr,
             "time" => Self::Time,
-            "trim" => Self::Trim,
+            "btrim" => Self::Trim,
+            "trunc" => Self::Truncate,
             "unixepoch" => Self::UnixEpoch,
-            "upper" => Self::Upper,
+            "ucase" | "upper" => Self::Upper,
             name => Self::DatePart(DatePart::find(name).filter(|unit| unit.is_function())?),
         })
     }
@@ -134,10 +151,12 @@ impl Function {
             Self::Common => "=",
             Self::Concat => "concat",
             Self::ConcatWith => "concat_ws",
+            Self::Contains => "contains",
             Self::Date => "date",
             Self::DatePart(_) => "extract",
             Self::DateTime => "datetime",
             Self::DateTrunc(_) => "date_trunc",
+            Self::EndsWith => "ends_with",
             Self::Floor => "floor",
             Self::Greatest => "greatest",
             Self::Hop { .. } => "hop",
@@ -151,18 +170,25 @@ impl Function {
             Self::Member => "->>",
             Self::Mod => "mod",
             Self::NullIf => "nullif",
+            Self::PadEnd => "rpad",
+            Self::PadStart => "lpad",
             Self::Part => "->",
+            Self::Repeat => "repeat",
             Self::Replace => "replace",
+            Self::Reverse => "reverse",
             Self::Right => "right",
             Self::Round => "round",
             Self::Shift(_) => "INTERVAL",
             Self::Sign => "sign",
+            Self::SplitPart => "split_part",
+            Self::StartsWith => "starts_with",
             Self::Strftime => "strftime",
             Self::Substr => "substr",
             Self::Time => "time",
             Self::Trim => "trim",
             Self::TrimEnd => "rtrim",
             Self::TrimStart => "ltrim",
+            Self::Truncate => "trunc",
             Self::Tumble(_) => "tumble",
             Self::UnixEpoch => "unixepoch",
             Self::Upper => "upper",
@@ -172,7 +198,9 @@ impl Function {
     /// Returns the fewest and the most arguments, and both in words.
     pub(in crate::sql) const fn arguments(self) -> (usize, usize, &'static str) {
         match self {
-            Self::Instr
+            Self::Contains
+            | Self::EndsWith
+            | Self::Instr
             | Self::Is
             | Self::Left
             | Self::Like
@@ -180,16 +208,18 @@ impl Function {
             | Self::Mod
             | Self::NullIf
             | Self::Part
-            | Self::Right => (2, 2, "2 arguments"),
+            | Self::Repeat
+            | Self::Right
+            | Self::StartsWith => (2, 2, "2 arguments"),
             Self::Date | Self::DateTime | Self::Time | Self::UnixEpoch => {
                 (1, 16, "a moment and at most 15 modifiers")
             }
             Self::Strftime => (2, 17, "a format, a moment and at most 15 modifiers"),
-            Self::Round | Self::Trim | Self::TrimEnd | Self::TrimStart => {
+            Self::Round | Self::Trim | Self::TrimEnd | Self::TrimStart | Self::Truncate => {
                 (1, 2, "1 or 2 arguments")
             }
-            Self::Substr => (2, 3, "2 or 3 arguments"),
-            Self::Replace => (3, 3, "3 arguments"),
+            Self::PadEnd | Self::PadStart | Self::Substr => (2, 3, "2 or 3 arguments"),
+            Self::Replace | Self::SplitPart => (3, 3, "3 arguments"),
             Self::Coalesce | Self::ConcatWith | Self::Greatest | Self::Least => {
                 (2, 64, "2 to 64 arguments")
             }

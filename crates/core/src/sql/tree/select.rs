@@ -5,6 +5,17 @@ use alloc::vec::Vec;
 
 use super::expr::{Expr, Leaf, Name, SortTerm};
 use super::over::OverCall;
+use crate::sql::error::{SqlError, SqlProblem};
+
+/// The most columns of a view.
+pub(crate) const MAX_COLUMNS: usize = 4_096;
+
+/// The name of a column that the parser adds for its own use. `*` leaves it out.
+pub(crate) const HIDDEN: &str = "(hidden)";
+
+pub(crate) const fn too_many_columns(offset: usize) -> SqlError {
+    SqlError { offset, problem: SqlProblem::TooMany { limit: MAX_COLUMNS, parts: "columns" } }
+}
 
 /// `SELECT … UNION ALL SELECT … ORDER BY … LIMIT … OFFSET …`.
 #[derive(Debug, Clone)]
@@ -24,6 +35,8 @@ pub(crate) struct Select {
     pub(crate) offset: usize,
     pub(crate) is_distinct: bool,
     pub(crate) items: Vec<SelectItem>,
+    /// Other names for the first columns. Only a `SELECT *` without any other clause has them.
+    pub(crate) names: Vec<String>,
     pub(crate) from: FromItem,
     pub(crate) joins: Vec<JoinClause>,
     pub(crate) filter: Option<Expr<Leaf>>,
@@ -52,6 +65,8 @@ pub(crate) enum Reads {
     View(String),
     /// A SELECT nested in the text, by its index.
     Inner(usize),
+    /// A source without rows and columns. A SELECT without FROM reads the count of its rows.
+    Nothing,
 }
 
 #[derive(Debug, Clone)]
@@ -125,6 +140,7 @@ impl Select {
             offset,
             is_distinct: false,
             items,
+            names: Vec::new(),
             from,
             joins: Vec::new(),
             filter: None,

@@ -3,7 +3,6 @@
 use alloc::borrow::Cow;
 use alloc::format;
 use alloc::string::{String, ToString as _};
-use alloc::vec::Vec;
 
 use everview_core::json::{Json, quote};
 
@@ -41,17 +40,17 @@ fn node<'t>(json: Json<'t>, whole: &'t str) -> Result<Node<'t>, Wrong> {
 /// Returns the tree of an object. It is an error if a name occurs twice: JSON allows it, but one of
 /// the values would be lost.
 fn table<'t>(json: Json<'t>, whole: &'t str) -> Result<Table<'t>, Wrong> {
-    let mut entries: Vec<(Name<'t>, Node<'t>)> = Vec::new();
+    let mut table = Table::new(Form::Inline);
     let mut members = json.members();
     while let Some((name, value)) = members.next_as_written() {
         let at = offset(name, whole);
-        let text = name.as_str().unwrap_or_default();
-        if entries.iter().any(|(known, _)| known.text == text) {
-            return Err(Wrong::at(at, format!("`{text}` is there twice")));
+        let name = Name { at, text: name.as_str().unwrap_or_default() };
+        if table.place(&name).is_some() {
+            return Err(Wrong::at(at, format!("`{}` is there twice", name.text)));
         }
-        entries.push((Name { at, text }, node(value, whole)?));
+        table.push(name, node(value, whole)?)?;
     }
-    Ok(Table { form: Form::Inline, entries })
+    Ok(table)
 }
 
 /// Returns the offset of a part of a text.
@@ -61,16 +60,18 @@ fn offset(part: Json<'_>, whole: &str) -> usize {
 
 impl Node<'_> {
     /// Adds the parts of another table that this one lacks.
-    pub(crate) fn add(&mut self, other: Self) {
+    pub(crate) fn add(&mut self, other: Self) -> Result<(), Wrong> {
         let (Value::Table(own), Value::Table(other)) = (&mut self.value, other.value) else {
-            return;
+            return Ok(());
         };
         for (name, node) in other.entries {
-            match own.entries.iter_mut().find(|(known, _)| known.text == name.text) {
-                Some((_, known)) => known.add(node),
-                None => own.entries.push((name, node)),
+            if let Some(place) = own.place(&name) {
+                own.entries[place].1.add(node)?;
+            } else {
+                own.push(name, node)?;
             }
         }
+        Ok(())
     }
 
     /// Writes it as one line of JSON.

@@ -19,7 +19,7 @@ const MAX_DEPTH: u32 = 80;
 pub(super) fn read(text: &str) -> Result<Node<'_>, Wrong> {
     let source = Source::new(text);
     let events = events(source)?;
-    let mut root = Table { form: Form::Header, entries: Vec::new() };
+    let mut root = Table::new(Form::Header);
     Reader { source, events: events.iter() }.document(&mut root)?;
     Ok(Node { at: 0, value: Value::Table(root) })
 }
@@ -105,7 +105,7 @@ impl<'t> Reader<'t, '_> {
         }
         if let Some(event) = self.events.next() {
             let value = self.value(event)?;
-            parent.entries.push((last, value));
+            parent.push(last, value)?;
         }
         Ok(())
     }
@@ -147,7 +147,7 @@ impl<'t> Reader<'t, '_> {
                 Value::List(nodes)
             }
             EventKind::InlineTableOpen => {
-                let mut table = Table { form: Form::Inline, entries: Vec::new() };
+                let mut table = Table::new(Form::Inline);
                 while let Some(event) = self.events.next()
                     && event.kind() != EventKind::InlineTableClose
                 {
@@ -178,19 +178,11 @@ impl<'t> Reader<'t, '_> {
 }
 
 impl<'t> Table<'t> {
-    fn place(&self, name: &Name<'_>) -> Option<usize> {
-        self.entries.iter().position(|(known, _)| known.text == name.text)
-    }
-
     /// Returns the value of a name. Adds a table of this form if there is none.
-    fn child(&mut self, name: Name<'t>, form: Form) -> &mut Node<'t> {
-        let place = self.place(&name).unwrap_or_else(|| {
-            let value = Value::Table(Table { form, entries: Vec::new() });
-            let node = Node { at: name.at, value };
-            self.entries.push((name, node));
-            self.entries.len() - 1
-        });
-        &mut self.entries[place].1
+    fn child(&mut self, name: Name<'t>, form: Form) -> Result<&mut Node<'t>, Wrong> {
+        let empty = Node { at: name.at, value: Value::Table(Table::new(form)) };
+        let place = self.place(&name).map_or_else(|| self.push(name, empty), Ok)?;
+        Ok(&mut self.entries[place].1)
     }
 }
 
@@ -205,7 +197,7 @@ fn descend<'n, 't>(
 ) -> Result<&'n mut Table<'t>, Wrong> {
     for name in path {
         let (at, text) = (name.at, name.text.clone());
-        let Some(next) = table.child(name, form).newest(form) else {
+        let Some(next) = table.child(name, form)?.newest(form) else {
             return Err(Wrong::at(at, format!("`{text}` is not a table, so it has no parts")));
         };
         match (next.form, form) {
@@ -229,7 +221,7 @@ fn open<'n, 't>(
     is_list: bool,
 ) -> Result<&'n mut Table<'t>, Wrong> {
     let (is_new, name_at) = (parent.place(&name).is_none(), name.at);
-    let mut node = parent.child(name, Form::Implicit);
+    let mut node = parent.child(name, Form::Implicit)?;
     if is_list {
         if is_new {
             *node = Node { at, value: Value::List(Vec::new()) };
@@ -238,7 +230,7 @@ fn open<'n, 't>(
         if !is_new && !nodes.last().is_some_and(Node::has_header) {
             return Err(duplicate(name_at));
         }
-        let table = Table { form: Form::Implicit, entries: Vec::new() };
+        let table = Table::new(Form::Implicit);
         node = nodes.push_mut(Node { at, value: Value::Table(table) });
     }
     match &mut node.value {

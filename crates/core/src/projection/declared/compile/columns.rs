@@ -6,8 +6,9 @@ use alloc::vec::Vec;
 
 use super::{Compiler, assignments, bind};
 use crate::cell::Cell;
+use crate::order;
 use crate::projection::declared::column::{InferredType, admit};
-use crate::sql::{Expr, Leaf, Name, PathStep};
+use crate::sql::{Expr, Leaf, MAX_COLUMNS, Name, PathStep};
 use crate::{ColumnDefinition, ColumnType, DefineError, DefineProblem, TableDefinition};
 
 pub(super) struct TableColumns {
@@ -36,6 +37,14 @@ impl TableColumns {
             .iter()
             .flat_map(|(_, clause)| assignments(clause).map(|(_, _, column, _)| column))
             .collect();
+        // The searches by name below take too long for far more columns.
+        let sorted = order::order(changed.len(), &mut |a, b| changed[a].cmp(changed[b]));
+        let distinct = sorted.chunk_by(|a, b| changed[*a] == changed[*b]).count();
+        let found = distinct.max(key.len()).max(definition.columns.len());
+        if found > MAX_COLUMNS {
+            let problem = DefineProblem::TooManyColumns { limit: MAX_COLUMNS, found };
+            return Err(compiler.error("columns", problem));
+        }
         let key_names = key_names(key);
         let (mut names, mut key) = (Vec::<String>::new(), Vec::new());
         for (index, name) in key_names.iter().enumerate() {

@@ -1,0 +1,42 @@
+//! Tests for the expressions of other databases that `SQLite` does not have.
+
+use alloc::format;
+
+use super::eval;
+
+#[test]
+fn literals_and_functions_agree_with_postgresql() {
+    for (text, value) in [
+        ("DATE '2026-02-01'", "2026-02-01"),
+        ("timestamp '2026-02-01 10:00'", "2026-02-01T10:00:00.000Z"),
+        ("TIMESTAMP WITH TIME ZONE '2026-02-01 10:00:00+01:00'", "2026-02-01T09:00:00.000Z"),
+        ("INTERVAL '1' YEAR + DATE '2024-02-29' = DATE '2025-02-28'", "true"),
+        ("TIME '10:00' || DECIMAL '1.5'", "10:00:001.5"),
+        ("split_part('a,b,,c', ',', 2) || split_part('a,b,,c', ',', -1)", "bc"),
+        ("split_part('a,b', ',', 3) || split_part('a,b', ',', -3) || split_part('a', ',', 0)", ""),
+        ("split_part('a::b', '::', 1) || split_part('xy', '', 1) || split_part('z', '', 2)", "axy"),
+        ("split_part(x, ',', 1)", "NULL"),
+        ("lpad(n, 3, '0') || rpad('ä', 4, 'xy') || lpad('abc', 2) || lpad('a', 2)", "005äxyxab a"),
+        ("lpad('a', 3, '') || rpad('a', -1)", "a"),
+        ("lpad('a', 9000000000)", "`lpad` makes a text of more than 1048576 bytes"),
+        ("repeat('ab', 2) || repeat('c', -1) || reverse('äb')", "ababbä"),
+        ("repeat(t, 9000000000)", "`repeat` makes a text of more than 1048576 bytes"),
+        ("starts_with(t, 'Te') AND ends_with(t, 'xt') AND NOT contains(t, 'X')", "true"),
+        ("strpos(t, 'x') + locate('e', t) + if(n > 1, len(t), 0)", "9"),
+        ("trunc(2.7) = 2 AND trunc(-2.78, 1) = -2.7 AND trunc(2.71, 1) = 2.7", "true"),
+        ("trunc(-0.6) = 0 AND trunc(-0.4) = 0 AND trunc(0.6) = 0 AND trunc(n) = 5", "true"),
+        ("trim(BOTH 'T' FROM t) || coalesce(trim(both), date)", "NULL"),
+    ] {
+        assert_eq!(eval(text), value, "{text}");
+    }
+}
+
+#[test]
+fn a_row_of_operators_may_have_any_length() {
+    assert_eq!(eval(&format!("0{}", " + 3 - 1 - 1".repeat(30_000))), "30000");
+    assert_eq!(eval(&format!("length(''{})", " || 'a'".repeat(50_000))), "50000");
+    // The terms after the one that decides are not computed.
+    assert_eq!(eval(&format!("{}TRUE{}", "x OR ".repeat(777), " OR 1 / 0".repeat(777))), "true");
+    let high = (0..60).fold("1".into(), |inner, _| format!("({inner}{})", " + 1".repeat(60)));
+    assert!(eval(&high).starts_with("nested deeper than 256"));
+}

@@ -1,0 +1,133 @@
+//! Checks that the files of `sql` import each other in one direction.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+const ROOT: &str = "crates/core/src/";
+
+/// For each layer, the other modules that it must not import.
+const FORBIDDEN: [(&str, &[&str]); 4] = [
+    ("sql/tree", &["sql/syntax", "sql/evaluation"]),
+    ("sql/syntax", &["sql/evaluation"]),
+    ("sql/evaluation", &["sql/syntax"]),
+    ("sql", &["query", "projection", "reading", "engine"]),
+];
+
+/// Returns the imports against the direction of the layers, and the files in circles of imports.
+pub(super) fn problems(files: &[(&str, String)]) -> Vec<String> {
+    let modules: BTreeMap<&str, &str> = files
+        .iter()
+        .filter_map(|(file, text)| Some((file.strip_prefix(ROOT)?.strip_suffix(".rs")?, &**text)))
+        .collect();
+    let mut imports: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    let mut problems = Vec::new();
+    for (&from, text) in &modules {
+        if !is_within(from, "sql") || from.split('/').any(|part| part == "tests") {
+            continue;
+        }
+        let code = text.split("\n#[cfg(test)]\nmod tests {").next().unwrap_or_default();
+        for path in paths(code) {
+            let Some(to) = file_of(&path, from, &modules).filter(|to| *to != from) else {
+                continue;
+            };
+            let forbids = |(layer, others): &(&str, &[&str])| {
+                is_within(from, layer) && others.iter().any(|other| is_within(to, other))
+            };
+            if imports.entry(from).or_default().insert(to) && FORBIDDEN.iter().any(forbids) {
+                problems.push(format!("{ROOT}{from}.rs must not import {to}"));
+            }
+        }
+    }
+    let in_circles: Vec<&str> =
+        imports.keys().copied().filter(|module| reaches_itself(module, &imports)).collect();
+    if !in_circles.is_empty() {
+        problems.push(format!("{ROOT} has a circle of imports: {}", in_circles.join(", ")));
+    }
+    problems
+}
+
+fn is_within(module: &str, folder: &str) -> bool {
+    module.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// Returns the paths in a text, with braces resolved: `a::{b, c::D}` gives `a::b` and `a::c::D`.
+fn paths(code: &str) -> Vec<String> {
+    let (mut paths, mut open) = (Vec::new(), Vec::<String>::new());
+    let lines = code.lines().map(|line| line.split("//").next().unwrap_or_default());
+    let is_end = |sign: char| !sign.is_alphanumeric() && sign != '_' && sign != ':';
+    for line in lines.map(|line| line.replace("pub(in crate::sql)", "")) {
+        for piece in line.split_inclusive(is_end) {
+            let prefix = open.last().map_or("", String::as_str);
+            let word = piece.trim_end_matches(is_end);
+            let path = format!("{prefix}{word}");
+            if piece.ends_with("::{") {
+                open.push(path);
+            } else if !word.is_empty() && path.contains("::") {
+                paths.push(path);
+            }
+            if piece.ends_with('}') {
+                open.pop();
+            }
+        }
+    }
+    paths
+}
+
+/// Returns the file that a path in the module `from` leads to.
+fn file_of<'a>(path: &str, from: &str, modules: &BTreeMap<&'a str, &str>) -> Option<&'a str> {
+    let mut place: Vec<&str> = from.split('/').collect();
+    for part in path.split("::") {
+        match part {
+            "crate" => place.clear(),
+            "super" => drop(place.pop()),
+            "self" => {}
+            part => place.push(part),
+        }
+    }
+    let file = |length| modules.get_key_value(&*place[..length].join("/")).map(|(file, _)| *file);
+    (1..=place.len()).rev().find_map(file)
+}
+
+fn reaches_itself(module: &str, imports: &BTreeMap<&str, BTreeSet<&str>>) -> bool {
+    let (mut seen, mut waiting) = (BTreeSet::new(), vec![module]);
+    while let Some(from) = waiting.pop() {
+        waiting.extend(imports.get(from).into_iter().flatten().filter(|to| seen.insert(**to)));
+    }
+    seen.contains(module)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{ROOT, problems};
+
+    fn found(syntax: &str, tree: &str) -> Vec<String> {
+        let files = [
+            ("sql", "pub(crate) use syntax::a::parse;"),
+            ("sql/syntax/a", "use crate::sql::tree::{\n    c::{C, D},\n};\nuse super::b::B;"),
+            ("sql/syntax/b", syntax),
+            ("sql/tree/c", tree),
+            ("query", "use crate::sql::parse;"),
+        ];
+        let names = files.map(|(module, _)| format!("{ROOT}{module}.rs"));
+        let texts = names.iter().zip(files).map(|(name, (_, text))| (&**name, text.to_owned()));
+        problems(&texts.collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn a_circle_is_named_also_if_it_goes_through_a_parent() {
+        assert!(found("// super::a::A", "pub(in crate::sql) struct C;").is_empty());
+        let circle = |files| [format!("{ROOT} has a circle of imports: {files}")];
+        assert_eq!(found("fn f() { super::a::parse() }", ""), circle("sql/syntax/a, sql/syntax/b"));
+        assert_eq!(found("", "use crate::sql::parse;"), circle("sql, sql/syntax/a, sql/tree/c"));
+    }
+
+    #[test]
+    fn an_import_against_the_layers_is_named() {
+        assert_eq!(
+            found("use crate::{Value, query::Query};", "use crate::sql::syntax::b::B;"),
+            [
+                format!("{ROOT}sql/syntax/b.rs must not import query"),
+                format!("{ROOT}sql/tree/c.rs must not import sql/syntax/b")
+            ]
+        );
+    }
+}
