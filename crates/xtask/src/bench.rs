@@ -1,5 +1,6 @@
 //! `cargo xtask bench`: measures speed and size, also of other programs for the same task.
 
+mod change;
 mod contender;
 mod declared;
 mod derived;
@@ -63,6 +64,8 @@ enum Bench {
     Declared,
     /// The speed of derived views, beside differential dataflow.
     Derived,
+    /// The time of one more event after 10,000 and after 100,000, in views that could grow slow.
+    Change,
     /// The time to seek, step, compare positions, show a row's history and reopen a session.
     Seek,
     /// The speed of the simulator, and the length of its failovers.
@@ -122,7 +125,7 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     let size = options.size();
     ensure!(size.rounds > 0 && size.events > 0, "there must be something to measure");
     let mut report = Report::default();
-    let natives = [Bench::Declared, Bench::Derived, Bench::Seek, Bench::Simulator];
+    let natives = [Bench::Declared, Bench::Derived, Bench::Change, Bench::Seek, Bench::Simulator];
     if options.wants_folding() || natives.iter().any(|bench| options.wants(*bench)) {
         native::build(options.native_peers())?;
     }
@@ -134,6 +137,9 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     }
     if options.wants(Bench::Derived) {
         derived::run(options, size, &mut report)?;
+    }
+    if options.wants(Bench::Change) && options.wants_who("everview-native") {
+        change::run(size, &mut report)?;
     }
     if options.wants(Bench::Seek) {
         timeline::run(options, size, &mut report)?;

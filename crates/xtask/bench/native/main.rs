@@ -2,8 +2,10 @@
 //!
 //! `bench-native make N FILE` writes N events and, beside them, the live events that come next, the
 //! same events as stored batches, and the definitions of the views. `bench-native simulator` plays
-//! simulated clusters. The other modes fold the events. All but `make` print their figures as JSON.
+//! simulated clusters, and `bench-native change` makes its own events. The other modes fold the events.
+//! All but `make` print their figures as JSON.
 
+mod change;
 mod derived;
 #[cfg(feature = "peers")]
 mod differential;
@@ -36,6 +38,7 @@ fn main() -> Result<()> {
         ["batches", events, rows, live] => everview::batches(events, rows, live.parse()?),
         ["rust", events, rows, live] => everview::in_rust(events, rows, live.parse()?),
         ["timeline", events] => timeline::run(events),
+        ["change"] => change::run(),
         ["simulator"] => simulator::run(),
         ["derived", events, batch] => derived::run(events, batch.parse()?),
         #[cfg(feature = "peers")]

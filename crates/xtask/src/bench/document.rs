@@ -8,7 +8,7 @@ use std::thread;
 use anyhow::{Context as _, Result, ensure};
 
 use super::report::{Report, Row};
-use super::{Size, growth, rules, simulator, timeline, visit};
+use super::{Size, change, growth, rules, simulator, timeline, visit};
 use crate::{project, shell};
 
 const FILE: &str = "docs/measured.md";
@@ -19,14 +19,16 @@ const END: &str = "<!-- The end of what is written. -->\n";
 type Body = fn(&Report) -> String;
 
 /// The sections whose numbers of events are always the same.
+const CHANGE: &str = "One more event as views grow";
 const RULES: &str = "Rules in TypeScript";
 const VISIT: &str = "A page in Chromium";
 
 /// The sections, in order.
-const SECTIONS: [(&str, Body); 10] = [
+const SECTIONS: [(&str, Body); 11] = [
     ("Order events into the four order views", folding),
     ("The same views declared and written in Rust", declared),
     ("Keeping derived views up, nanoseconds a changed row", derived),
+    (CHANGE, change),
     ("Reading the past", timeline),
     ("Simulated clusters", simulator),
     (RULES, rules),
@@ -43,8 +45,11 @@ pub(super) fn write(report: &Report, size: Size) -> Result<()> {
     let (written, after) = rest.split_once(END).context("the end marker is missing")?;
     let (how, how_visited) = (how(size)?, how(Size { events: 20_000, ..size })?);
     let how_decided = self::how(Size { events: 10_000, ..size })?;
+    let how_changed =
+        self::how(Size { events: 10_000, rounds: size.rounds.min(change::MOST_ROUNDS) })?;
     let sections = SECTIONS.map(|(title, body)| match body(report) {
         body if body.is_empty() => section(written, title).to_owned(),
+        body if title == CHANGE => format!("## {title}\n\n{how_changed}\n\n{body}\n"),
         body if title == RULES => format!("## {title}\n\n{how_decided}\n\n{body}\n"),
         body if title == VISIT => format!("## {title}\n\n{how_visited}\n\n{body}\n"),
         body => format!("## {title}\n\n{how}\n\n{body}\n"),
@@ -147,6 +152,30 @@ fn derived(report: &Report) -> String {
     if !out.is_empty() {
         let head = "| view | events | Everview | differential-dataflow |\n|---|---|---|---|\n";
         out.insert_str(0, head);
+    }
+    out
+}
+
+fn change(report: &Report) -> String {
+    let mut out = String::from(
+        "| view | one more event, µs | after ten times the events | ratio | \
+         all events, µs each: once / ten times | texts, bytes an event: once / ten times |\n\
+         |---|---|---|---|---|---|\n",
+    );
+    for (view, words) in change::VIEWS {
+        let at_both = |figure: &str| {
+            let row =
+                |times| report.get(&format!("change-{view}-{figure}-{times}"), "everview-native");
+            row("1x").zip(row("10x"))
+        };
+        let [Some((few, many)), Some(all), Some(bytes)] = ["more", "all", "bytes"].map(at_both)
+        else {
+            return String::new();
+        };
+        let [all, bytes] =
+            [all, bytes].map(|(few, many)| format!("{} / {}", number(few), number(many)));
+        let (ratio, few, many) = (many.value / few.value, number(few), number(many));
+        let _ = writeln!(out, "| {words} | {few} | {many} | {ratio:.2} × | {all} | {bytes} |");
     }
     out
 }
