@@ -44,8 +44,8 @@ fn check(statements: &[String]) {
 #[test]
 fn window_functions_follow_changes_anywhere_in_a_partition() {
     let select = |functions: &[&str], window: &str| {
-        let columns = (0..).zip(functions).map(|(n, it)| format!(", {it} OVER ({window}) AS c{n}"));
-        format!("SELECT id{} FROM l", columns.collect::<String>())
+        let columns = (0..).zip(functions).map(|(n, it)| format!("{it} OVER ({window}) AS c{n}"));
+        format!("SELECT id, {} FROM l", columns.collect::<Vec<_>>().join(", "))
     };
     let aggregates = ["SUM(n)", "COUNT(n)", "COUNT(*)", "AVG(n)", "MIN(n)", "MAX(n)"];
     let mut statements = Vec::new();

@@ -1,7 +1,7 @@
 //! Window functions cost what a change changes.
 
 use alloc::format;
-use alloc::string::{String, ToString as _};
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use super::{definitions, engine, feed, query, table};
@@ -49,8 +49,8 @@ fn require_same_cost(sql: &str, places: &[i64]) {
 }
 
 fn rows(engine: &Engine) -> Vec<String> {
-    let line = |row: crate::Row| row.iter().map(|it| format!("{it} ")).collect::<String>();
-    engine.view("q").unwrap().rows().map(|row| line(row).trim_end().to_string()).collect()
+    let line = |row: crate::Row| row.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
+    engine.view("q").unwrap().rows().map(line).collect()
 }
 
 #[test]
