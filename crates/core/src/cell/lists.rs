@@ -19,7 +19,7 @@ pub(super) const SHORTEST: usize = 64;
 pub(super) struct Lists {
     /// Copies share a run until one of them appends to it.
     runs: Vec<Rc<String>>,
-    stretches: List<Stretch>,
+    stretches: List<ListSpan>,
     codes: Hashed,
     /// The bytes of the runs.
     bytes: usize,
@@ -27,7 +27,7 @@ pub(super) struct Lists {
 
 /// The text between the brackets of a list.
 #[derive(Debug, Clone, Copy, Default)]
-struct Stretch {
+struct ListSpan {
     run: usize,
     start: usize,
     end: usize,
@@ -49,7 +49,7 @@ const RUN_BYTES: usize = 64;
 impl Lists {
     /// Returns the text of a list without its brackets.
     pub(super) fn elements(&self, code: usize) -> &str {
-        let Stretch { run, start, end, .. } = self.stretches[code];
+        let ListSpan { run, start, end, .. } = self.stretches[code];
         &self.runs[run][start..end]
     }
 
@@ -93,7 +93,7 @@ impl Lists {
         // The run may have gone on with other elements: before a rewind, or in another row.
         let before = before.map(|(code, kept)| (self.stretches[code], kept));
         let (run, kept) = match before {
-            Some((Stretch { run, end, .. }, kept)) if end == self.runs[run].len() => (run, kept),
+            Some((ListSpan { run, end, .. }, kept)) if end == self.runs[run].len() => (run, kept),
             _ => {
                 self.runs.push(Rc::default());
                 self.bytes += RUN_BYTES;
@@ -104,14 +104,14 @@ impl Lists {
         self.bytes += elements.len() - kept;
         let (code, end) = (self.stretches.len(), self.runs[run].len());
         self.codes.add((hash, narrow(code)), |_| false, |code| self.stretches[code as usize].hash);
-        self.stretches.push(Stretch {
+        self.stretches.push(ListSpan {
             run,
             start: end - elements.len(),
             end,
             hash,
             count: narrow(count),
         });
-        (code, self.bytes - known + size_of::<Stretch>())
+        (code, self.bytes - known + size_of::<ListSpan>())
     }
 
     pub(super) fn mark(&self) -> ListsMark {
