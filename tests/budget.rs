@@ -44,6 +44,10 @@ fn a_view_fails_alone_whatever_grows_in_it() {
         (query("a", "SELECT COUNT(*) FROM t a, t b"), OverBudget::Pairs { pairs: BUDGET }),
         (text.to_owned(), memory),
         (list, memory),
+        (
+            query("a", "SELECT COUNT(*) FROM t a, t b WHERE a.v < b.v + 1000"),
+            OverBudget::Pairs { pairs: BUDGET },
+        ),
     ] {
         let others = query("b", "SELECT COUNT(*) FROM a") + &query("n", "SELECT COUNT(*) FROM t");
         let mut engine = limited(&(views.clone() + &others));
@@ -127,6 +131,7 @@ fn views_that_are_built_in_steps_while_the_log_changes_equal_those_built_at_once
             "SELECT subject FROM t WHERE v > (SELECT AVG(m) - 30 FROM b) ORDER BY v LIMIT 9",
         ),
         query("d", "SELECT w, SUM(n) OVER (ORDER BY w) AS s FROM u"),
+        query("e", "SELECT COUNT(*) FROM t a JOIN t b ON abs(a.v - b.v) < 2"),
     ];
     let next = definitions(&views.concat());
     for seed in 0..20 {

@@ -7,6 +7,7 @@
 mod dialects;
 mod forms;
 mod generate;
+mod joins;
 mod nested;
 mod overs;
 mod windows;

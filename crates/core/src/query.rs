@@ -70,6 +70,8 @@ pub(crate) struct QueryOutput<'a> {
 struct Branch {
     /// For each source, the columns that are used.
     reads: Vec<Vec<usize>>,
+    /// For each source, its place in the order in which they are joined.
+    places: Vec<usize>,
     /// The first join combines the first two sources. Each further one adds the next source.
     joins: Vec<Join>,
     plan: ResultPlan,
@@ -343,6 +345,7 @@ impl Branch {
         meter: Meter,
         context: &mut QueryContext<'_>,
     ) -> Result<(), OverBudget> {
+        let input = self.places[input];
         let (first, mut next_change) = (input.saturating_sub(1), 0);
         // The pairs that wait for the joins after the first, each with the index of the next one.
         let mut waiting: Vec<(Stream, usize)> = Vec::new();

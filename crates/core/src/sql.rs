@@ -14,7 +14,7 @@ pub use evaluation::error::EvaluateError;
 pub(crate) use evaluation::expr::Scope;
 pub(crate) use evaluation::operator::binary;
 pub(crate) use syntax::expression::parse_expr;
-pub(crate) use syntax::select::{parse_order, parse_select};
+pub(crate) use syntax::select::{parse_order, parse_select, parse_select_over};
 pub(crate) use tree::expr::{Aggregation, Expr, Leaf, Name, Operator, PathStep, SortTerm};
 pub(crate) use tree::function::Function;
 pub(crate) use tree::over::{Frame, OverCall, OverFunction, first_over};

@@ -16,7 +16,7 @@ use crate::order;
 use crate::projection::Declared;
 use crate::query;
 use crate::reading::Index;
-use crate::sql::{Inner, MAX_COLUMNS, Reads, parse_select};
+use crate::sql::{Inner, MAX_COLUMNS, Reads, parse_select, parse_select_over};
 use crate::table::{Retention, Table};
 use crate::upcast::{Coded, Unusable, Upcasters};
 use crate::{
@@ -247,7 +247,7 @@ impl Views {
                     Reads::View(view) => Some((view.clone(), offset)),
                     Reads::Inner(_) | Reads::Nothing => None,
                 });
-                Ok(Waiting { name, sources: sources.collect(), selects, chain: 0 })
+                Ok(Waiting { name, sql, sources: sources.collect(), chain: 0 })
             })
             .collect::<Result<Vec<_>, DefineError>>()?;
         measure_chains(&mut waiting)?;
@@ -272,8 +272,18 @@ impl Views {
 
     /// Adds a derived view, after the views of its nested SELECTs.
     fn add_query(&mut self, waiting: &Waiting<'_>) -> Result<(), DefineError> {
+        let mut views: Vec<(String, Vec<String>)> = Vec::new();
+        for (name, _) in &waiting.sources {
+            if let Some(index) = self.defined(name)
+                && views.iter().all(|(known, _)| known != name)
+            {
+                views.push((name.clone(), self.all[index].table.columns.to_vec()));
+            }
+        }
+        let selects = parse_select_over(waiting.sql, views)
+            .map_err(|problem| error(waiting.name, "sql", problem))?;
         let mut inner: Vec<usize> = Vec::new();
-        for Inner { name, statement } in &waiting.selects {
+        for Inner { name, statement } in &selects {
             let source = |(reads, _): (&Reads, usize)| match reads {
                 Reads::View(view) => self.defined(view),
                 Reads::Inner(number) => inner.get(*number).copied(),
@@ -281,22 +291,24 @@ impl Views {
             };
             let sources: Vec<usize> = query::sources(statement).filter_map(source).collect();
             let shape = |index: &usize| {
-                let table = &self.all[*index].table;
-                query::SourceShape { columns: &table.columns, key_width: table.key_width() }
+                let ViewState { table, key_columns, .. } = &self.all[*index];
+                let key_width = table.key_width();
+                let key_columns = if *key_columns == key_width { key_width } else { 0 };
+                query::SourceShape { columns: &table.columns, key_width, key_columns }
             };
             let mut shapes: Vec<_> = sources.iter().map(shape).collect();
             if sources.is_empty() {
-                shapes.push(query::SourceShape { columns: &[], key_width: 0 });
+                shapes.push(query::SourceShape { columns: &[], key_width: 0, key_columns: 0 });
             }
             let (mut query, columns) = query::bind(statement, &shapes, &mut self.dictionary)
                 .map_err(|problem| error(waiting.name, "sql", problem))?;
-            query.limit_ranks(&waiting.selects, inner.len(), &columns);
+            query.limit_ranks(&selects, inner.len(), &columns);
             let mut table = Table::new(columns, query.key_width());
             query.begin(&mut table, &mut self.dictionary);
             let index = self.all.len();
             self.derived.push(index);
             let fold = Fold::Query { sources, query: Box::new(query) };
-            if inner.len() + 1 == waiting.selects.len() {
+            if inner.len() + 1 == selects.len() {
                 self.add(waiting.name, 0, table, fold)?;
             } else {
                 let name = format!("{} › {name} {}", waiting.name, inner.len() + 1);
@@ -383,9 +395,8 @@ fn listed<T: Borrow<str>>(names: &[T]) -> String {
 /// A derived view that is not added yet.
 struct Waiting<'a> {
     name: &'a str,
-    /// The SELECTs of the view. Nested ones come first.
-    selects: Vec<Inner>,
-    /// The views that they read, with their positions in the text.
+    sql: &'a str,
+    /// The views that it reads, with their positions in the text.
     sources: Vec<(String, usize)>,
     /// The most derived views that a change passes up to this one, with itself. It is 0 if that is not
     /// known, as in a cycle.

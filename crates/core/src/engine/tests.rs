@@ -1,5 +1,6 @@
 mod batched;
 mod build;
+mod joins;
 mod kept;
 mod lists;
 mod overs;

@@ -1,9 +1,11 @@
 //! Turns a parsed `SELECT` into a [`Query`] over the columns of its sources.
 
+mod conditions;
 mod join;
 mod names;
 mod overs;
 mod ranks;
+mod sequence;
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
@@ -34,17 +36,15 @@ const MAX_SOURCES: usize = 21_845;
 pub(crate) struct SourceShape<'a> {
     pub(crate) columns: &'a [String],
     pub(crate) key_width: usize,
+    /// The number of its first columns that are known to identify a row, or 0.
+    pub(crate) key_columns: usize,
 }
 
 /// Returns the sources of a statement with their positions in the text. A view that is read twice
 /// is listed twice.
 pub(crate) fn sources(statement: &Statement) -> impl Iterator<Item = (&Reads, usize)> {
-    let sources = statement.selects.iter().flat_map(all_sources);
+    let sources = statement.selects.iter().flat_map(Select::sources);
     sources.map(|source| (&source.reads, source.offset))
-}
-
-fn all_sources(select: &Select) -> impl Iterator<Item = &FromItem> {
-    core::iter::once(&select.from).chain(select.joins.iter().map(|join| &join.source))
 }
 
 /// Returns the query of a statement and the names of its columns. The shapes are those of the
@@ -212,7 +212,7 @@ fn bind_select(
     let Wide { exprs, names } = wide;
     // Views joined for subqueries come last and match each row at most once. So the keys of the
     // other sources identify a row.
-    let own = all_sources(select).zip(shapes).filter(|(source, _)| !source.is_helper);
+    let own = select.sources().zip(shapes).filter(|(source, _)| !source.is_helper);
     let source_key = own.map(|(_, shape)| shape.key_width).sum();
     let (plan, key_width) = match names.group {
         Some(keys) => {
@@ -226,6 +226,7 @@ fn bind_select(
     let prefix = Vec::new();
     let mut branch = Branch {
         reads: Vec::new(),
+        places: Vec::new(),
         joins: Vec::new(),
         plan,
         items,
@@ -241,7 +242,7 @@ fn bind_select(
 fn inputs<'a>(select: &Select, shapes: &[SourceShape<'a>]) -> Result<Vec<Input<'a>>, SqlError> {
     let mut inputs: Vec<Input<'a>> = Vec::new();
     let mut start = 0;
-    for (source, shape) in all_sources(select).zip(shapes) {
+    for (source, shape) in select.sources().zip(shapes) {
         let FromItem { qualifier, offset, is_helper, .. } = source;
         let (name, offset) = (qualifier.clone(), *offset);
         if inputs.iter().any(|input| input.qualifier.eq_ignore_ascii_case(&name)) {

@@ -161,19 +161,17 @@ impl Branch {
         }
         crate::order::sort(&mut used, Ord::cmp);
         used.dedup();
-        let mut start = 0;
         let is_joined = !self.joins.is_empty();
-        let of_source = |(table, reads): (&&Table, &Vec<usize>)| {
+        let of_source = |((table, reads), place): ((&&Table, &Vec<usize>), &usize)| {
+            let before = self.places.iter().zip(&self.reads).filter(|(other, _)| *other < place);
+            let start: usize = before.map(|(_, reads)| reads.len()).sum();
             // Joins carry only the columns that are read.
             let width = if is_joined { reads.len() } else { table.columns.len() };
             let here = used.iter().filter_map(|column| column.checked_sub(start));
-            let here: Vec<usize> = here
-                .filter(|column| *column < width)
+            here.filter(|column| *column < width)
                 .map(|column| if is_joined { reads[column] } else { column })
-                .collect();
-            start += width;
-            here
+                .collect()
         };
-        tables.iter().zip(&self.reads).map(of_source).collect()
+        tables.iter().zip(&self.reads).zip(&self.places).map(of_source).collect()
     }
 }

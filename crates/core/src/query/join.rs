@@ -1,7 +1,10 @@
 //! Joins: pairs of rows from two sides, found by the cells that must be equal.
 
 mod pairing;
+mod ranges;
 mod side;
+
+use alloc::vec::Vec;
 
 use super::stream::{Stream, StreamChange};
 use super::{BATCH, QueryContext};
@@ -10,7 +13,9 @@ use crate::pages::Pages;
 use crate::table::Slot;
 pub(super) use pairing::JoinParts;
 use pairing::{Half, Pairing};
-use side::{Side, SideState};
+pub(super) use ranges::Bounds;
+pub(super) use side::SideParts;
+use side::{Meeting, Side, SideState};
 
 /// An inner or left join. It keeps both sides, each with an index of the cells that must be equal.
 /// So a change on one side finds its partners without looking at other rows.
@@ -21,8 +26,11 @@ pub(super) struct Join {
     pairing: Pairing,
     /// For a left join, the number of partners of each left row.
     partners: Option<Pages<u32>>,
-    /// The number of pairs with equal join values, whatever the rest of the condition says.
+    /// The number of pairs with equal join values and ranges that meet, whatever the rest of the
+    /// condition says.
     pub(super) pairs: u64,
+    key_order: Vec<usize>,
+    meetings: Vec<Meeting>,
 }
 
 /// The state of a join that depends on the rows of its sides.
@@ -46,13 +54,15 @@ impl JoinState {
 
 impl Join {
     pub(super) fn new(parts: JoinParts) -> Self {
-        let [left, right] = parts.sides.map(|(key, row, equal)| Side::new(key, row, equal));
+        let [left, right] = parts.sides.map(Side::new);
         Self {
             left,
             right,
             pairing: Pairing::new(parts.residual, parts.is_last, parts.stage),
             partners: parts.is_left.then(|| Pages::new(1)),
             pairs: 0,
+            key_order: parts.key_order,
+            meetings: Vec::new(),
         }
     }
 
@@ -92,7 +102,7 @@ impl Join {
         out: &mut Stream,
         context: &mut QueryContext<'_>,
     ) {
-        let Self { left, right, pairing, partners, pairs } = self;
+        let Self { left, right, pairing, partners, pairs, key_order, meetings } = self;
         let end = context.work + BATCH as u64;
         for change in changes.iter_from(*next) {
             if end <= context.work {
@@ -100,7 +110,11 @@ impl Join {
             }
             *next += 1;
             left.arrive(change, pairing.stage, context);
-            let alone = Half { after: None, ..left.standing(change.slot, change.key) };
+            if left.is_idle(change.slot) {
+                left.settle(change, context.dictionary);
+                continue;
+            }
+            let alone = Half { key: change.key, after: None, ..left.standing(change.slot) };
             let had = partners
                 .as_mut()
                 .map(|partners| core::mem::take(&mut partners.get_mut(change.slot as usize)[0]));
@@ -109,13 +123,14 @@ impl Join {
                 pairing.tell_alone(alone, right, out);
             }
             let mut count = 0;
-            for (half, equal) in left.halves(change).into_iter().flatten() {
-                for partner in right.partners(equal) {
-                    *pairs = pairs.wrapping_add_signed(half.growth());
-                    let verdicts = pairing.judge(half, partner, context);
-                    pairing.tell(half, partner, verdicts, out);
-                    count += u32::from(verdicts.1.counts());
-                }
+            left.meet((change.slot, partners.is_some()), right, meetings, context);
+            for meeting in &*meetings {
+                let (half, partner) =
+                    (left.half(change, *meeting), right.standing(meeting.partner));
+                *pairs = pairs.wrapping_add_signed(half.growth());
+                let verdicts = pairing.judge(half, partner, context);
+                pairing.tell(half, partner, verdicts, out);
+                count += u32::from(verdicts.1.counts());
             }
             if let Some(partners) = partners {
                 partners.get_mut(change.slot as usize)[0] = count;
@@ -128,8 +143,9 @@ impl Join {
                     pairing.tell_alone(Half { before, after, ..alone }, right, out);
                 }
             }
-            left.settle(change);
+            left.settle(change, context.dictionary);
         }
+        out.arrange_keys(key_order);
     }
 
     /// Calls `see` with each pair, and with each left row without a partner, as new.
@@ -139,11 +155,17 @@ impl Join {
         context: &mut QueryContext<'_>,
     ) {
         let out = &mut self.stream();
-        let Self { left, right, pairing, partners, .. } = self;
-        for (half, equal) in left.all() {
-            let new = Half { before: None, ..half };
+        let Self { left, right, pairing, partners, key_order, meetings, .. } = self;
+        for slot in 0..left.slots() {
+            let new = Half { before: None, ..left.standing(slot) };
+            if new.after.is_none() {
+                continue;
+            }
             let mut count = 0;
-            for partner in equal.into_iter().flat_map(|equal| right.partners(equal)) {
+            meetings.clear();
+            left.search((slot, false, true), right, meetings, context);
+            for meeting in &*meetings {
+                let partner = right.standing(meeting.partner);
                 let verdicts = pairing.judge(new, partner, context);
                 pairing.tell(new, partner, verdicts, out);
                 count += u32::from(verdicts.1.counts());
@@ -151,6 +173,7 @@ impl Join {
             if count == 0 && partners.is_some() {
                 pairing.tell_alone(new, right, out);
             }
+            out.arrange_keys(key_order);
             out.iter_from(0).for_each(|change| see(change, context.dictionary));
             out.clear();
         }
@@ -163,7 +186,7 @@ impl Join {
         out: &mut Stream,
         context: &mut QueryContext<'_>,
     ) {
-        let Self { left, right, pairing, partners, pairs } = self;
+        let Self { left, right, pairing, partners, pairs, key_order, meetings } = self;
         let end = context.work + BATCH as u64;
         for change in changes.iter_from(*next) {
             if end <= context.work {
@@ -171,8 +194,11 @@ impl Join {
             }
             *next += 1;
             right.arrive(change, pairing.stage + 1, context);
-            for (half, equal) in right.halves(change).into_iter().flatten() {
-                for partner in left.partners(equal) {
+            if !right.is_idle(change.slot) {
+                right.meet((change.slot, false), left, meetings, context);
+                for meeting in &*meetings {
+                    let (half, partner) =
+                        (right.half(change, *meeting), left.standing(meeting.partner));
                     *pairs = pairs.wrapping_add_signed(half.growth());
                     let verdicts = pairing.judge(partner, half, context);
                     let (was, is) = (verdicts.0.counts(), verdicts.1.counts());
@@ -203,8 +229,9 @@ impl Join {
                     }
                 }
             }
-            right.settle(change);
+            right.settle(change, context.dictionary);
         }
+        out.arrange_keys(key_order);
     }
 }
 

@@ -70,6 +70,19 @@ impl Stream {
         self.cells.truncate(self.slots.len() * self.stride());
     }
 
+    /// Rearranges each key so that it has the cells with these indexes. Does nothing without any.
+    pub(super) fn arrange_keys(&mut self, order: &[usize]) {
+        if order.is_empty() {
+            return;
+        }
+        let (stride, mut key) = (self.stride(), Vec::new());
+        for change in self.cells.chunks_exact_mut(stride) {
+            key.clear();
+            key.extend(order.iter().map(|index| change[*index]));
+            change[..key.len()].copy_from_slice(&key);
+        }
+    }
+
     fn stride(&self) -> usize {
         self.key_width + 2 * self.width
     }

@@ -233,6 +233,39 @@ fn a_select_can_read_nested_selects() {
 }
 
 #[test]
+fn a_name_means_a_column_of_the_innermost_select_that_has_it() {
+    steps(
+        "WITH wanted AS (SELECT t AS kind, n FROM r), again AS (SELECT * FROM wanted) \
+         SELECT id FROM l WHERE NOT EXISTS (SELECT 1 FROM again WHERE n > 1 AND NOT EXISTS \
+         (SELECT 1 FROM (SELECT * FROM l) AS x (k, owner, m, has) WHERE owner = g AND has = kind))",
+        &[
+            (
+                r#"l+ a {"g":1,"t":"x","n":9}; l+ b {"g":2,"t":"y"}; r+ p {"t":"x","n":1}"#,
+                &["a", "b"],
+            ),
+            (r#"r+ q {"t":"y","n":2}"#, &["b"]),
+            (r#"l+ c {"g":1,"t":"y"}"#, &["a", "b", "c"]),
+        ],
+    );
+}
+
+#[test]
+fn a_subquery_about_a_group_is_a_column_or_a_key() {
+    for keys in ["g", "g, others", "g, 2"] {
+        steps(
+            &format!(
+                "SELECT g, (SELECT COUNT(*) FROM r WHERE r.g < l.g) AS others, SUM(n) FROM l \
+                 GROUP BY {keys}"
+            ),
+            &[
+                (r#"l+ a {"g":1,"n":2}; l+ b {"g":1,"n":3}"#, &["1 0 5"]),
+                (r#"r+ x {"g":0}"#, &["1 1 5"]),
+            ],
+        );
+    }
+}
+
+#[test]
 fn using_merges_columns() {
     steps(
         "SELECT * FROM l LEFT JOIN (SELECT id, n AS other FROM r) x USING (id) ORDER BY id",
@@ -306,6 +339,10 @@ fn an_invalid_name_is_refused_with_its_position() {
         (
             "SELECT * FROM l JOIN r ON l.g = r.g",
             "a second column `id`; name one of them with AS at byte 7",
+        ),
+        (
+            "SELECT id FROM l WHERE EXISTS (SELECT 1 FROM (SELECT n AS m FROM r) WHERE m = gg)",
+            "no column `gg`; there are m at byte 78",
         ),
         ("SELECT x.* FROM l", "no column `x.*`; there are l at byte 7"),
         (

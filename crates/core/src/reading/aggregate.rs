@@ -42,7 +42,11 @@ pub(crate) fn aggregate(
     if query::sources(statement).count() != 1 {
         return Err(wrong(SqlError::unsupported("UNION ALL", SELECT.len())));
     }
-    let shape = query::SourceShape { columns: &table.columns, key_width: table.key_width().max(1) };
+    let shape = query::SourceShape {
+        columns: &table.columns,
+        key_width: table.key_width().max(1),
+        key_columns: 0,
+    };
     let (mut query, columns) = query::bind(statement, &[shape], dictionary).map_err(wrong)?;
     if query.key_width() != 0 {
         let problem = SqlError::unsupported("what is no aggregate", SELECT.len());

@@ -163,7 +163,7 @@ fn compared(expr: &Expr<Operand>, dictionary: &mut Dictionary) -> Option<ColumnF
         Expr::Binary(operator, a, b) => {
             let (column, operator, other) = match (column_of(a), column_of(b)) {
                 (Some(column), None) => (column, *operator, b),
-                (None, Some(column)) => (column, mirrored(*operator)?, a),
+                (None, Some(column)) => (column, operator.mirrored()?, a),
                 _ => return None,
             };
             let constant = constant(other, dictionary)?;
@@ -274,18 +274,6 @@ fn like(arguments: &[Expr<Operand>], dictionary: &mut Dictionary) -> Option<Colu
     }
     let any = with_numbers(any, prefixes.iter().any(|prefix| begins_number(prefix)), dictionary);
     Some(ColumnFilter::new(column, any, false))
-}
-
-/// Returns the operator for exchanged operands.
-const fn mirrored(operator: Operator) -> Option<Operator> {
-    Some(match operator {
-        Operator::Equal | Operator::NotEqual => operator,
-        Operator::Less => Operator::Greater,
-        Operator::LessOrEqual => Operator::GreaterOrEqual,
-        Operator::Greater => Operator::Less,
-        Operator::GreaterOrEqual => Operator::LessOrEqual,
-        _ => return None,
-    })
 }
 
 /// Returns the value of an expression that reads no column.

@@ -381,9 +381,18 @@ fn a_select_outside_the_subset_is_refused_by_name_and_place() {
             "a SELECT in ON is not supported at byte 32; write it in WHERE",
         ),
         (
-            "SELECT a FROM v WHERE EXISTS (SELECT 1 FROM w WHERE w.b < v.a)",
-            "a SELECT that names columns of the one around it, but for equalities joined by AND in \
-             its WHERE is not supported at byte 30; write a JOIN",
+            "SELECT a FROM v WHERE a IN (SELECT b FROM w WHERE w.b < v.a LIMIT 2)",
+            "the outer column `v.a` in a SELECT with UNION, LIMIT, OFFSET, QUALIFY or OVER is not \
+             supported at byte 56; write a JOIN",
+        ),
+        (
+            "SELECT a FROM v WHERE EXISTS (SELECT 1 FROM w WHERE EXISTS (SELECT 1 FROM x WHERE b < v.a))",
+            "`v.a` from two levels out in a SELECT that is not correlated by equalities alone is \
+             not supported at byte 86; write a JOIN",
+        ),
+        (
+            "SELECT (SELECT SUM(v.a) FROM w) FROM v",
+            "an aggregate of outer columns alone is not supported at byte 15; write it in the outer SELECT",
         ),
         (
             "WITH RECURSIVE x AS (SELECT 1) SELECT 1",

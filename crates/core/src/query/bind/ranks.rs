@@ -4,7 +4,7 @@
 
 use alloc::string::String;
 
-use super::{Query, all_sources, names};
+use super::{Query, names};
 use crate::Value;
 use crate::sql::{
     Expr, FromItem, Inner, JoinConstraint, Leaf, Operator, PathStep, Reads, Select, SelectItem,
@@ -42,7 +42,7 @@ impl<'a> Rank<'a> {
         let mut highest = None;
         for (number, Inner { statement, .. }) in selects.iter().enumerate().skip(self.inner + 1) {
             for select in &statement.selects {
-                for (place, source) in all_sources(select).enumerate() {
+                for (place, source) in select.sources().enumerate() {
                     if !matches!(source.reads, Reads::Inner(read) if read == self.inner) {
                         continue;
                     }

@@ -6,7 +6,7 @@ use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
 use super::NO_PARTNER;
-use super::side::Side;
+use super::side::{Side, SideParts};
 use crate::cell::Cell;
 use crate::query::stream::Stream;
 use crate::query::{Operand, QueryContext, RowScope};
@@ -15,13 +15,14 @@ use crate::table::Slot;
 
 /// The parts that a join is made from.
 pub(in crate::query) struct JoinParts {
-    /// For each side, the number of cells in a key and in a row, and the expressions that must be
-    /// equal.
-    pub(in crate::query) sides: [(usize, usize, Vec<Expr<Operand>>); 2],
+    pub(in crate::query) sides: [SideParts; 2],
     /// The rest of the condition, over the cells of both rows.
     pub(in crate::query) residual: Option<Expr<Operand>>,
     pub(in crate::query) is_left: bool,
     pub(in crate::query) is_last: bool,
+    /// For each cell in the key of a pair, the cell of the two keys that it is. It is empty if they
+    /// are in order already.
+    pub(in crate::query) key_order: Vec<usize>,
     /// The stage under which errors of the left side are noted. The next one is for the right side,
     /// and the one after that for pairs.
     pub(in crate::query) stage: u16,

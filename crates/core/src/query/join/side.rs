@@ -9,19 +9,42 @@ use foldhash::fast::FixedState;
 use hashbrown::HashTable;
 
 use super::pairing::Half;
-use crate::cell::Cell;
+use super::ranges::{Bounds, Range, Ranges};
+use crate::cell::{Cell, Dictionary};
 use crate::pages::Pages;
 use crate::query::stream::StreamChange;
 use crate::query::{Operand, QueryContext, RowScope};
 use crate::sql::{EvaluateError, Expr};
 use crate::table::Slot;
 
+/// The parts that a side is made from. All expressions are over one of its rows.
+#[derive(Debug, Clone, Default)]
+pub(in crate::query) struct SideParts {
+    pub(in crate::query) key_width: usize,
+    /// For each cell of a row, true if it matters beyond `filters` and a single bound.
+    pub(in crate::query) matters: Vec<bool>,
+    /// Conditions without which a row cannot reach the result. They are computed again later, so a
+    /// row for which they cannot be computed stays, and gets its error there.
+    pub(in crate::query) filters: Vec<Expr<Operand>>,
+    /// The expressions for the join values.
+    pub(in crate::query) equal: Vec<Expr<Operand>>,
+    /// If there are any, a pair has to meet in one of these ranges.
+    pub(in crate::query) bounds: Vec<Bounds>,
+}
+
+/// A row of the other side that a changed row may have been a pair with, or may be one with now.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Meeting {
+    pub(super) partner: Slot,
+    was: bool,
+    is: bool,
+}
+
 #[derive(Debug, Clone)]
 pub(super) struct Side {
     pub(super) key_width: usize,
     pub(super) width: usize,
-    /// The expressions for the join values, over a row.
-    equal: Vec<Expr<Operand>>,
+    parts: SideParts,
     /// All join values that ever occurred, one after the other, and the number of each. A number
     /// stays with its values even if no row has them any more.
     common: Vec<Cell>,
@@ -29,6 +52,10 @@ pub(super) struct Side {
     state: SideState,
     /// The join values of the changed row.
     arriving: Vec<Cell>,
+    /// The ranges of the changed row.
+    ranges: Vec<Range>,
+    /// True if the changed row has the same effect as before on each pair that it stays in.
+    is_quiet: bool,
     /// The presence of the changed row after the change.
     presence: Presence,
     /// A key and a row of NULLs, which stand for a missing partner.
@@ -43,6 +70,7 @@ pub(super) struct SideState {
     links: Pages<Link>,
     /// The first row for each set of join values, by their number.
     firsts: Pages<Option<Slot>>,
+    ranges: Vec<Ranges>,
 }
 
 /// The presence of a row, and its neighbours among the rows with the same join values.
@@ -63,29 +91,45 @@ enum Presence {
     Linked(u32),
 }
 
+impl Presence {
+    const fn number(self) -> Option<u32> {
+        match self {
+            Self::Linked(number) => Some(number),
+            Self::Absent | Self::Single => None,
+        }
+    }
+}
+
 impl SideState {
     pub(super) fn share(&mut self, other: &Self) {
         self.cells.share(&other.cells);
         self.links.share(&other.links);
         self.firsts.share(&other.firsts);
+        for (ranges, other) in self.ranges.iter_mut().zip(&other.ranges) {
+            ranges.share(other);
+        }
     }
 }
 
 const HASHER: FixedState = FixedState::with_seed(0);
 
 impl Side {
-    pub(super) fn new(key_width: usize, width: usize, equal: Vec<Expr<Operand>>) -> Self {
+    pub(super) fn new(parts: SideParts) -> Self {
+        let (key_width, width) = (parts.key_width, parts.matters.len());
         Self {
             key_width,
             width,
-            equal,
             common: Vec::new(),
             numbers: HashTable::new(),
             state: SideState {
                 cells: Pages::new(key_width + width),
                 links: Pages::new(1),
                 firsts: Pages::new(1),
+                ranges: parts.bounds.iter().map(|_| Ranges::new()).collect(),
             },
+            parts,
+            ranges: Vec::new(),
+            is_quiet: false,
             arriving: Vec::new(),
             presence: Presence::Absent,
             nobody: vec![Cell::NULL; key_width + width],
@@ -101,9 +145,10 @@ impl Side {
     }
 
     pub(super) fn bytes(&self) -> usize {
-        let SideState { cells, links, firsts } = &self.state;
+        let SideState { cells, links, firsts, ranges } = &self.state;
         let values = self.common.capacity() * size_of::<Cell>() + self.numbers.allocation_size();
-        cells.memory() + links.memory() + firsts.memory() + values
+        let ranges: usize = ranges.iter().map(Ranges::bytes).sum();
+        cells.memory() + links.memory() + firsts.memory() + ranges + values
     }
 
     fn link_of(&self, slot: Slot) -> Link {
@@ -121,7 +166,7 @@ impl Side {
 
     /// Returns the join values with this number.
     fn common(&self, number: u32) -> &[Cell] {
-        common(&self.common, self.equal.len(), number)
+        common(&self.common, self.parts.equal.len(), number)
     }
 
     /// Returns the key and the cells that stand for a missing partner.
@@ -137,20 +182,51 @@ impl Side {
         stage: u16,
         context: &mut QueryContext<'_>,
     ) {
-        let computed = match change.after {
-            None => Ok(Presence::Absent),
-            Some(row) => self.compute(&mut RowScope { row, dictionary: context.dictionary }),
-        };
+        self.is_quiet = false;
+        let computed = change.after.map_or(Ok(Presence::Absent), |row| {
+            let scope = &mut RowScope { row, dictionary: context.dictionary };
+            let passes = self.passes(scope);
+            if passes == Some(false) {
+                return Ok(Presence::Absent);
+            }
+            let presence = self.compute(scope)?;
+            if passes.is_some() && presence == self.link_of(change.slot).presence {
+                let old = self.stored(change.slot).1;
+                let mut cells = old.iter().zip(row).zip(&self.parts.matters);
+                self.is_quiet = cells.all(|((old, new), matters)| old == new || !matters)
+                    && self
+                        .passes(&mut RowScope { row: old, dictionary: scope.dictionary })
+                        .is_some();
+            }
+            Ok(presence)
+        });
         let error = computed.as_ref().err().cloned();
         context.record(stage, error, &[change.key]);
         self.presence = computed.unwrap_or(Presence::Absent);
     }
 
+    /// Returns false if a filter rejects a row. Otherwise returns none if one cannot be computed.
+    fn passes(&self, scope: &mut RowScope<'_>) -> Option<bool> {
+        let mut passes = Some(true);
+        for filter in &self.parts.filters {
+            match filter.is_true("WHERE", scope) {
+                Ok(true) => {}
+                Ok(false) => return Some(false),
+                Err(_) => passes = None,
+            }
+        }
+        passes
+    }
+
     fn compute(&mut self, scope: &mut RowScope<'_>) -> Result<Presence, EvaluateError> {
         self.arriving.clear();
-        for expr in &self.equal {
+        for expr in &self.parts.equal {
             let cell = expr.evaluate(scope)?;
             self.arriving.push(scope.dictionary.common(cell));
+        }
+        self.ranges.clear();
+        for bounds in &self.parts.bounds {
+            self.ranges.push(Range::of(bounds, scope));
         }
         let has_null = self.arriving.iter().any(|cell| cell.is_null());
         Ok(if has_null { Presence::Single } else { Presence::Linked(self.number()) })
@@ -162,52 +238,110 @@ impl Side {
     }
 
     /// Returns a stored row as a [`Half`] that does not change.
-    pub(super) fn standing<'a>(&'a self, slot: Slot, key: &'a [Cell]) -> Half<'a> {
-        let is_there = self.link_of(slot).presence != Presence::Absent;
-        let row = is_there.then(|| self.stored(slot).1);
+    pub(super) fn standing(&self, slot: Slot) -> Half<'_> {
+        let (key, row) = self.stored(slot);
+        let row = (self.link_of(slot).presence != Presence::Absent).then_some(row);
         Half { slot, key, before: row, after: row }
     }
 
-    /// Returns all rows with their join values. A row that matches nothing has none.
-    pub(super) fn all(&self) -> impl Iterator<Item = (Half<'_>, Option<&[Cell]>)> {
-        let present = (0..).zip(self.state.links.rows());
-        present.filter_map(|(slot, link)| match link[0].presence {
-            Presence::Absent => None,
-            Presence::Single => Some((self.standing(slot, self.stored(slot).0), None)),
-            Presence::Linked(number) => {
-                Some((self.standing(slot, self.stored(slot).0), Some(self.common(number))))
-            }
-        })
+    /// Returns a number above the slots of all rows.
+    pub(super) fn slots(&self) -> Slot {
+        Slot::try_from(self.state.links.rows().count()).unwrap_or(Slot::MAX)
     }
 
-    /// Returns the old and the new row of a change, each with its join values. If these are the
-    /// same, both are in one [`Half`].
-    pub(super) fn halves<'a>(
-        &'a self,
-        change: StreamChange<'a>,
-    ) -> [Option<(Half<'a>, &'a [Cell])>; 2] {
+    /// Returns the changed row as it is in a meeting.
+    pub(super) fn half<'a>(&'a self, change: StreamChange<'a>, meeting: Meeting) -> Half<'a> {
         let StreamChange { slot, key, after, .. } = change;
-        let number = |presence| match presence {
-            Presence::Linked(number) => Some(number),
-            Presence::Absent | Presence::Single => None,
-        };
-        let (was, is) = (number(self.link_of(slot).presence), number(self.presence));
-        let (_, row) = self.stored(slot);
-        let half =
-            |number, before, after| Some((Half { slot, key, before, after }, self.common(number?)));
-        if was.is_some() && was == is {
-            return [half(was, Some(row), after), None];
-        }
-        [half(was, Some(row), None), half(is, None, after)]
+        let before = meeting.was.then(|| self.stored(slot).1);
+        Half { slot, key, before, after: after.filter(|_| meeting.is) }
     }
 
-    /// Returns the rows with these join values.
-    pub(super) fn partners(&self, equal: &[Cell]) -> impl Iterator<Item = Half<'_>> {
-        let is_it = |number: &u32| self.common(*number) == equal;
-        let number = self.numbers.find(HASHER.hash_one(equal), is_it);
-        let first = number.and_then(|number| self.first(*number));
-        core::iter::successors(first, |slot| self.link_of(*slot).next)
-            .map(|slot| self.standing(slot, self.stored(slot).0))
+    /// Returns true if the changed row changes none of its pairs.
+    pub(super) fn is_idle(&self, slot: Slot) -> bool {
+        let mut ranges = self.state.ranges.iter().zip(&self.ranges);
+        self.is_quiet && ranges.all(|(old, new)| old.range(slot).is_same(*new))
+    }
+
+    /// Lists the rows of the other side that the changed row meets, before or after its change. If
+    /// `needs_all` is false, those whose pairs do not change may be left out.
+    pub(super) fn meet(
+        &self,
+        (slot, needs_all): (Slot, bool),
+        other: &Self,
+        meetings: &mut Vec<Meeting>,
+        context: &mut QueryContext<'_>,
+    ) {
+        let (was, is) = (self.link_of(slot).presence.number(), self.presence.number());
+        meetings.clear();
+        if let ([bounds @ ([None, _] | [_, None])], true) =
+            (&*self.parts.bounds, self.is_quiet && !needs_all)
+            && let Some(number) = is.and_then(|is| other.find(self.common(is)))
+            && let (old, new) = (self.state.ranges[0].range(slot), self.ranges[0])
+            && let Some(window) = old.between(new, context.dictionary)
+        {
+            // A single bound has moved, so only the rows that it has passed come or go.
+            let (ranges, mut found) = (&other.state.ranges[0], Vec::new());
+            context.work += ranges.search((number, new, window), context.dictionary, &mut found);
+            for partner in found {
+                let meets =
+                    |own: Range| own.meets(bounds, ranges.range(partner), context.dictionary);
+                meetings.push(Meeting { partner, was: meets(old), is: meets(new) });
+            }
+            return;
+        }
+        self.search((slot, was == is, true), other, meetings, context);
+        if was != is || !self.ranges.is_empty() {
+            self.search((slot, was == is, false), other, meetings, context);
+        }
+    }
+
+    /// Adds the rows that the old form of a row meets, or those that only its new form does. `stays`
+    /// is true if the row is being changed and keeps its join values.
+    #[inline(never)]
+    pub(super) fn search(
+        &self,
+        (slot, stays, is_old): (Slot, bool, bool),
+        other: &Self,
+        meetings: &mut Vec<Meeting>,
+        context: &mut QueryContext<'_>,
+    ) {
+        let number = if is_old { self.link_of(slot).presence } else { self.presence }.number();
+        let Some(number) = number.and_then(|number| other.find(self.common(number))) else {
+            return;
+        };
+        let all = &self.parts.bounds;
+        if all.is_empty() {
+            let rows = core::iter::successors(other.first(number), |at| other.link_of(*at).next);
+            let (was, is) = (is_old, stays || !is_old);
+            meetings.extend(rows.map(|partner| Meeting { partner, was, is }));
+        }
+        let dictionary = &*context.dictionary;
+        let own = |index: usize, is_old| {
+            if is_old { self.state.ranges[index].range(slot) } else { self.ranges[index] }
+        };
+        let meets = |partner, count, is_old| {
+            (0..count).any(|index: usize| {
+                let range = other.state.ranges[index].range(partner);
+                own(index, is_old).meets(&all[index], range, dictionary)
+            })
+        };
+        for (index, (bounds, ranges)) in all.iter().zip(&other.state.ranges).enumerate() {
+            let (range, mut found) = (own(index, is_old), Vec::new());
+            context.work +=
+                ranges.search((number, range, range.window(bounds)), dictionary, &mut found);
+            for partner in found {
+                let is_both = stays && meets(partner, all.len(), !is_old);
+                // A partner is listed once: for the first range in which it is met.
+                if (is_old || !is_both) && !meets(partner, index, is_old) {
+                    meetings.push(Meeting { partner, was: is_old, is: is_both || !is_old });
+                }
+            }
+        }
+    }
+
+    /// Returns the number of these join values, if a row ever had them.
+    fn find(&self, equal: &[Cell]) -> Option<u32> {
+        self.numbers.find(HASHER.hash_one(equal), |number| self.common(*number) == equal).copied()
     }
 
     fn first(&self, number: u32) -> Option<Slot> {
@@ -216,8 +350,8 @@ impl Side {
 
     /// Returns the number of the changed row's join values. New values get a new number.
     fn number(&mut self) -> u32 {
-        let Self { common: cells, numbers, arriving, equal, .. } = self;
-        let (width, next) = (equal.len(), u32::try_from(numbers.len()).unwrap_or(u32::MAX));
+        let Self { common: cells, numbers, arriving, .. } = self;
+        let (width, next) = (arriving.len(), u32::try_from(numbers.len()).unwrap_or(u32::MAX));
         let entry = numbers.entry(
             HASHER.hash_one(&**arriving),
             |number| common(cells, width, *number) == arriving,
@@ -231,13 +365,17 @@ impl Side {
     }
 
     /// Replaces the stored row with the changed one.
-    pub(super) fn settle(&mut self, change: StreamChange<'_>) {
+    pub(super) fn settle(&mut self, change: StreamChange<'_>, dictionary: &Dictionary) {
         let (slot, is) = (change.slot, self.presence);
         let was = self.link_of(slot).presence;
         if let Some(row) = self.arriving(change) {
             let (key, cells) = self.state.cells.get_mut(slot as usize).split_at_mut(self.key_width);
             key.copy_from_slice(change.key);
             cells.copy_from_slice(row);
+        }
+        for (index, ranges) in self.state.ranges.iter_mut().enumerate() {
+            let range = self.ranges.get(index).copied().unwrap_or_default();
+            ranges.put((slot, range), [was.number(), is.number()], dictionary);
         }
         if was == is {
             return;

@@ -1,12 +1,15 @@
 //! Calls the scalar functions.
 
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
+use core::fmt::Write as _;
 
 use super::error::EvaluateError;
 use super::operator::{compare, order};
 use crate::Value;
 use crate::cell::{Cell, Dictionary};
 use crate::sql::tree::function::Function;
+use crate::value::amount_of;
 
 impl Function {
     /// Calls the function. `coalesce` is evaluated elsewhere, since it must not evaluate the
@@ -39,6 +42,9 @@ impl Function {
         if self == Self::Common {
             return Ok(dictionary.common(arguments[0]));
         }
+        if matches!(self, Self::Identity | Self::OrderClass) {
+            return Ok(self.of_subquery(arguments, dictionary));
+        }
         if matches!(self, Self::Concat | Self::ConcatWith) {
             let joined = self.joined(dictionary.values(arguments))?;
             return Ok(dictionary.cell(&joined));
@@ -51,6 +57,30 @@ impl Function {
         }
         let result = self.of_values(dictionary.values(arguments))?;
         Ok(dictionary.cell(&result))
+    }
+
+    /// Calls a function that only correlated subqueries are rewritten to.
+    #[inline(never)]
+    fn of_subquery(self, arguments: &[Cell], dictionary: &mut Dictionary) -> Cell {
+        if self == Self::OrderClass {
+            return match dictionary.value(arguments[0]) {
+                Value::Int(_) | Value::Decimal(_) => dictionary.integer(0),
+                Value::Text(text) if amount_of(&text).is_none() => dictionary.integer(1),
+                _ => arguments[0],
+            };
+        }
+        let mut identity = String::new();
+        for cell in arguments {
+            let value = dictionary.value(*cell);
+            let kind = match value {
+                Value::Text(_) => 't',
+                Value::Decimal(_) => 'd',
+                Value::Null | Value::Bool(_) | Value::Int(_) => 'i',
+            };
+            let text = value.to_string();
+            let _ = write!(identity, "{kind}{}:{text}", text.len());
+        }
+        dictionary.text(&identity)
     }
 
     /// Calls a function that needs its arguments as values. It is not inlined because few views

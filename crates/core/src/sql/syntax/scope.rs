@@ -23,6 +23,8 @@ pub(super) struct Nested {
     pub(super) overs: Vec<OverCall>,
     /// The index in `made` of the one row that SELECTs without FROM read.
     pub(super) one_row: Option<usize>,
+    /// The views that the text reads with their columns, as far as they are known.
+    pub(super) views: Vec<(String, Vec<String>)>,
     /// The number of names that the parser made.
     count: usize,
 }

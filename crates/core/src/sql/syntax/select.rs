@@ -25,8 +25,18 @@ const AFTER_COLUMNS: [&str; 8] =
 /// Parses a text that is a SELECT. Returns the SELECTs nested in it and, as the last one, the
 /// whole.
 pub(crate) fn parse_select(text: &str) -> Result<Vec<Inner>, SqlError> {
+    parse_select_over(text, Vec::new())
+}
+
+/// Parses a SELECT over views with these columns. Only they tell whether a name without a qualifier
+/// in a subquery means a column of the outer SELECT.
+pub(crate) fn parse_select_over(
+    text: &str,
+    views: Vec<(String, Vec<String>)>,
+) -> Result<Vec<Inner>, SqlError> {
     let mut parser = Parser::new(text)?;
     parser.nested = Nested::allowed();
+    parser.nested.views = views;
     let statement = parser.all(statement)?;
     if let Some(inner) = parser.nested.made.get(MAX_NESTED) {
         let problem = SqlProblem::TooMany { limit: MAX_NESTED, parts: "nested SELECTs" };
@@ -50,7 +60,7 @@ pub(super) fn statement(parser: &mut Parser<'_>) -> Result<Statement, SqlError> 
     }
     let statement = compound(parser)?;
     parser.end_select(named);
-    Ok(statement)
+    Ok(parser.with_outer_having(statement))
 }
 
 /// Parses `name AS (SELECT …), …` after `WITH`.

@@ -11,8 +11,10 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use super::correlation::{Correlated, aggregate, column, items, key};
+use super::outer::{has_name, is_named, plain};
 use super::parser::{Parser, binary};
-use super::scope::{Subquery, SubqueryKind};
+use super::scope::{Nested, Subquery, SubqueryKind};
 use super::select::statement;
 use crate::Value;
 use crate::sql::error::SqlError;
@@ -36,9 +38,6 @@ struct SubqueryView {
     offset: usize,
 }
 
-/// Pairs of an expression over the outer SELECT and the expression of the subquery that equals it.
-type Pairs = Vec<(Expr<Leaf>, Expr<Leaf>)>;
-
 /// The columns of the views: `found` is not NULL if there is a match, `unsure` is true if NULL is
 /// among the values, and `value` is the value of a SELECT.
 const FOUND: &str = "found";
@@ -50,13 +49,54 @@ impl Parser<'_> {
     #[inline(never)]
     pub(super) fn value_of_select(&mut self) -> Result<Expr<Leaf>, SqlError> {
         let offset = self.offset();
-        let name = self.subquery(SubqueryKind::Value)?;
+        let statement = self.enclosed()?;
+        self.value_of(statement, offset)
+    }
+
+    fn value_of(
+        &mut self,
+        mut statement: Statement,
+        offset: usize,
+    ) -> Result<Expr<Leaf>, SqlError> {
+        if let [select] = statement.selects.as_mut_slice() {
+            select.move_having_into_value()?;
+        }
+        let nothing = self.of_nothing(&statement);
+        let name = self.subquery(SubqueryKind::Value, statement, offset);
         let value = column(&name, VALUE, offset);
-        let Some(nothing) = self.nested.subqueries.last().and_then(Subquery::of_nothing) else {
-            return Ok(value);
-        };
+        let Some(nothing) = nothing else { return Ok(value) };
         let is_nothing = Expr::IsNull(Box::new(column(&name, FOUND, offset)));
         Ok(Expr::Case(vec![(is_nothing, nothing)], Box::new(value)))
+    }
+
+    /// Returns the value of an aggregate over no rows, or `None` if the subquery is not an aggregate
+    /// over all rows, or if its view has a row even then.
+    fn of_nothing(&self, statement: &Statement) -> Option<Expr<Leaf>> {
+        let [select] = statement.selects.as_slice() else { return None };
+        let [SelectItem::Column { expr, .. }] = select.items.as_slice() else { return None };
+        let is_cut = statement.limit == Some(0) || statement.skipped > 0;
+        if !select.group.is_empty() || !expr.has_aggregate() || is_cut {
+            return None;
+        }
+        let outer = self.nested.foreign_names(select, &statement.order);
+        let nothing = expr.try_map(&mut |node| {
+            Ok::<_, SqlError>(match node {
+                Expr::Leaf(Leaf::Aggregate(
+                    Aggregation::Count | Aggregation::CountDistinct,
+                    ..,
+                )) => Some(Expr::Literal(Value::Int(0))),
+                Expr::Leaf(Leaf::Name(name)) if outer.contains(name) => Some(node.clone()),
+                Expr::Leaf(_) => Some(Expr::Literal(Value::Null)),
+                _ => None,
+            })
+        });
+        // A division by zero leaves the row out.
+        let mut may_lack_row = !outer.is_empty();
+        expr.for_each_node(&mut |node| {
+            may_lack_row |= matches!(node, Expr::Binary(Operator::Divide | Operator::Remainder, _, by)
+                if by.has_aggregate());
+        });
+        nothing.ok().filter(|_| may_lack_row)
     }
 
     /// Parses `EXISTS (SELECT …)`. The keyword is already taken.
@@ -64,7 +104,8 @@ impl Parser<'_> {
     pub(super) fn exists(&mut self) -> Result<Expr<Leaf>, SqlError> {
         self.expect_symbol("(", "`(`")?;
         let offset = self.offset();
-        let name = self.subquery(SubqueryKind::Exists)?;
+        let statement = self.enclosed()?;
+        let name = self.subquery(SubqueryKind::Exists, statement, offset);
         Ok(is_not_null(column(&name, FOUND, offset)))
     }
 
@@ -73,7 +114,16 @@ impl Parser<'_> {
     pub(super) fn in_select(&mut self, first: Expr<Leaf>) -> Result<Expr<Leaf>, SqlError> {
         let offset = self.offset();
         let kind = SubqueryKind::Holds(self.copy(&first)?);
-        let name = self.subquery(kind)?;
+        let statement = self.enclosed()?;
+        if let [select] = statement.selects.as_slice()
+            && select.having.is_none()
+            && self.of_nothing(&statement).is_some()
+            && !self.nested.foreign_names(select, &[]).is_empty()
+        {
+            // An aggregate over all rows is exactly one value.
+            return Ok(binary(Operator::Equal, first, self.value_of(statement, offset)?));
+        }
+        let name = self.subquery(kind, statement, offset);
         let truth = |truth: bool| Expr::Literal(Value::Bool(truth));
         let unsure = column(&null_view(&name), UNSURE, offset);
         let arms = vec![
@@ -88,16 +138,18 @@ impl Parser<'_> {
         Ok(Expr::Case(arms, Box::new(truth(false))))
     }
 
-    fn subquery(&mut self, kind: SubqueryKind) -> Result<String, SqlError> {
-        let offset = self.offset();
-        let mut statement = statement(self)?;
+    /// Parses a SELECT and the parenthesis after it.
+    fn enclosed(&mut self) -> Result<Statement, SqlError> {
+        let statement = statement(self)?;
         self.expect_symbol(")", "`)`")?;
-        if let (SubqueryKind::Value, [select]) = (&kind, statement.selects.as_mut_slice()) {
-            select.move_having_into_value()?;
-        }
+        Ok(statement)
+    }
+
+    /// Notes a subquery to be joined later. Returns the name of its view.
+    fn subquery(&mut self, kind: SubqueryKind, statement: Statement, offset: usize) -> String {
         let name = self.new_name();
         self.nested.subqueries.push(Subquery { kind, statement, name: name.clone(), offset });
-        Ok(name)
+        name
     }
 
     /// Joins the subqueries of a SELECT to it. They are those from the index `first` on.
@@ -121,7 +173,7 @@ impl Parser<'_> {
             let is_unsure = select
                 .exprs()
                 .chain(later)
-                .any(|expr| mentions(expr, core::slice::from_ref(&unsure)));
+                .any(|expr| has_name(expr, &|name| name.qualifier() == Some(&unsure)));
             self.join_subquery(&mut select, subquery, is_unsure)?;
         }
         Ok(select)
@@ -134,9 +186,21 @@ impl Parser<'_> {
         is_unsure: bool,
     ) -> Result<(), SqlError> {
         let Subquery { kind, statement, name, offset } = subquery;
-        let around: Vec<String> = select.qualifiers().map(Into::into).collect();
-        let (mut body, order) = self.body(statement, &kind, offset);
-        let keys = correlation(&mut body, &around, offset)?;
+        let (mut body, mut order) = self.body(statement, &kind, select, offset)?;
+        let asks_for_any = matches!(kind, SubqueryKind::Exists);
+        if !matches!(kind, SubqueryKind::Value) {
+            order.clear();
+        }
+        if asks_for_any && !body.is_grouped() {
+            body.items.clear();
+        }
+        if !asks_for_any && matches!(*body.items, [SelectItem::Everything(..)]) {
+            body.items = items(&[(VALUE.into(), body.value(offset)?)], offset);
+        }
+        let names = &self.nested.outer_names(&body, &order, select);
+        let subquery =
+            Correlated { body: &mut body, order: &mut order, names, asks_for_any, offset };
+        let (keys, domain) = self.decorrelate(subquery, select)?;
         let is_alone = body.is_grouped() && body.group.is_empty();
         if is_alone {
             // HAVING keeps the SELECT an aggregate over all rows, whichever columns it gets.
@@ -149,6 +213,9 @@ impl Parser<'_> {
         }
         if body.is_grouped() {
             body.group.extend(keys.iter().map(|(_, inner)| inner.clone()));
+            if let Some(domain) = domain {
+                use_in_groups(&mut body, &domain, &self.nested)?;
+            }
         }
         let columns =
             (0..).zip(&keys).map(|(number, (_, inner))| (key(number), inner.clone())).collect();
@@ -166,8 +233,8 @@ impl Parser<'_> {
                 return Ok(());
             }
         };
-        if answer.outside.is_empty() && select.is_grouped() {
-            use_in_groups(select, &answer.name)?;
+        if select.is_grouped() && names.iter().all(|name| is_group_key(select, name)) {
+            use_in_groups(select, &answer.name, &self.nested)?;
         }
         self.join(select, answer);
         Ok(())
@@ -194,8 +261,7 @@ impl Parser<'_> {
             let (keys, values) = columns.split_at_mut(outside.len());
             body.group_by(keys);
             for (_, value) in values {
-                let only = Some(Box::new(value.clone()));
-                *value = Expr::Leaf(Leaf::Aggregate(Aggregation::Max, only, offset));
+                *value = aggregate(Aggregation::Max, value.clone(), offset);
             }
         }
         Ok(SubqueryView { name, body, columns, outside, offset })
@@ -232,24 +298,31 @@ impl Parser<'_> {
         &mut self,
         mut statement: Statement,
         kind: &SubqueryKind,
+        around: &Select,
         offset: usize,
-    ) -> (Select, Vec<SortTerm>) {
+    ) -> Result<(Select, Vec<SortTerm>), SqlError> {
         let is_cut = match kind {
             SubqueryKind::Holds(_) => statement.limit.is_some(),
             SubqueryKind::Exists | SubqueryKind::Value => statement.limit == Some(0),
         };
-        if statement.selects.len() > 1 || statement.skipped > 0 || is_cut {
-            return (self.all_of(statement, offset), Vec::new());
+        let is_more = |select: &Select| select.qualify.is_some() || !select.overs.is_empty();
+        if statement.skipped == 0
+            && !is_cut
+            && matches!(&*statement.selects, [select] if !is_more(select))
+        {
+            let select = statement.selects.remove(0);
+            return Ok((Select { is_distinct: false, ..select }, statement.order));
         }
-        let first = &statement.selects[0];
-        if first.qualify.is_some() || !first.overs.is_empty() {
-            return (self.all_of(statement, offset), Vec::new());
+        for select in &statement.selects {
+            if let Some(name) = self.nested.outer_names(select, &[], around).first() {
+                let construct = format!(
+                    "the outer column `{name}` in a SELECT with UNION, LIMIT, OFFSET, QUALIFY or \
+                     OVER; write a JOIN"
+                );
+                return Err(SqlError::unsupported(construct, name.offset));
+            }
         }
-        let order = core::mem::take(&mut statement.order);
-        match statement.selects.pop() {
-            Some(select) => (Select { is_distinct: false, ..select }, order),
-            None => (self.all_of(statement, offset), order),
-        }
+        Ok((self.all_of(statement, offset), Vec::new()))
     }
 
     /// Moves a SELECT with these columns into a nested one. Returns the outer SELECT and lets
@@ -271,7 +344,7 @@ impl Parser<'_> {
         let equal = equal.map(|(outer, (inner, _))| {
             binary(Operator::Equal, outer, column(&name, inner, offset))
         });
-        let on = equal.reduce(|a, b| binary(Operator::And, a, b));
+        let on = Expr::all_of(equal.collect());
         let body = Select { items: items(&columns, offset), ..body };
         let source = self.source_of(Statement::new(vec![body]), Some(name), offset);
         select.joins.push(JoinClause {
@@ -304,30 +377,6 @@ impl SubqueryView {
         body.group_by(&columns);
         outside.push(first);
         Self { name, body, columns, outside, offset }
-    }
-}
-
-impl Subquery {
-    /// Returns the value of an aggregate over no rows, or `None` if the subquery is not an
-    /// aggregate over all rows.
-    fn of_nothing(&self) -> Option<Expr<Leaf>> {
-        let [select] = self.statement.selects.as_slice() else { return None };
-        let [SelectItem::Column { expr, .. }] = select.items.as_slice() else { return None };
-        let is_cut = self.statement.limit == Some(0) || self.statement.skipped > 0;
-        if !select.group.is_empty() || !expr.has_aggregate() || is_cut {
-            return None;
-        }
-        let nothing = expr.try_map(&mut |node| {
-            Ok::<_, SqlError>(match node {
-                Expr::Leaf(Leaf::Aggregate(
-                    Aggregation::Count | Aggregation::CountDistinct,
-                    ..,
-                )) => Some(Expr::Literal(Value::Int(0))),
-                Expr::Leaf(_) => Some(Expr::Literal(Value::Null)),
-                _ => None,
-            })
-        });
-        nothing.ok()
     }
 }
 
@@ -396,23 +445,6 @@ impl Select {
     }
 }
 
-fn items(columns: &[(String, Expr<Leaf>)], offset: usize) -> Vec<SelectItem> {
-    let item = |(name, expr): &(String, Expr<Leaf>)| SelectItem::Column {
-        expr: expr.clone(),
-        name: name.clone(),
-        offset,
-    };
-    columns.iter().map(item).collect()
-}
-
-fn column(of: &str, name: &str, offset: usize) -> Expr<Leaf> {
-    Expr::Leaf(Leaf::Name(Name::of(vec![of.into(), name.into()], offset)))
-}
-
-fn key(number: usize) -> String {
-    format!("key {number}")
-}
-
 /// Returns the name of the second view for `IN`. It has a row if there are any values, and tells
 /// whether NULL is among them.
 fn null_view(name: &str) -> String {
@@ -448,65 +480,17 @@ fn without_null_test(condition: Expr<Leaf>) -> Expr<Leaf> {
     }
 }
 
-fn see_names(expr: &Expr<Leaf>, see: &mut dyn FnMut(&Name)) {
-    expr.for_each_leaf(&mut |leaf| match leaf {
-        Leaf::Name(name) => see(name),
-        Leaf::Aggregate(_, Some(argument), _) => see_names(argument, see),
-        Leaf::Aggregate(_, None, _) => {}
-    });
+/// Returns true if a SELECT groups by this column, with or without the name of its view.
+fn is_group_key(select: &Select, name: &Name) -> bool {
+    select.group.iter().any(|term| {
+        matches!(term, Expr::Leaf(Leaf::Name(key))
+            if key.steps.ends_with(&name.steps) || name.steps.ends_with(&key.steps))
+    })
 }
 
-/// Returns true if an expression names a column of one of these views.
-fn mentions(expr: &Expr<Leaf>, views: &[String]) -> bool {
-    let mut found = false;
-    see_names(expr, &mut |name| {
-        let is_it = |view: &str| views.iter().any(|known| known.eq_ignore_ascii_case(view));
-        found |= name.qualifier().is_some_and(is_it);
-    });
-    found
-}
-
-/// Removes the equalities with columns of the outer SELECT from WHERE and returns their two sides.
-fn correlation(select: &mut Select, outer: &[String], offset: usize) -> Result<Pairs, SqlError> {
-    let own: Vec<String> = select.qualifiers().map(Into::into).collect();
-    let is_own = |view: &String| own.iter().any(|own| own.eq_ignore_ascii_case(view));
-    let outer: Vec<String> = outer.iter().filter(|view| !is_own(view)).cloned().collect();
-    let mut keys = Vec::new();
-    let mut rest = None;
-    let mut waiting: Vec<Expr<Leaf>> = select.filter.take().into_iter().collect();
-    while let Some(part) = waiting.pop() {
-        match part {
-            Expr::Binary(Operator::And, a, b) => waiting.extend([*b, *a]),
-            Expr::Binary(Operator::Equal, a, b) if mentions(&a, &outer) != mentions(&b, &outer) => {
-                let (outside, inside) = if mentions(&a, &outer) { (*a, *b) } else { (*b, *a) };
-                keys.push((outside, Expr::Call(Function::Common, vec![inside])));
-            }
-            part => {
-                rest = Some(match rest {
-                    Some(rest) => binary(Operator::And, rest, part),
-                    None => part,
-                });
-            }
-        }
-    }
-    select.filter = rest;
-    let is_mixed = |(outside, _): &(Expr<Leaf>, Expr<Leaf>)| {
-        let mut is_mixed = false;
-        let is_outer = |view: &str| outer.iter().any(|known| known.eq_ignore_ascii_case(view));
-        see_names(outside, &mut |name| is_mixed |= !name.qualifier().is_some_and(is_outer));
-        is_mixed
-    };
-    if keys.iter().any(is_mixed) || select.exprs().any(|expr| mentions(expr, &outer)) {
-        let construct = "a SELECT that names columns of the one around it, but for equalities joined \
-                         by AND in its WHERE; write a JOIN";
-        return Err(SqlError::unsupported(construct, offset));
-    }
-    Ok(keys)
-}
-
-/// Makes the result of an uncorrelated subquery usable in a SELECT with groups. It is the same for
-/// all rows, so `MAX` of it is the value.
-fn use_in_groups(select: &mut Select, name: &str) -> Result<(), SqlError> {
+/// Makes the columns of a view usable in a SELECT with groups. Each is the same for all rows of a
+/// group, so `MAX` of it is the value.
+fn use_in_groups(select: &mut Select, name: &str, nested: &Nested) -> Result<(), SqlError> {
     let is_it = |of: &Name| of.qualifier() == Some(name);
     let mut is_asked = false;
     let items = select.items.iter().filter_map(SelectItem::expr);
@@ -527,16 +511,24 @@ fn use_in_groups(select: &mut Select, name: &str) -> Result<(), SqlError> {
             Ok::<_, SqlError>(match node {
                 node if group.contains(node) => Some(node.clone()),
                 Expr::Leaf(Leaf::Name(of)) if is_it(of) => {
-                    let argument = Some(Box::new(node.clone()));
-                    Some(Expr::Leaf(Leaf::Aggregate(Aggregation::Max, argument, of.offset)))
+                    Some(aggregate(Aggregation::Max, node.clone(), of.offset))
                 }
                 Expr::Leaf(_) => Some(node.clone()),
                 _ => None,
             })
         })
     };
-    for item in &mut select.items {
-        if let SelectItem::Column { expr, .. } = item {
+    for index in 0..select.items.len() {
+        // A column that GROUP BY names is a key already.
+        let is_key = group.iter().any(|term| match term {
+            Expr::Leaf(Leaf::Name(alias)) => {
+                plain(alias).is_some_and(|alias| is_named(&select.items[index], alias))
+                    && !nested.is_own(select, alias)
+            }
+            Expr::Literal(Value::Int(number)) => usize::try_from(*number) == Ok(index + 1),
+            _ => false,
+        });
+        if let (SelectItem::Column { expr, .. }, false) = (&mut select.items[index], is_key) {
             *expr = known(expr)?;
         }
     }

@@ -70,6 +70,18 @@ impl Operator {
         matches!(self, Self::Less | Self::LessOrEqual | Self::Greater | Self::GreaterOrEqual)
     }
 
+    /// Returns the comparison that says the same with its operands exchanged.
+    pub(crate) const fn mirrored(self) -> Option<Self> {
+        Some(match self {
+            Self::Equal | Self::NotEqual => self,
+            Self::Less => Self::Greater,
+            Self::LessOrEqual => Self::GreaterOrEqual,
+            Self::Greater => Self::Less,
+            Self::GreaterOrEqual => Self::LessOrEqual,
+            _ => return None,
+        })
+    }
+
     /// Returns the test of a comparison operator, or `None` for other operators.
     pub(crate) fn comparison(self) -> Option<fn(Ordering) -> bool> {
         Some(match self {
@@ -289,6 +301,27 @@ impl Expr<Leaf> {
 type Replace<'a, L, M, E> = dyn FnMut(&Expr<L>) -> Result<Option<Expr<M>>, E> + 'a;
 
 impl<L> Expr<L> {
+    /// Returns the operands of a row of ANDs or of ORs.
+    pub(crate) fn operands(&self, of: Operator) -> Vec<&Self> {
+        let (mut waiting, mut all) = (Vec::from([self]), Vec::new());
+        while let Some(expr) = waiting.pop() {
+            match expr {
+                Self::Binary(operator, a, b) if *operator == of => waiting.extend([&**b, &**a]),
+                expr => all.push(expr),
+            }
+        }
+        all
+    }
+
+    /// Joins conditions by AND, in a tree that stays shallow however many they are.
+    pub(crate) fn all_of(mut conditions: Vec<Self>) -> Option<Self> {
+        if conditions.len() < 2 {
+            return conditions.pop();
+        }
+        let second = Self::all_of(conditions.split_off(conditions.len() / 2))?;
+        Some(Self::Binary(Operator::And, Box::new(Self::all_of(conditions)?), Box::new(second)))
+    }
+
     /// Calls `see` with each leaf, from left to right.
     pub(crate) fn for_each_leaf(&self, see: &mut dyn FnMut(&L)) {
         match self {

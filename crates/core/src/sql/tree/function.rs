@@ -29,6 +29,8 @@ pub(crate) enum Function {
         slide: TimeSpan,
         size: TimeSpan,
     },
+    /// A text that is equal for two lists of values only if nothing can tell them apart.
+    Identity,
     Instr,
     /// Equality in which NULL equals NULL.
     Is,
@@ -41,6 +43,8 @@ pub(crate) enum Function {
     Member,
     Mod,
     NullIf,
+    /// Maps values to one group if `<` orders them as `MAX` does, whatever they are compared with.
+    OrderClass,
     PadEnd,
     PadStart,
     /// `->`: a part of a JSON text, as JSON.
@@ -148,7 +152,7 @@ impl Function {
             Self::Cast(_) => "CAST",
             Self::Ceil => "ceil",
             Self::Coalesce => "coalesce",
-            Self::Common => "=",
+            Self::Common | Self::Identity => "=",
             Self::Concat => "concat",
             Self::ConcatWith => "concat_ws",
             Self::Contains => "contains",
@@ -170,6 +174,7 @@ impl Function {
             Self::Member => "->>",
             Self::Mod => "mod",
             Self::NullIf => "nullif",
+            Self::OrderClass => "<",
             Self::PadEnd => "rpad",
             Self::PadStart => "lpad",
             Self::Part => "->",

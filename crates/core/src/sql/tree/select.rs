@@ -163,10 +163,26 @@ impl Select {
         self.is_grouped() || self.qualify.is_some() || !self.overs.is_empty()
     }
 
-    pub(in crate::sql) fn qualifiers(&self) -> impl Iterator<Item = &str> {
-        let sources =
-            core::iter::once(&self.from).chain(self.joins.iter().map(|join| &join.source));
-        sources.filter(|source| !source.is_helper).map(|source| &*source.qualifier)
+    pub(crate) fn sources(&self) -> impl Iterator<Item = &FromItem> {
+        core::iter::once(&self.from).chain(self.joins.iter().map(|join| &join.source))
+    }
+
+    /// Returns the expressions of all its clauses but QUALIFY, for changing.
+    pub(in crate::sql) fn exprs_mut(&mut self) -> impl Iterator<Item = &mut Expr<Leaf>> {
+        let mut all: Vec<_> = self.group.iter_mut().collect();
+        for item in &mut self.items {
+            if let SelectItem::Column { expr, .. } = item {
+                all.push(expr);
+            }
+        }
+        for join in &mut self.joins {
+            if let JoinConstraint::Condition(on) = &mut join.on {
+                all.push(on);
+            }
+        }
+        all.extend(&mut self.filter);
+        all.extend(&mut self.having);
+        all.into_iter()
     }
 
     /// Returns the expressions of all its clauses.

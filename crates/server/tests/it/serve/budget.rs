@@ -83,7 +83,7 @@ fn the_old_views_answer_while_a_slow_one_is_built_and_the_node_can_stop() {
     // The join compares 900 million pairs.
     post(&node, 0..30_000);
 
-    assert_eq!(node.put("/definitions", &with_join("b.v BETWEEN a.v AND a.v + 1")).0, 202);
+    assert_eq!(node.put("/definitions", &with_join("abs(b.v - a.v) < 2")).0, 202);
     post(&node, 30_000..30_001);
     assert_eq!(node.get("/views/t?where=v%3D30000").1["rows"], json!([{"v": 30_000, "g": 1}]));
     assert!(node.text("/metrics").contains("everview_views_lag 0\n"));
