@@ -78,3 +78,46 @@ fn a_long_row_of_operators_has_the_value_that_sqlite_computes() {
         }
     }
 }
+
+#[test]
+fn right_and_full_joins_have_the_rows_that_sqlite_returns() {
+    for seed in 0..400 {
+        let rng = &mut Rng::new(seed);
+        let all = &["a", "b", "c", "d"][..pick(rng, &[2, 3, 3, 4])];
+        let condition = |rng: &mut Rng, own: &str, others: &[&str]| {
+            let forms = [
+                "x.g = y.g",
+                "x.g = y.g",
+                "x.id = y.id",
+                "x.n < y.g",
+                "x.g = y.g AND x.n > 1",
+                "x.g = y.g AND y.n > 1",
+                "x.g = y.g AND x.n <= y.n",
+                "(x.g = y.g OR x.t = y.t)",
+                "coalesce(x.g, 1) = coalesce(y.g, 1)",
+                "x.t IS NULL",
+                "y.g IS NULL",
+            ];
+            let other = pick(rng, others);
+            pick(rng, &forms).replace("x.", &format!("{own}.")).replace("y.", &format!("{other}."))
+        };
+        let mut from = "l a".to_owned();
+        for (count, own) in all.iter().enumerate().skip(1) {
+            let (kind, view) =
+                (pick(rng, &["FULL", "FULL", "RIGHT", "LEFT", ""]), pick(rng, &["l", "r"]));
+            let on = condition(rng, own, &all[..count]);
+            from = format!("{from} {kind} JOIN {view} {own} ON {on}");
+        }
+        if rng.chance(500_000) {
+            let own = pick(rng, all);
+            from = format!("{from} WHERE {}", condition(rng, own, all));
+        }
+        let ids: Vec<String> = all.iter().map(|view| format!("{view}.id AS {view}_id")).collect();
+        let sql = if rng.chance(700_000) {
+            format!("SELECT {}, b.t FROM {from}", ids.join(", "))
+        } else {
+            format!("SELECT b.g, COUNT(*), SUM(a.g) FROM {from} GROUP BY b.g")
+        };
+        check(&sql, &sql, seed..seed + 1);
+    }
+}

@@ -259,7 +259,8 @@ impl Query {
                 }
             }
         } else {
-            let mut stream = Stream::new(source.key_width(), reads.len());
+            let mark = branch.mark(input);
+            let mut stream = Stream::new(source.key_width() + mark.len(), reads.len());
             let mut rows = [Vec::new(), Vec::new()];
             for (slot, before, after) in changes {
                 for (row, from) in rows.iter_mut().zip([before, after]) {
@@ -268,7 +269,7 @@ impl Query {
                 }
                 let [before, after] = [(before, &rows[0]), (after, &rows[1])]
                     .map(|(is_there, row)| is_there.map(|_| [&**row, &[]]));
-                stream.push(slot, [source.key(slot), &[]], before, after);
+                stream.push(slot, [source.key(slot), mark], before, after);
                 context.work += CHANGE_WORK;
                 if stream.len() == BATCH {
                     branch.join((input, &stream), &mut self.result, meter, &mut context)?;
@@ -319,6 +320,11 @@ impl QueryState {
 }
 
 impl Branch {
+    /// Returns the cells that follow the key of a source in the key of a joined row.
+    fn mark(&self, input: usize) -> &'static [Cell] {
+        self.places[input].checked_sub(1).map_or(&[], |join| self.joins[join].mark())
+    }
+
     fn checkpoint(&self) -> (Vec<JoinState>, Option<GroupState>) {
         let group = match &self.plan {
             ResultPlan::Group(group) => Some(group.checkpoint()),

@@ -180,8 +180,8 @@ fn bind_select(
     let mut names = SelectNames::new(inputs(select, shapes)?, dictionary, select.offset);
     let joins = Joins::bind(select, &mut names)?;
     let (columns, items) = names.items(select, is_first)?;
-    let filter = select.filter.as_ref().map(|filter| names.scalar(filter)).transpose()?;
     names.aliases = Some((columns.clone(), items.clone()));
+    let filter = select.filter.as_ref().map(|filter| names.scalar(filter)).transpose()?;
     if select.is_distinct || select.is_grouped() {
         let terms = if select.is_distinct { &items } else { &select.group };
         let mut key = |term: &Expr<Leaf>| match term {
@@ -213,7 +213,8 @@ fn bind_select(
     // Views joined for subqueries come last and match each row at most once. So the keys of the
     // other sources identify a row.
     let own = select.sources().zip(shapes).filter(|(source, _)| !source.is_helper);
-    let source_key = own.map(|(_, shape)| shape.key_width).sum();
+    let marks = select.joins.iter().filter(|join| join.is_right).count();
+    let source_key = own.map(|(_, shape)| shape.key_width).sum::<usize>() + marks;
     let (plan, key_width) = match names.group {
         Some(keys) => {
             let width = keys.len();

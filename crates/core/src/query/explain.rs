@@ -65,7 +65,8 @@ impl Query {
             let mut at = 0;
             let row = |((input, table), columns): ((&usize, &&Table), &Vec<usize>)| {
                 let key = key.get(at..at + table.key_width())?;
-                at += key.len();
+                let mark = branch.mark(input - inputs[0]);
+                at += key.len() + mark.len();
                 // In a left join, a row may have no partner here.
                 table.find(key).and_then(|slot| table.row(slot))?;
                 Some(OriginRow { input: *input, key: key.to_vec(), columns: columns.clone() })
@@ -93,7 +94,8 @@ impl Branch {
         context: &mut QueryContext<'_>,
     ) -> (Vec<RowAmount>, usize) {
         let ResultPlan::Group(group) = &mut self.plan else {
-            let width: usize = tables.iter().map(|table| table.key_width()).sum();
+            let marks: usize = self.joins.iter().map(|join| join.mark().len()).sum();
+            let width = tables.iter().map(|table| table.key_width()).sum::<usize>() + marks;
             // The key does not include the rows joined for subqueries.
             let key = key[self.prefix.len()..].iter().take(width).copied().collect();
             let only = (most > 0).then_some(RowAmount { key, amount: Cell::NULL });

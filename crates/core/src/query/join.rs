@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use super::stream::{Stream, StreamChange};
 use super::{BATCH, QueryContext};
-use crate::cell::Dictionary;
+use crate::cell::{Cell, Dictionary};
 use crate::pages::Pages;
 use crate::table::Slot;
 pub(super) use pairing::JoinParts;
@@ -17,7 +17,7 @@ pub(super) use ranges::Bounds;
 pub(super) use side::SideParts;
 use side::{Meeting, Side, SideState};
 
-/// An inner or left join. It keeps both sides, each with an index of the cells that must be equal.
+/// An inner, left, right or full join. It keeps both sides, each with an index of the cells that must be equal.
 /// So a change on one side finds its partners without looking at other rows.
 #[derive(Debug, Clone)]
 pub(super) struct Join {
@@ -26,6 +26,8 @@ pub(super) struct Join {
     pairing: Pairing,
     /// For a left join, the number of partners of each left row.
     partners: Option<Pages<u32>>,
+    /// For a right join, the number of partners of each right row.
+    right_partners: Option<Pages<u32>>,
     /// The number of pairs with equal join values and ranges that meet, whatever the rest of the
     /// condition says.
     pub(super) pairs: u64,
@@ -39,6 +41,7 @@ pub(super) struct JoinState {
     left: SideState,
     right: SideState,
     partners: Option<Pages<u32>>,
+    right_partners: Option<Pages<u32>>,
     pairs: u64,
 }
 
@@ -47,6 +50,9 @@ impl JoinState {
         self.left.share(&other.left);
         self.right.share(&other.right);
         if let (Some(partners), Some(other)) = (&mut self.partners, &other.partners) {
+            partners.share(other);
+        }
+        if let (Some(partners), Some(other)) = (&mut self.right_partners, &other.right_partners) {
             partners.share(other);
         }
     }
@@ -60,6 +66,7 @@ impl Join {
             right,
             pairing: Pairing::new(parts.residual, parts.is_last, parts.stage),
             partners: parts.is_left.then(|| Pages::new(1)),
+            right_partners: parts.is_right.then(|| Pages::new(1)),
             pairs: 0,
             key_order: parts.key_order,
             meetings: Vec::new(),
@@ -68,13 +75,20 @@ impl Join {
 
     pub(super) fn checkpoint(&self) -> JoinState {
         let (left, right) = (self.left.checkpoint(), self.right.checkpoint());
-        JoinState { left, right, partners: self.partners.clone(), pairs: self.pairs }
+        JoinState {
+            left,
+            right,
+            partners: self.partners.clone(),
+            right_partners: self.right_partners.clone(),
+            pairs: self.pairs,
+        }
     }
 
     pub(super) fn restore(&mut self, kept: &JoinState) {
         self.left.restore(&kept.left);
         self.right.restore(&kept.right);
         self.partners.clone_from(&kept.partners);
+        self.right_partners.clone_from(&kept.right_partners);
         self.pairs = kept.pairs;
     }
 
@@ -86,6 +100,12 @@ impl Join {
     /// Increases the numbers of the stages under which errors are noted.
     pub(super) fn shift_stages(&mut self, by: u16) {
         self.pairing.stage += by;
+    }
+
+    /// Returns the cells that follow the key of a right row. In a full join, the mark tells a right
+    /// row without a partner from a left one, even if both keys are NULL.
+    pub(super) const fn mark(&self) -> &'static [Cell] {
+        if self.right_partners.is_some() { &[Cell::TRUE] } else { &[] }
     }
 
     /// Returns an empty stream for the changes of pairs.
@@ -102,7 +122,8 @@ impl Join {
         out: &mut Stream,
         context: &mut QueryContext<'_>,
     ) {
-        let Self { left, right, pairing, partners, pairs, key_order, meetings } = self;
+        let Self { left, right, pairing, partners, right_partners, pairs, key_order, meetings } =
+            self;
         let end = context.work + BATCH as u64;
         for change in changes.iter_from(*next) {
             if end <= context.work {
@@ -129,7 +150,20 @@ impl Join {
                     (left.half(change, *meeting), right.standing(meeting.partner));
                 *pairs = pairs.wrapping_add_signed(half.growth());
                 let verdicts = pairing.judge(half, partner, context);
-                pairing.tell(half, partner, verdicts, out);
+                if let Some(all) = right_partners {
+                    let count = &mut all.get_mut(partner.slot as usize)[0];
+                    let had = *count;
+                    *count = had + u32::from(verdicts.1.counts()) - u32::from(verdicts.0.counts());
+                    if had == 0 && *count > 0 {
+                        pairing.tell_right_alone(left, Half { after: None, ..partner }, out);
+                    }
+                    pairing.tell(half, partner, verdicts, out);
+                    if had > 0 && *count == 0 {
+                        pairing.tell_right_alone(left, Half { before: None, ..partner }, out);
+                    }
+                } else {
+                    pairing.tell(half, partner, verdicts, out);
+                }
                 count += u32::from(verdicts.1.counts());
             }
             if let Some(partners) = partners {
@@ -148,14 +182,14 @@ impl Join {
         out.arrange_keys(key_order);
     }
 
-    /// Calls `see` with each pair, and with each left row without a partner, as new.
+    /// Calls `see` with each pair, and with each row that stays without a partner, as new.
     pub(super) fn all(
         &mut self,
         see: &mut dyn FnMut(StreamChange<'_>, &mut Dictionary),
         context: &mut QueryContext<'_>,
     ) {
         let out = &mut self.stream();
-        let Self { left, right, pairing, partners, key_order, meetings, .. } = self;
+        let Self { left, right, pairing, partners, right_partners, key_order, meetings, .. } = self;
         for slot in 0..left.slots() {
             let new = Half { before: None, ..left.standing(slot) };
             if new.after.is_none() {
@@ -177,6 +211,13 @@ impl Join {
             out.iter_from(0).for_each(|change| see(change, context.dictionary));
             out.clear();
         }
+        for (slot, count) in (0..).zip(right_partners.iter().flat_map(Pages::rows)) {
+            if count[0] == 0 {
+                pairing.tell_right_alone(left, Half { before: None, ..right.standing(slot) }, out);
+                out.iter_from(0).for_each(|change| see(change, context.dictionary));
+                out.clear();
+            }
+        }
     }
 
     /// Takes in changes of the right side, like [`Join::change_left`].
@@ -186,7 +227,8 @@ impl Join {
         out: &mut Stream,
         context: &mut QueryContext<'_>,
     ) {
-        let Self { left, right, pairing, partners, pairs, key_order, meetings } = self;
+        let Self { left, right, pairing, partners, right_partners, pairs, key_order, meetings } =
+            self;
         let end = context.work + BATCH as u64;
         for change in changes.iter_from(*next) {
             if end <= context.work {
@@ -195,13 +237,21 @@ impl Join {
             *next += 1;
             right.arrive(change, pairing.stage + 1, context);
             if !right.is_idle(change.slot) {
-                right.meet((change.slot, false), left, meetings, context);
+                let own =
+                    right_partners.as_mut().map(|all| &mut all.get_mut(change.slot as usize)[0]);
+                let (alone, mut found) =
+                    (Half { key: change.key, ..right.standing(change.slot) }, 0);
+                if own.as_deref() == Some(&0) {
+                    pairing.tell_right_alone(left, Half { after: None, ..alone }, out);
+                }
+                right.meet((change.slot, own.is_some()), left, meetings, context);
                 for meeting in &*meetings {
                     let (half, partner) =
                         (right.half(change, *meeting), left.standing(meeting.partner));
                     *pairs = pairs.wrapping_add_signed(half.growth());
                     let verdicts = pairing.judge(partner, half, context);
                     let (was, is) = (verdicts.0.counts(), verdicts.1.counts());
+                    found += u32::from(is);
                     let mut count =
                         partners.as_mut().map(|all| &mut all.get_mut(partner.slot as usize)[0]);
                     // A pair may have the same key as the left row alone, which has to be removed
@@ -228,6 +278,11 @@ impl Join {
                         }
                     }
                 }
+                if let Some(own) = own {
+                    *own = found;
+                    let after = right.arriving(change).filter(|_| found == 0);
+                    pairing.tell_right_alone(left, Half { before: None, after, ..alone }, out);
+                }
             }
             right.settle(change, context.dictionary);
         }
@@ -235,5 +290,5 @@ impl Join {
     }
 }
 
-/// The missing right row of a left row without a partner.
+/// The missing other row of a row without a partner.
 const NO_PARTNER: Slot = Slot::MAX;

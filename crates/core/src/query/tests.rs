@@ -334,7 +334,7 @@ fn an_invalid_name_is_refused_with_its_position() {
         ),
         (
             "SELECT l.id FROM l JOIN r ON l.g = x.g JOIN r AS x ON x.g = r.g",
-            "no column `x.g`; there are id, g, n, t, id, g, n, t at byte 35",
+            "expected the name or alias of a view in FROM, found `x` at byte 35",
         ),
         (
             "SELECT * FROM l JOIN r ON l.g = r.g",

@@ -364,10 +364,6 @@ fn all_clauses_of_a_select_are_parsed() {
 fn a_select_outside_the_subset_is_refused_by_name_and_place() {
     for (text, message) in [
         (
-            "SELECT a FROM v RIGHT JOIN w ON a = b",
-            "RIGHT is not supported at byte 16; write LEFT JOIN with the two views exchanged",
-        ),
-        (
             "SELECT a FROM v ORDER BY 1.5",
             "a constant in ORDER BY is not supported at byte 25; write a column or an expression",
         ),

@@ -318,6 +318,13 @@ fn a_name_that_comes_twice_is_refused() {
 }
 
 #[test]
+fn a_table_with_too_many_entries_is_refused_at_the_first_of_them() {
+    let entries: Vec<String> = (0..70_000).map(|at| format!("c{at:05} = '1'\n")).collect();
+    let error = refusal(&format!("[views.v.on.A.set]\n{}", entries.concat()));
+    assert!(error.contains("65538") && error.contains("at most 65,536 entries"), "{error}");
+}
+
+#[test]
 fn definitions_are_written_as_a_person_would() {
     assert_eq!(to_toml(&expected()), TOML);
 }

@@ -17,7 +17,10 @@ use crate::sql::{Expr, JoinConstraint, Operator, Select, SqlError};
 pub(super) struct Joins {
     /// The conditions of ON and USING, each with the source that it joins.
     on: Vec<(usize, Expr<Operand>)>,
+    /// For each source, true if its join is not an inner one.
     is_left: Vec<bool>,
+    /// The sources whose rows stay without a partner, each with true for a FULL JOIN.
+    kept_right: Vec<(usize, bool)>,
 }
 
 /// The conditions that a join may use to find fewer pairs, and those that it has to check.
@@ -41,7 +44,7 @@ struct Carried {
 
 impl Joins {
     pub(super) fn bind(select: &Select, names: &mut SelectNames<'_>) -> Result<Self, SqlError> {
-        let (mut on, mut is_left) = (Vec::new(), vec![false]);
+        let (mut on, mut is_left, mut kept_right) = (Vec::new(), vec![false], Vec::new());
         let later = names.inputs.split_off(1);
         for (clause, mut input) in select.joins.iter().zip(later) {
             let source = is_left.len();
@@ -54,19 +57,23 @@ impl Joins {
                 let left = names.column(name)?;
                 let right = names::find(input.columns, &name.to_string())
                     .ok_or_else(|| SqlError::unknown_column(name, input.columns))?;
-                let column = |column| Box::new(Expr::Leaf(Operand::Column(column)));
-                let equal =
-                    Expr::Binary(Operator::Equal, column(left), column(input.start + right));
-                on.push((source, equal));
+                let own = Box::new(Expr::Leaf(Operand::Column(input.start + right)));
+                on.push((source, Expr::Binary(Operator::Equal, Box::new(names.merged(left)), own)));
+                if clause.is_right {
+                    names.stand_ins.push([left, input.start + right]);
+                }
                 input.merged.push(right);
             }
             names.inputs.push(input);
             if let JoinConstraint::Condition(condition) = &clause.on {
                 on.push((source, names.scalar(condition)?));
             }
-            is_left.push(clause.is_left);
+            is_left.push(clause.is_left || clause.is_right);
+            if clause.is_right {
+                kept_right.push((source, clause.is_left));
+            }
         }
-        Ok(Self { on, is_left })
+        Ok(Self { on, is_left, kept_right })
     }
 
     /// Adds the joins to the branch and renumbers the columns, so that joins carry only the columns
@@ -107,10 +114,14 @@ impl Joins {
             let end = width + branch.reads[source].len();
             let mut parts = carried.join(&graph, source, assigned, [0, width, end]);
             (parts.sides[0].key_width, parts.sides[1].key_width) = (key, shapes[source].key_width);
+            if let Some((_, is_full)) = graph.kept_right.iter().find(|(at, _)| *at == source) {
+                (parts.is_left, parts.is_right) = (*is_full, true);
+                parts.sides[1].key_width += 1;
+            }
             parts.stage = JOINED + 3 * u16::try_from(place - 1).unwrap_or(0);
             parts.is_last = place + 1 == order.len();
             key_starts[source] = key;
-            (key, width) = (key + shapes[source].key_width, end);
+            (key, width) = (key + parts.sides[1].key_width, end);
             if parts.is_last && !order.is_sorted() {
                 // The key of a row has those of its sources as they are written.
                 for (start, shape) in key_starts.iter().zip(shapes) {
@@ -127,7 +138,7 @@ impl Joins {
         shapes: &'a [SourceShape<'a>],
         starts: Starts<'a>,
     ) -> JoinGraph<'a> {
-        let (Self { on, mut is_left }, mut conditions) = (self, Vec::new());
+        let (Self { on, mut is_left, kept_right }, mut conditions) = (self, Vec::new());
         for (source, on) in &on {
             starts.add(on, Some(*source), &mut conditions);
         }
@@ -144,7 +155,10 @@ impl Joins {
                 is_left[source] = is_left[source] && !starts.rejects_null(&condition.expr, source);
             }
         }
-        JoinGraph { shapes, starts, conditions, is_left }
+        for (source, _) in &kept_right {
+            is_left[*source] = true;
+        }
+        JoinGraph { shapes, starts, conditions, is_left, kept_right }
     }
 }
 
@@ -155,15 +169,20 @@ fn assign<'a>(graph: &'a JoinGraph<'_>, order: &[usize], places: &[usize]) -> Ve
         let Condition { sources, clause, is_written, .. } = condition;
         let last = sources.iter().map(|source| places[*source]).max().unwrap_or(0);
         let source = order[last];
-        if graph.serves(*clause, source) && last > 0 {
-            if sources.len() == 1 {
+        // A row that is dropped before a right join would leave its partners there alone.
+        let before = graph.kept_right.partition_point(|(at, _)| clause.is_none_or(|it| *at < it));
+        let floor = before.checked_sub(1).map_or(0, |last| graph.kept_right[last].0);
+        let is_right = graph.kept_right.get(before).is_some_and(|(at, _)| *at == source);
+        if graph.serves(*clause, source) && last > floor {
+            if sources.len() == 1 && !is_right {
                 all[last].filters[1].push(condition);
-            } else {
+            } else if sources.len() > 1 {
                 all[last].usable.push(condition);
             }
         }
         let is_of_left = clause.is_some_and(|clause| graph.is_left[clause]);
-        if !is_of_left && (sources.len() > 1 || last == 0 || graph.is_left[source]) {
+        if !is_of_left && last >= floor && (sources.len() > 1 || last == 0 || graph.is_left[source])
+        {
             all[last + 1].filters[0].push(condition);
         }
         if let (Some(clause), true) = (clause, is_written) {
@@ -245,7 +264,7 @@ impl Carried {
             self.renumber(residual, 0);
         }
         let (is_left, key_order) = (graph.is_left[source], Vec::new());
-        JoinParts { sides, residual, is_left, is_last: false, key_order, stage: 0 }
+        JoinParts { sides, residual, is_left, is_right: false, is_last: false, key_order, stage: 0 }
     }
 }
 

@@ -45,6 +45,8 @@ pub(super) struct SelectNames<'a> {
     /// The expressions to group by, if the SELECT has groups.
     pub(super) group: Option<Vec<Expr<Operand>>>,
     pub(super) aggregates: Aggregates,
+    /// The pairs of columns that USING merged in a RIGHT or FULL JOIN, in which the first may be missing.
+    pub(super) stand_ins: Vec<[usize; 2]>,
 }
 
 impl<'a> SelectNames<'a> {
@@ -54,7 +56,7 @@ impl<'a> SelectNames<'a> {
         offset: usize,
     ) -> Self {
         let (aliases, group, aggregates) = (None, None, Aggregates::default());
-        Self { inputs, dictionary, offset, aliases, group, aggregates }
+        Self { inputs, dictionary, offset, aliases, group, aggregates, stand_ins: Vec::new() }
     }
 
     /// Returns the names and expressions of the result's columns, with `*` expanded. `is_named` is
@@ -102,10 +104,11 @@ impl<'a> SelectNames<'a> {
                             if of.is_none() && input.merged.contains(&column) || name == HIDDEN {
                                 continue;
                             }
-                            let steps = vec![
-                                PathStep::Field(input.qualifier.clone()),
-                                PathStep::Field(name.clone()),
-                            ];
+                            let mut steps = vec![PathStep::Field(name.clone())];
+                            let is_it = |[first, _]: &[usize; 2]| *first == input.start + column;
+                            if of.is_some() || !self.stand_ins.iter().any(is_it) {
+                                steps.insert(0, PathStep::Field(input.qualifier.clone()));
+                            }
                             let leaf = Leaf::Name(Name { steps, offset: *offset });
                             add(name, Expr::Leaf(leaf), *offset)?;
                         }
@@ -113,6 +116,9 @@ impl<'a> SelectNames<'a> {
                 }
                 SelectItem::Column { expr, name, offset } => add(name, expr.clone(), *offset)?,
             }
+        }
+        if columns.is_empty() {
+            return Err(SqlError::unsupported("`*` without a column", select.offset));
         }
         if columns.len() < select.names.len() {
             let problem = SqlProblem::Names { expected: columns.len(), found: select.names.len() };
@@ -180,6 +186,16 @@ impl<'a> SelectNames<'a> {
                 let own = self.inputs.iter().filter(|input| !input.is_helper);
                 let known = own.flat_map(|input| &input.columns[..shown(input.columns)]);
                 let known: Vec<String> = known.cloned().collect();
+                if let (Some(view), Some(field)) = (view, field)
+                    && !self.inputs.iter().any(|input| is_meant(&input))
+                    && find(&known, view).is_none()
+                    && find(&known, field).is_some()
+                {
+                    let (expected, found) =
+                        ("the name or alias of a view in FROM", alloc::format!("`{view}`"));
+                    let problem = SqlProblem::Unexpected { expected, found };
+                    return Err(SqlError { offset: name.offset, problem });
+                }
                 Err(SqlError::unknown_column(name, &known))
             }
         }
@@ -196,6 +212,16 @@ impl<'a> SelectNames<'a> {
         shared.map(|name| Name::of(vec![name.clone()], self.offset)).collect()
     }
 
+    /// Returns the value of a column that is named without its view.
+    pub(super) fn merged(&self, column: usize) -> Expr<Operand> {
+        let read = |column| Expr::Leaf(Operand::Column(column));
+        let mut all = vec![read(column)];
+        for [_, other] in self.stand_ins.iter().filter(|[first, _]| *first == column) {
+            all.push(read(*other));
+        }
+        if all.len() == 1 { read(column) } else { Expr::Call(Function::Coalesce, all) }
+    }
+
     fn constant(&mut self, value: &Value) -> Expr<Operand> {
         Expr::Leaf(Operand::Constant(self.dictionary.cell(value)))
     }
@@ -208,6 +234,7 @@ impl<'a> SelectNames<'a> {
         bind: fn(&mut Self, &Expr<Leaf>) -> Result<Expr<Operand>, SqlError>,
     ) -> Result<Expr<Operand>, SqlError> {
         let error = match self.column(name) {
+            Ok(column) if name.steps.len() == 1 => return Ok(self.merged(column)),
             Ok(column) => return Ok(Expr::Leaf(Operand::Column(column))),
             Err(error) => error,
         };

@@ -65,6 +65,7 @@ impl<'a> Rank<'a> {
         let mut limit = select.filter.as_ref().and_then(|filter| self.limit(filter, source));
         for (joined, join) in (1..).zip(&select.joins) {
             if let JoinConstraint::Condition(on) = &join.on
+                && !join.is_right
                 && (joined == place || joined > place && !join.is_left)
             {
                 limit = lower(limit, self.limit(on, source));

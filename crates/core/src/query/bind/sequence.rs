@@ -20,6 +20,9 @@ pub(super) struct JoinGraph<'a> {
     pub(super) conditions: Vec<Condition>,
     /// For each source, true if rows without a partner in it stay.
     pub(super) is_left: Vec<bool>,
+    /// The sources whose own rows stay without a partner, each with true for a FULL JOIN. They count
+    /// as left joins, and keep all sources in their written order.
+    pub(super) kept_right: Vec<(usize, bool)>,
 }
 
 /// The way in which a source finds its partners among those before it, from the worst to the best.
@@ -39,7 +42,7 @@ impl JoinGraph<'_> {
     /// linked one, and of those the first in the text.
     pub(super) fn order(&self) -> Vec<usize> {
         let count = self.shapes.len();
-        if !(3..=MAX_ORDERED).contains(&count) {
+        if !(3..=MAX_ORDERED).contains(&count) || !self.kept_right.is_empty() {
             return (0..count).collect();
         }
         let is_linked = |first: &usize| {

@@ -19,6 +19,7 @@ pub(in crate::query) struct JoinParts {
     /// The rest of the condition, over the cells of both rows.
     pub(in crate::query) residual: Option<Expr<Operand>>,
     pub(in crate::query) is_left: bool,
+    pub(in crate::query) is_right: bool,
     pub(in crate::query) is_last: bool,
     /// For each cell in the key of a pair, the cell of the two keys that it is. It is empty if they
     /// are in order already.
@@ -141,6 +142,17 @@ impl Pairing {
             left.before.map(|left| [left, row]),
             left.after.map(|left| [left, row]),
         );
+    }
+
+    /// Adds the coming or going of a right row without partners.
+    #[inline(never)]
+    pub(super) fn tell_right_alone(&mut self, left: &Side, right: Half<'_>, out: &mut Stream) {
+        let (key, row) = left.nobody();
+        let slot = self.number(NO_PARTNER, right.slot);
+        let [before, after] = [right.before, right.after].map(|it| it.map(|right| [row, right]));
+        if before.is_some() || after.is_some() {
+            out.push(slot, [key, right.key], before, after);
+        }
     }
 
     fn number(&mut self, left: Slot, right: Slot) -> Slot {

@@ -34,6 +34,10 @@ fn rewritten_forms_work_with_why_and_snapshots() {
         ("SELECT (SELECT SUM(g) FROM l) AS g", "3", &[]),
         ("SELECT g FROM l EXCEPT SELECT g FROM r", "1", &["l"]),
         ("SELECT g FROM l INTERSECT SELECT g FROM r", "2", &["l", "r"]),
+        ("SELECT g FROM r FULL JOIN l USING (g) WHERE r.id IS NULL", "1", &["l"]),
+        ("SELECT SUM(l.g) AS g FROM r RIGHT JOIN l ON r.g > 5", "3", &["l"]),
+        ("SELECT x.g FROM r RIGHT JOIN l USING (g) JOIN r x ON x.g > l.g", "2", &["r"]),
+        ("SELECT g FROM l EXCEPT ALL SELECT g FROM r", "1", &["l"]),
         ("SELECT g FROM l x (g, k) WHERE k = 1", "a", &["l"]),
     ] {
         let mut engine = engine(sql);
@@ -86,6 +90,26 @@ fn a_chain_of_too_many_views_is_refused() {
         "view `v1001`, sql: a chain of more than 1000 derived views, each of which reads the one \
          before it"
     );
-    let unions = ["SELECT g FROM l"; 5_000].join(" UNION ");
+    let unions = ["SELECT g FROM l"].repeat(5_000).join(" UNION ");
     assert!(refusal(&unions).starts_with("more than 4096 nested SELECTs"));
+}
+
+#[test]
+fn a_long_row_of_conditions_may_stand_anywhere() {
+    let row = |term: &str, between| {
+        let terms = (2..4_000).map(|number| format!("{term} {number}"));
+        terms.collect::<Vec<_>>().join(between)
+    };
+    let (any, all) = (row("l.g + 1 =", " OR "), row("l.g + r.n <>", " AND "));
+    for sql in [
+        format!("SELECT id FROM l WHERE {any}"),
+        format!("SELECT id FROM l GROUP BY id, g HAVING {any}"),
+        format!("SELECT l.id FROM l JOIN r ON l.g = r.g AND {all}"),
+        format!("SELECT l.id FROM l, r WHERE l.g = r.g AND ({any})"),
+        format!("SELECT id FROM l WHERE g IN (SELECT g FROM r WHERE {})", row("n <>", " AND ")),
+    ] {
+        let mut engine = engine(&sql);
+        feed(&mut engine, &[r#"l+ a {"g":1}"#, r#"l+ b {"g":0}"#, r#"r+ x {"g":1,"n":0}"#]);
+        assert_eq!(rows(&engine, "q"), ["a"], "{}", &sql[..60]);
+    }
 }

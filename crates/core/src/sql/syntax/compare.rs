@@ -31,7 +31,9 @@ impl Parser<'_> {
         if self.take_word("IN") {
             self.expect_symbol("(", "`(`")?;
             if self.take_symbol(")") {
-                return Ok(Expr::Literal(Value::Bool(negated)));
+                // The operand stays, so that its names are checked.
+                let (first, never) = (Expr::IsNull(Box::new(first)), Expr::Literal(false.into()));
+                return Ok(negate_if(negated, binary(Operator::And, first, never)));
             }
             if self.is_select() {
                 return Ok(negate_if(negated, self.in_select(first)?));

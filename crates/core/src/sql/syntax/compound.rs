@@ -9,6 +9,7 @@ use super::parser::{Parser, binary};
 use crate::Value;
 use crate::sql::error::{SqlError, SqlProblem};
 use crate::sql::tree::expr::{Aggregation, Expr, Leaf, Name, Operator, PathStep};
+use crate::sql::tree::over::{Frame, OverCall, OverFunction};
 use crate::sql::tree::select::{HIDDEN, Select, SelectItem, Statement};
 
 impl Parser<'_> {
@@ -43,6 +44,47 @@ impl Parser<'_> {
         (groups.is_distinct, groups.having) = (true, Some(having));
         // Everywhere else, DISTINCT applies after HAVING.
         self.all_of(Statement::new(vec![groups]), offset)
+    }
+
+    /// Does the same for `EXCEPT ALL` and `INTERSECT ALL`, which count equal rows. `items` are the
+    /// columns of the first SELECT. Each row gets its number among its equals, which makes it distinct.
+    #[inline(never)]
+    pub(super) fn compared_with_copies(
+        &mut self,
+        left: Vec<Select>,
+        right: Select,
+        is_in_both: bool,
+        items: &[SelectItem],
+    ) -> Result<Select, SqlError> {
+        let (offset, mut names, mut columns) = (right.offset, Vec::new(), Vec::new());
+        for item in items {
+            let SelectItem::Column { name, .. } = item else {
+                let construct = "EXCEPT ALL or INTERSECT ALL after `*`; write the columns";
+                return Err(SqlError::unsupported(construct, offset));
+            };
+            let column = Name::of(vec![name.clone()], offset);
+            let expr = self.copy(&Expr::Leaf(Leaf::Name(column.clone())))?;
+            columns.push(SelectItem::Column { expr, name: name.clone(), offset });
+            names.push(column);
+        }
+        let mut numbered = |selects| {
+            let side = self.renamed(Statement::new(selects), &names, false)?;
+            let (mut all, number) = (self.all_of(side, offset), self.nested.next_number());
+            all.overs.push(OverCall {
+                number,
+                function: OverFunction::RowNumber,
+                argument: None,
+                partition: columns.iter().filter_map(SelectItem::expr).cloned().collect(),
+                order: Vec::new(),
+                frame: Frame::ToEqual,
+                offset,
+            });
+            let expr = Expr::Leaf(Leaf::Name(Name::of_over(number, offset)));
+            all.items.push(SelectItem::Column { expr, name: "(copy)".into(), offset });
+            Ok::<_, SqlError>(self.without_overs(all))
+        };
+        let (left, right) = (numbered(left)?, numbered(vec![right])?);
+        Ok(Select { items: columns, ..self.compared(vec![left], right, is_in_both) })
     }
 
     /// Parses `(a, b)` if that comes next, and returns the names.

@@ -78,6 +78,13 @@ impl Parser<'_> {
         if asks_for_any && !parts.has_others && parts.comparisons.len() == 1 && !body.is_more() {
             *body = self.witnesses(body.clone(), parts);
         }
+        // A right join would not pair its rows without a partner with a domain before it.
+        let is_last = body.joins.iter().any(|join| join.is_right);
+        let is_outer = |join: &JoinClause| matches!(&join.on, JoinConstraint::Condition(on) if has_name(on, &|name| names.contains(name)));
+        if is_last && body.joins.iter().any(is_outer) {
+            let construct = "an outer column in ON, beside a RIGHT or FULL JOIN; write it in WHERE";
+            return Err(SqlError::unsupported(construct, offset));
+        }
         let domain = self.new_name();
         for expr in body.exprs_mut().chain(order.iter_mut().map(|term| &mut term.expr)) {
             read_from(&domain, names, expr)?;
@@ -93,8 +100,15 @@ impl Parser<'_> {
         let select =
             Select { items: items(&columns, offset), group: vec![identity.clone()], ..rows };
         let first = self.source_of(Statement::new(vec![select]), Some(domain.clone()), offset);
-        let source = core::mem::replace(&mut body.from, first);
-        body.joins.insert(0, JoinClause { source, is_left: false, on: JoinConstraint::Every });
+        let (place, source) = if is_last {
+            (body.joins.iter().take_while(|join| !join.source.is_helper).count(), first)
+        } else {
+            (0, core::mem::replace(&mut body.from, first))
+        };
+        body.joins.insert(
+            place,
+            JoinClause { source, is_left: false, is_right: false, on: JoinConstraint::Every },
+        );
         Ok((vec![(identity, column(&domain, &key(0), offset))], Some(domain)))
     }
 

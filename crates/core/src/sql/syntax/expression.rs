@@ -183,6 +183,15 @@ impl Parser<'_> {
                     self.advance();
                     return self.call(&word, offset);
                 }
+                if self.is_word("ARRAY")
+                    && *self.peek_second() == TokenKind::Symbol("[")
+                    && !matches!(
+                        (self.peek_at(2), self.peek_at(3)),
+                        (TokenKind::Number(_), TokenKind::Symbol("]"))
+                    )
+                {
+                    return Err(self.unexpected("a value"));
+                }
                 if !is_reserved(&word)
                     && let Some(literal) = self.typed(&word)?
                 {

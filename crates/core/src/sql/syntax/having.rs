@@ -81,7 +81,12 @@ impl Parser<'_> {
             };
             if filter.as_ref().is_some_and(reads) {
                 let on = JoinConstraint::Every;
-                joins.push(JoinClause { source: source.clone(), is_left: true, on });
+                joins.push(JoinClause {
+                    source: source.clone(),
+                    is_left: true,
+                    is_right: false,
+                    on,
+                });
                 if !groups.exprs().any(reads) {
                     groups.joins.retain(|join| join.source.qualifier != source.qualifier);
                 }

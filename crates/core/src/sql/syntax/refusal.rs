@@ -18,7 +18,6 @@ PIVOT: write an aggregate with FILTER (WHERE …) for each column
 UNPIVOT: write a SELECT for each column, with UNION ALL between them
 TABLESAMPLE SAMPLE: write a condition such as id % 10 = 0
 GROUPING ROLLUP CUBE: write a SELECT for each grouping, with UNION ALL between them
-FOLLOWING: write the opposite order with PRECEDING, or leave out ORDER BY for the whole partition
 EXCLUDE REPLACE RENAME: write the columns that are wanted
 IGNORE RESPECT: write a SELECT in FROM that leaves out NULL
 TIES: write RANK() OVER (…) as a column, and compare it in an outer SELECT
@@ -67,9 +66,17 @@ const SIGNS: &str = "\
 & |: write / and % for bits, AND and OR for conditions
 ^: write a product
 !: write NOT
-? $ : @: a view has no parameters, so write the value
+? $ @: a view has no parameters, so write the value
+:: write the value of a parameter, or substr for a slice
 #: write -- before a comment, and ->> '$.a.b' for a path
 {: write a text with JSON";
+
+/// Returns the error for a word of [`FORMS`].
+#[cold]
+pub(super) fn no_form(word: &str, offset: usize) -> Option<SqlError> {
+    let construct = format!("{}; {}", word.to_ascii_uppercase(), instead(FORMS, word)?);
+    Some(SqlError::unsupported(construct, offset))
+}
 
 fn instead(table: &'static str, word: &str) -> Option<&'static str> {
     table.lines().find_map(|line| {
@@ -100,12 +107,10 @@ pub(super) fn explained(error: SqlError, tokens: &[Token]) -> SqlError {
     // The parser may have taken the first word of the form for a name.
     let near = tokens.iter().take(at + 1).skip(at.saturating_sub(1));
     for token in near {
-        let found = match &token.kind {
-            TokenKind::Word(word) => instead(FORMS, word).map(|it| (word.to_ascii_uppercase(), it)),
-            _ => None,
-        };
-        if let Some((form, instead)) = found {
-            return SqlError::unsupported(format!("{form}; {instead}"), token.offset);
+        if let TokenKind::Word(word) = &token.kind
+            && let Some(error) = no_form(word, token.offset)
+        {
+            return error;
         }
     }
     let before = at.checked_sub(1).and_then(|before| tokens.get(before)).map(|token| &token.kind);
@@ -123,6 +128,12 @@ pub(super) fn explained(error: SqlError, tokens: &[Token]) -> SqlError {
         Some(TokenKind::Symbol("[")) => {
             "`[` here; write a name in double quotes, a list as IN (…), and an element as ->> 0"
                 .into()
+        }
+        _ if matches!(error.problem, SqlProblem::Unexpected { expected: "PRECEDING" | "CURRENT", .. })
+            || is_after("BETWEEN") && matches!(tokens.get(at + 1), Some(Token { kind: TokenKind::Word(row), .. }) if row.eq_ignore_ascii_case("ROW")) =>
+        {
+            "a frame that does not end at the current row; write ROWS BETWEEN … PRECEDING AND CURRENT \
+             ROW, in the opposite order for later rows, or no ORDER BY for the whole partition".into()
         }
         Some(TokenKind::Word(_)) if is_after("OVER") => {
             "a named window; write the window after OVER".into()

@@ -91,7 +91,7 @@ fn compound(parser: &mut Parser<'_>) -> Result<Statement, SqlError> {
     let mut selects = vec![intersection(parser, first)?];
     while parser.is_word("UNION") || parser.is_word("EXCEPT") {
         let (offset, is_union) = (parser.offset(), parser.is_word("UNION"));
-        let is_all = set_operator(parser, is_union)?;
+        let is_all = set_operator(parser)?;
         if let Some(last) = selects.pop() {
             selects.push(parser.without_overs(last));
         }
@@ -100,7 +100,11 @@ fn compound(parser: &mut Parser<'_>) -> Result<Statement, SqlError> {
         let next = parser.without_overs(next);
         is_apart = true;
         if !is_union {
-            selects = vec![parser.compared(selects, next, false)];
+            selects = vec![if is_all {
+                parser.compared_with_copies(selects, next, false, &items)?
+            } else {
+                parser.compared(selects, next, false)
+            }];
             continue;
         }
         selects.push(next);
@@ -151,27 +155,26 @@ fn compound(parser: &mut Parser<'_>) -> Result<Statement, SqlError> {
 
 /// Parses the `INTERSECT`s after a SELECT. They bind more tightly than `UNION` and `EXCEPT`.
 fn intersection(parser: &mut Parser<'_>, first: Select) -> Result<Select, SqlError> {
+    let items = if parser.is_word("INTERSECT") { first.items.clone() } else { Vec::new() };
     let mut left = parser.without_copies(first);
     while parser.is_word("INTERSECT") {
-        set_operator(parser, false)?;
+        let is_all = set_operator(parser)?;
         let right = select(parser)?;
         let right = parser.without_copies(right);
-        let sides = (parser.without_overs(left), parser.without_overs(right));
-        left = parser.compared(vec![sides.0], sides.1, true);
+        let (first, right) = (vec![parser.without_overs(left)], parser.without_overs(right));
+        left = if is_all {
+            parser.compared_with_copies(first, right, true, &items)?
+        } else {
+            parser.compared(first, right, true)
+        };
     }
     Ok(left)
 }
 
 /// Parses `UNION`, `EXCEPT` or `INTERSECT`. Returns true if `ALL` follows.
-fn set_operator(parser: &mut Parser<'_>, is_union: bool) -> Result<bool, SqlError> {
-    let offset = parser.offset();
+fn set_operator(parser: &mut Parser<'_>) -> Result<bool, SqlError> {
     parser.advance();
     let is_all = !parser.take_word("DISTINCT") && parser.take_word("ALL");
-    if is_all && !is_union {
-        let construct = "ALL after EXCEPT or INTERSECT; leave it out, and number equal rows on both \
-                         sides with ROW_NUMBER() OVER (PARTITION BY …)";
-        return Err(SqlError::unsupported(construct, offset));
-    }
     parser.refuse(&["BY; write the columns of all SELECTs in one order"])?;
     Ok(is_all)
 }
@@ -325,27 +328,35 @@ fn source(parser: &mut Parser<'_>) -> Result<FromItem, SqlError> {
 }
 
 fn joins(parser: &mut Parser<'_>) -> Result<Vec<JoinClause>, SqlError> {
-    let mut joins = Vec::new();
+    let (mut joins, mut has_comma) = (Vec::new(), false);
     loop {
         if parser.take_symbol(",") {
+            has_comma = true;
             joins.push(JoinClause {
                 source: source(parser)?,
                 is_left: false,
+                is_right: false,
                 on: JoinConstraint::Every,
             });
             continue;
         }
         let is_cross = parser.take_word("CROSS");
         let is_natural = !is_cross && parser.take_word("NATURAL");
-        parser.refuse(&[
-            "RIGHT; write LEFT JOIN with the two views exchanged",
-            "FULL; write a LEFT JOIN, UNION ALL, and the rows of the other view WHERE NOT EXISTS …",
-        ])?;
-        let is_left = !is_cross && parser.take_word("LEFT");
-        if is_left {
+        let offset = parser.offset();
+        let side =
+            ["LEFT", "RIGHT", "FULL"].into_iter().find(|it| !is_cross && parser.take_word(it));
+        let (is_left, is_right) =
+            (matches!(side, Some("LEFT" | "FULL")), matches!(side, Some("RIGHT" | "FULL")));
+        if is_right && has_comma {
+            // Databases disagree on which of the two comes first.
+            let construct =
+                "RIGHT or FULL JOIN after a comma; write CROSS JOIN, or this join first";
+            return Err(SqlError::unsupported(construct, offset));
+        }
+        if side.is_some() {
             parser.take_word("OUTER");
         }
-        if is_cross || is_left || parser.take_word("INNER") || is_natural {
+        if is_cross || side.is_some() || parser.take_word("INNER") || is_natural {
             parser.expect_word("JOIN")?;
         } else if !parser.take_word("JOIN") {
             return Ok(joins);
@@ -368,7 +379,7 @@ fn joins(parser: &mut Parser<'_>) -> Result<Vec<JoinClause>, SqlError> {
                 parser.without_subqueries("ON; write it in WHERE", Parser::expr)?,
             )
         };
-        joins.push(JoinClause { source, is_left, on });
+        joins.push(JoinClause { source, is_left, is_right, on });
     }
 }
 

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use super::lexer::TokenKind;
 use super::parser::Parser;
+use super::refusal::no_form;
 use crate::sql::error::SqlError;
 use crate::sql::tree::select::{Select, SelectItem, Statement};
 
@@ -48,6 +49,14 @@ pub(super) fn view(parser: &mut Parser<'_>) -> Result<String, SqlError> {
 /// Parses an alias, with `AS` or without. After `AS`, a keyword or a text is a name too.
 pub(super) fn alias(parser: &mut Parser<'_>) -> Result<Option<String>, SqlError> {
     if !parser.take_word("AS") {
+        // As an alias, the first word of `SEMI JOIN` would give other rows.
+        if parser.is_word_at(1, "JOIN")
+            && let Some(word) =
+                ["ANTI", "ASOF", "SEMI"].into_iter().find(|word| parser.is_word(word))
+            && let Some(error) = no_form(word, parser.offset())
+        {
+            return Err(error);
+        }
         return Ok(parser.identifier("").ok());
     }
     match parser.peek().clone() {

@@ -40,9 +40,9 @@ struct SubqueryView {
 
 /// The columns of the views: `found` is not NULL if there is a match, `unsure` is true if NULL is
 /// among the values, and `value` is the value of a SELECT.
-const FOUND: &str = "found";
-const UNSURE: &str = "unsure";
-const VALUE: &str = "value";
+const FOUND: &str = "(found)";
+const UNSURE: &str = "(unsure)";
+const VALUE: &str = "(value)";
 
 impl Parser<'_> {
     /// Parses `(SELECT …)` as a value. The opening parenthesis is already taken.
@@ -350,6 +350,7 @@ impl Parser<'_> {
         select.joins.push(JoinClause {
             source: FromItem { is_helper: true, ..source },
             is_left: true,
+            is_right: false,
             on: on.map_or(JoinConstraint::Every, JoinConstraint::Condition),
         });
     }

@@ -74,6 +74,8 @@ pub(crate) struct JoinClause {
     pub(crate) source: FromItem,
     /// True if rows of the left side that match nothing stay in the result.
     pub(crate) is_left: bool,
+    /// The same for the right side.
+    pub(crate) is_right: bool,
     pub(crate) on: JoinConstraint,
 }
 
