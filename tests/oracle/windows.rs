@@ -87,6 +87,7 @@ fn a_limit_on_a_rank_hides_only_rows_that_nothing_reads() {
         "SELECT w.id, l.n FROM w LEFT JOIN l ON w.id = l.id AND w.p <= 2",
         "SELECT l.id, w.p FROM l LEFT JOIN w ON w.id = l.id WHERE p <= 2",
         "SELECT * FROM (SELECT id, r AS p, p AS r FROM w WHERE t <> 't2') WHERE p <= 3",
+        ", x (id, g, t, r, p, d, s) AS (SELECT * FROM w) SELECT * FROM x WHERE p <= 3",
         "SELECT * FROM (SELECT * FROM w ORDER BY id LIMIT 5) WHERE p <= 3",
         "SELECT * FROM (SELECT p, COUNT(*) OVER () AS c FROM w) WHERE p <= 3",
     ];

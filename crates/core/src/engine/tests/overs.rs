@@ -90,6 +90,7 @@ fn a_limit_on_a_rank_costs_only_the_rows_within_it() {
                   RANK() OVER (ORDER BY v) AS place FROM t)";
     for select in [
         "SELECT v FROM r WHERE n = 1",
+        "SELECT b FROM r AS x (a, b, c, place, n) WHERE place <= 3",
         "SELECT v FROM r WHERE v > 3 AND 11 > r.n ORDER BY n",
         "SELECT SUM(v) FROM r WHERE n BETWEEN 5 AND 10",
         "SELECT v FROM r WHERE n IN (1, 2) OR n < 5",
@@ -104,6 +105,13 @@ fn a_limit_on_a_rank_costs_only_the_rows_within_it() {
     let subquery =
         "SELECT v FROM (SELECT v, ROW_NUMBER() OVER (ORDER BY v) AS n FROM t) WHERE n <= 10";
     assert!(cost(subquery, 600, 1) <= 4 * cost(qualify, 600, 1));
+}
+
+#[test]
+fn a_limit_on_another_column_with_the_name_of_a_rank_hides_no_row() {
+    let ranked = "WITH r AS (SELECT v, ROW_NUMBER() OVER (ORDER BY v DESC) AS n FROM t)";
+    let engine = counted(&format!("{ranked} SELECT * FROM r AS x (n, v) WHERE n <= 1"), 5);
+    assert_eq!(rows(&engine), ["0 5", "1 4"]);
 }
 
 #[test]

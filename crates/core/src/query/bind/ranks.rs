@@ -7,8 +7,8 @@ use alloc::string::String;
 use super::{Query, names};
 use crate::Value;
 use crate::sql::{
-    Expr, FromItem, Inner, JoinConstraint, Leaf, Operator, PathStep, Reads, Select, SelectItem,
-    Statement,
+    Expr, FromItem, HIDDEN, Inner, JoinConstraint, Leaf, Operator, PathStep, Reads, Select,
+    SelectItem, Statement,
 };
 
 /// The most SELECTs that may hand a rank on before one limits it.
@@ -126,8 +126,14 @@ impl<'a> Rank<'a> {
         let ([select], None, 0) = (&*statement.selects, statement.limit, statement.skipped) else {
             return None;
         };
-        if !select.joins.is_empty() || select.is_more() || !select.names.is_empty() {
+        if !select.joins.is_empty() || select.is_more() {
             return None;
+        }
+        if !select.names.is_empty() {
+            let mut shown = self.columns.iter().filter(|name| *name != HIDDEN);
+            let column = shown.position(|name| name == self.name)?;
+            let name = select.names.get(column).map_or(self.name, String::as_str);
+            return Some(Self { inner, name, columns: &[] });
         }
         let name = select.items.iter().find_map(|item| match item {
             SelectItem::Everything(..) => Some(self.name),
