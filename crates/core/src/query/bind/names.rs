@@ -244,6 +244,17 @@ impl<'a> SelectNames<'a> {
         let aliases = self.aliases.take();
         let bound = bind(self, &expr);
         self.aliases = aliases;
+        if let (
+            Err(SqlError { offset, problem: SqlProblem::UnknownColumn { name, .. } }),
+            Some((columns, exprs)),
+        ) = (&bound, &self.aliases)
+            && find(columns, name)
+                .is_some_and(|other| !matches!(exprs[other], Expr::Leaf(Leaf::Name(_))))
+        {
+            let construct =
+                "a column of the result through another one; name it in a SELECT in FROM";
+            return Err(SqlError::unsupported(construct, *offset));
+        }
         bound
     }
 

@@ -119,6 +119,11 @@ impl Parser<'_> {
                 if self.is_word("DISTINCT") {
                     self.advance();
                     aggregate = aggregate.of_distinct();
+                } else if self.is_word("ALL")
+                    && matches!(self.peek_second(), TokenKind::Quoted(_) | TokenKind::Word(_))
+                    && *self.peek_at(2) == TokenKind::Symbol(")")
+                {
+                    self.advance();
                 }
                 Some(Box::new(self.expr()?))
             };
@@ -153,7 +158,12 @@ impl Parser<'_> {
     /// Parses `extract(year FROM t)`.
     fn extract(&mut self) -> Result<Expr<Leaf>, SqlError> {
         let offset = self.offset();
-        let name = self.identifier("a part of a date")?;
+        let name = if let TokenKind::Text(name) = self.peek().clone() {
+            self.advance();
+            name
+        } else {
+            self.identifier("a part of a date")?
+        };
         self.expect_word("FROM")?;
         let moment = self.expr()?;
         self.expect_symbol(")", "`)`")?;

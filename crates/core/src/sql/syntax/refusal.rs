@@ -13,6 +13,8 @@ LATERAL APPLY: write a JOIN, or the SELECT as a column
 ASOF: write a JOIN, and QUALIFY ROW_NUMBER() OVER (…) = 1 for the nearest row
 SEMI ANTI: write WHERE EXISTS (SELECT …) or WHERE NOT EXISTS (SELECT …)
 STRAIGHT_JOIN: write JOIN
+TABLE: write SELECT * FROM
+INDEX INDEXED: the engine chooses how to join, so leave it out
 MINUS: write EXCEPT
 PIVOT: write an aggregate with FILTER (WHERE …) for each column
 UNPIVOT: write a SELECT for each column, with UNION ALL between them
@@ -56,6 +58,7 @@ split_index substring_index split string_split string_to_array: write split_part
 try_cast safe_cast convert: write CAST(… AS type)
 printf format: write ||, with round or lpad
 decode: write CASE
+any all: write a condition for each value, with OR or AND between them
 isnull: write IS NULL, or coalesce(a, b)
 pow power sqrt exp ln log log10 log2: numbers are exact, so write products, or compute it outside of the view
 random rand uuid gen_random_uuid: views follow from events alone, so put the value into the event";
@@ -66,7 +69,8 @@ const SIGNS: &str = "\
 & |: write / and % for bits, AND and OR for conditions
 ^: write a product
 !: write NOT
-? $ @: a view has no parameters, so write the value
+@: write the value of a parameter, or ->> for a part of JSON
+? $: a view has no parameters, so write the value
 :: write the value of a parameter, or substr for a slice
 #: write -- before a comment, and ->> '$.a.b' for a path
 {: write a text with JSON";
@@ -124,6 +128,21 @@ pub(super) fn explained(error: SqlError, tokens: &[Token]) -> SqlError {
             if matches!(before, Some(TokenKind::Symbol("<" | ">"))) =>
         {
             "a shift of bits; multiply or divide by a power of 2".into()
+        }
+        Some(sign @ TokenKind::Symbol("*" | "/")) if before == Some(sign) => {
+            "`**` or `//`; write a product, or / of two integers".into()
+        }
+        Some(TokenKind::Symbol("=" | "<>" | "!=")) if is_after("NULL") => {
+            "a row of comparisons; write AND between them, or parentheses".into()
+        }
+        Some(TokenKind::Symbol(")")) if matches!(tokens[..at], [.., Token { kind: TokenKind::Symbol("."), .. }, Token { kind: TokenKind::Symbol("*"), .. }, ]) => {
+            "`view.*` here; write a column of that view".into()
+        }
+        Some(TokenKind::Word(word)) if word.eq_ignore_ascii_case("UNION") => {
+            "UNION here; write its SELECTs without parentheses, or SELECT * FROM before them".into()
+        }
+        Some(TokenKind::Word(_)) if is_after("INTERVAL") => {
+            "an INTERVAL that is computed; write datetime(moment, days || ' days')".into()
         }
         Some(TokenKind::Symbol("[")) => {
             "`[` here; write a name in double quotes, a list as IN (…), and an element as ->> 0"

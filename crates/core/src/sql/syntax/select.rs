@@ -274,6 +274,9 @@ fn select(parser: &mut Parser<'_>) -> Result<Select, SqlError> {
 /// Parses the rest of GROUP BY. `ALL` stands for the columns without an aggregate.
 fn group(parser: &mut Parser<'_>, items: &[SelectItem]) -> Result<Vec<Expr<Leaf>>, SqlError> {
     parser.expect_word("BY")?;
+    if parser.is_symbol("(") && *parser.peek_second() == TokenKind::Symbol(")") {
+        return Err(SqlError::unsupported("GROUP BY (); leave it out", parser.offset()));
+    }
     let mut is_all = parser.is_word("ALL")
         && matches!(
             parser.peek_second(),
@@ -362,7 +365,7 @@ fn joins(parser: &mut Parser<'_>) -> Result<Vec<JoinClause>, SqlError> {
             return Ok(joins);
         }
         let source = source(parser)?;
-        let on = if is_cross {
+        let on = if is_cross && !parser.is_word("ON") && !parser.is_word("USING") {
             JoinConstraint::Every
         } else if is_natural {
             JoinConstraint::Natural
@@ -408,7 +411,8 @@ fn item(parser: &mut Parser<'_>) -> Result<SelectItem, SqlError> {
 
 fn qualify(parser: &mut Parser<'_>) -> Result<Qualify, SqlError> {
     let offset = parser.offset();
-    let form = "QUALIFY by anything but ROW_NUMBER() OVER (…) <= number";
+    let form = "QUALIFY by anything but ROW_NUMBER() OVER (…) <= number; write the window \
+                function as a column, and the condition in an outer SELECT";
     if !parser.is_word("ROW_NUMBER") {
         return Err(SqlError::unsupported(form, offset));
     }
