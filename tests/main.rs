@@ -28,6 +28,8 @@ mod table_oracle;
 #[cfg(not(target_family = "wasm"))]
 mod table_views;
 mod timeline;
+#[cfg(not(target_family = "wasm"))]
+mod zones;
 
 /// Returns how many of so many random cases to try: all if `EVERVIEW_FULL` is set, otherwise a sample.
 /// WebAssembly repeats what has run natively, so its sample is smaller.

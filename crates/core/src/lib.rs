@@ -77,6 +77,7 @@ pub use rng::Rng;
 pub use sql::{EvaluateError, SqlError, SqlProblem};
 pub use table::Delta;
 pub(crate) use time::Civil;
+pub use time::zone::missing_zones;
 pub use time::{
     Date, DateError, TimeFormat, TimeFormatError, TimeProblem, Timestamp, TimestampError,
 };

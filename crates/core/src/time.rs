@@ -5,6 +5,7 @@ mod date;
 mod format;
 pub(crate) mod moment;
 pub(crate) mod written;
+pub(crate) mod zone;
 
 use alloc::string::{String, ToString as _};
 use core::fmt;

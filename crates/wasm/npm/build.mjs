@@ -26,11 +26,18 @@ writeFileSync(join(folder, "exports.d.ts"), declared(readFileSync(join(folder, "
 compile(entries);
 if (existsSync(join(folder, "worker.js"))) await bundleHosts();
 
-/** Writes the functions that `seldom.json` lists to the files of their parts, and the rest of the module to `wasm.js`. */
+/** Writes the functions that `seldom.json` lists and the time zones to the files of their parts, and the rest to `wasm.js`. */
 function split(module) {
   const list = join(folder, "seldom.json");
   const gaps = JSON.parse(readFileSync(list));
   rmSync(list);
+  if (entries.includes("zones.ts")) {
+    const zones = readFileSync(join(import.meta.dirname, "../../core/src/time/zone/zones.txt"));
+    const start = module.indexOf(zones);
+    if (start < 0) throw new Error("expected the bytes of zones.txt in the module, in one piece");
+    gaps.push([start, start + zones.length, "zones"]);
+    writeFileSync(join(folder, "zonedata.js"), `export const text = ${JSON.stringify(zones.toString())};\n`);
+  }
   const between = [...gaps, [module.length]].map(([start], at) => [gaps[at - 1]?.[1] ?? 0, start]);
   const part = (ranges) => packed(Buffer.concat(ranges.map(([start, end]) => module.subarray(start, end))));
   for (const name of ["inquired", "seldom"]) {

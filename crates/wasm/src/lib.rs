@@ -23,6 +23,7 @@ mod reader;
 mod reading;
 mod timeline;
 mod values;
+mod zones;
 
 pub use decider::DeciderDefinition;
 pub use engine::Engine;
@@ -33,6 +34,7 @@ pub use memory::FileDefinition;
 pub use projector::Definition;
 pub use reader::Reader;
 use wasm_bindgen::prelude::wasm_bindgen;
+pub use zones::{lacks_zones, zones_address};
 
 /// Runs once when the module is loaded, and makes panics readable on the console.
 #[wasm_bindgen(start)]

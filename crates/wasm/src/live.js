@@ -37,7 +37,7 @@ function linesOf(headers) {
 }
 
 /** Checks the arguments of `connect`, and returns them as the options of `follow`. */
-export function target(url, options) {
+export function target(url, options, prepare) {
   const addresses = (Array.isArray(url) && url.length > 0 ? url : [url]).map(addressOf);
   if (options != null && (typeof options !== "object" || Array.isArray(options) || ArrayBuffer.isView(options))) {
     throw invalid("object", "options", typeof options);
@@ -47,7 +47,7 @@ export function target(url, options) {
   if (unknown !== undefined) throw invalid("only `views`, `token`, `signal`, `watch` and `start`", "options", unknown);
   if (views !== undefined && typeof views !== "string") throw invalid("string", "views", typeof views);
   if (!["undefined", "string", "function"].includes(typeof token)) throw invalid("string or function", "token", typeof token);
-  return { addresses, views, hasViews: views !== undefined, token, signal, watch, start };
+  return { addresses, views, hasViews: views !== undefined, token, signal, watch, start, prepare };
 }
 
 /** Gives an engine the members of `Live`. Resolves to it once it has every event of the server. */
@@ -269,9 +269,11 @@ class Connection {
       const status = mayBeOld(answer) && !this.#waits.has(0) ? 503 : answer.status;
       this.#step("head", number, linesOf(headers), status);
       const reader = body?.getReader();
-      let offline;
+      const decoder = !this.#options.hasViews && status === 200 && address.endsWith("/definitions") && new TextDecoder();
+      let [offline, definitions] = [undefined, ""];
       for (let read = await reader?.read(); read && !read.done; read = await reader.read()) {
         this.#step("bytes", number, undefined, read.value);
+        if (decoder) definitions += decoder.decode(read.value, { stream: true });
         offline = wasOnline && !navigator.onLine ? (offline ?? performance.now()) : undefined;
         // A stream outlasts the network in a browser's developer tools. A new request finds out if the node is still there.
         if (performance.now() - offline > OFFLINE_MS && this.state?.node && !this.#waits.has(0)) {
@@ -279,6 +281,8 @@ class Connection {
           throw new Error("the device is offline");
         }
       }
+      // The follower uses definitions at the end of their answer, and cannot wait for the data of time zones.
+      if (decoder) await this.#options.prepare?.(definitions);
     } catch (error) {
       // In Node.js, only the cause has the reason.
       reason = String(error?.cause?.message || error?.cause?.code || error?.message || error);

@@ -121,18 +121,19 @@ export function connect(url: string | readonly string[], options?: ConnectOption
 #[wasm_bindgen(module = "/src/live.js")]
 extern "C" {
     #[wasm_bindgen(catch)]
-    fn target(url: &JsValue, options: &JsValue) -> Result<JsValue, JsValue>;
+    fn target(url: &JsValue, options: &JsValue, prepare: &JsValue) -> Result<JsValue, JsValue>;
 
     // Without `catch` the module would import this file itself, which `load.ts` has no way to give it.
     #[wasm_bindgen(catch)]
     fn follow(engine: JsValue, follower: JsValue, target: JsValue) -> Result<Promise, JsValue>;
 }
 
-/// Returns an engine that follows a server. `TYPES` has its documentation.
+/// Returns an engine that follows a server. `TYPES` has its documentation. `prepare` is awaited
+/// with the server's definitions, before they are used.
 #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arguments over")]
 #[wasm_bindgen(skip_typescript)]
-pub fn connect(url: &JsValue, options: JsValue) -> Result<Promise, JsValue> {
-    let target = target(url, &options)?;
+pub fn connect(url: &JsValue, options: JsValue, prepare: &JsValue) -> Result<Promise, JsValue> {
+    let target = target(url, &options, prepare)?;
     let (engine, follower) = (Engine::new(None)?, Follower::new());
     follow(engine.into(), follower.into(), target)
 }

@@ -55,6 +55,8 @@ const MODULES: [PackageModule; 2] = [
             "app.ts",
             "bin.ts",
             "whole.ts",
+            "zones.ts",
+            "everview.node.ts",
             "rows/index.ts",
         ],
     },

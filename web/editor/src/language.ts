@@ -13,7 +13,7 @@ export const KEYWORDS = words(
 
 export const FUNCTIONS = words(
   "abs ceil coalesce concat concat_ws date datetime day floor greatest hour instr json_extract least left length " +
-    "lower ltrim minute mod month nullif replace right round rtrim second sign strftime substr trim unixepoch upper year",
+    "lower ltrim minute mod month nullif replace right round rtrim second sign strftime substr timezone trim unixepoch upper year",
 );
 
 export const AGGREGATES = words("AVG COUNT MAX MIN SUM");

@@ -47,6 +47,17 @@ pub enum SqlProblem {
         /// The views that the query can read.
         known: String,
     },
+    /// The time zone does not exist.
+    #[error("no time zone '{name}'; {hint}")]
+    UnknownZone {
+        /// The name as written in the text.
+        name: String,
+        /// The closest name, or what else to write.
+        hint: String,
+    },
+    /// The text names a time zone, and the npm package has not loaded their data.
+    #[error("the data of time zones is not loaded")]
+    ZonesMissing,
     /// Queries read each other in a cycle.
     #[error("it reads itself: {path}")]
     Cycle {

@@ -9,3 +9,4 @@ mod number;
 pub(super) mod operator;
 mod text;
 mod time;
+mod zone;

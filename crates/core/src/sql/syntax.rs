@@ -19,3 +19,4 @@ mod scope;
 pub(super) mod select;
 mod source;
 mod subquery;
+mod zone;

@@ -6,3 +6,4 @@ pub(super) mod modifier;
 pub(super) mod over;
 pub(super) mod select;
 pub(super) mod time;
+pub(super) mod zone;

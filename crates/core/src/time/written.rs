@@ -131,6 +131,17 @@ pub(crate) fn read(text: &[u8]) -> Option<WrittenTime> {
     Some(WrittenTime::Numbers(DateNumbers { day_first, month_first, year_first, is_dotted }))
 }
 
+/// Returns true if the text of a time has an offset, or a name for one such as `Z`.
+pub(crate) fn has_offset(text: &[u8]) -> bool {
+    let mut rest = TimeRest(text.trim_ascii());
+    let time = rest.date().and_then(|date| {
+        rest.separator()?;
+        rest.time_of_day(date.is_compact)
+    });
+    rest.spaces();
+    time.is_some() && (rest.one_of(b"+-").is_some() || !rest.word().is_empty())
+}
+
 /// The rest of a text, which is still to be read.
 struct TimeRest<'a>(&'a [u8]);
 

@@ -1,4 +1,5 @@
 export * from "./index.js";
+export { connect } from "./connect.js";
 export { Everview, type OpenOptions, type RowQuery, type SendOptions, type SentCommand } from "./client.js";
 export type { Clause, Column, SqlView, TableView, Upcaster, Upcasters, Views } from "./definitions.js";
 export type { EventInput } from "./events.js";

@@ -16,6 +16,7 @@ import { Messages } from "./messages.js";
 import { withImported } from "./plan.js";
 import type { Module } from "./platform.js";
 import { type Watch, Watched } from "./watched.js";
+import { type ZoneAnswer, ZoneWait } from "./zonewait.js";
 
 /** An event that a command is expected to cause in its stream. */
 export interface Expected {
@@ -50,6 +51,8 @@ export interface News {
   tokens: number[];
   /** The commands and the storage, if they have changed. */
   keeping: Keeping | undefined;
+  /** True if the engine needs the data of time zones, which `giveZones` brings. */
+  wantsZones?: boolean;
 }
 
 type Asked = Omit<Query, "where"> & { where?: Condition | undefined };
@@ -97,6 +100,7 @@ export class Host {
   #lastToken = 0;
   #isClosed = false;
   #keeper: Keeper;
+  #zones: ZoneWait;
   /** The time before which progress alone is no news, and the timer that tells it then. */
   #restsUntil = 0;
   #rest: ReturnType<typeof setTimeout> | undefined;
@@ -108,6 +112,16 @@ export class Host {
   constructor(changed: () => void) {
     this.#changed = changed;
     this.#keeper = new Keeper(changed);
+    this.#zones = new ZoneWait(changed);
+  }
+
+  /** Runs a call of the page, after those that wait for the data of time zones. */
+  inTurn(name: string, run: () => unknown): unknown {
+    return name === "giveZones" ? run() : this.#zones.inTurn(run);
+  }
+
+  giveZones(answer: ZoneAnswer): void {
+    this.#zones.answer(answer);
   }
 
   news(): News {
@@ -115,7 +129,7 @@ export class Host {
     const serverPosition = this.#node && (this.#node.serverPosition(confirmed) ?? 0);
     const begun = performance.now();
     const queries = [...this.#queries].flatMap(([number, watched]) => {
-      const change = watched.changed(this.#engine);
+      const change = watched.changed(this.#engine, this.#zones.explain);
       return change ? [[number, change] as const] : [];
     });
     const ended = performance.now();
@@ -126,11 +140,14 @@ export class Host {
     const keeping = this.#keeper.news();
     const tokens = this.#untoldTokens.splice(0);
     const reloads = state?.reloads ?? 0;
-    return { position, head, confirmed, serverPosition, reloads, connection: state && { status: state.status, problem: state.problem, ...node, ...progress }, queries, tokens, keeping };
+    return { position, head, confirmed, serverPosition, reloads, connection: state && { status: state.status, problem: state.problem, ...node, ...progress }, queries, tokens, keeping, wantsZones: this.#zones.news() };
   }
 
   open(definitions: Definitions, deciders: readonly ContextDecider[]): void {
     [this.#definitions, this.#deciders] = definitions.imported ? withImported(definitions, this.app) : [definitions, deciders];
+    // An attempt that lacked the data of time zones has registered its projectors.
+    this.#engine.free();
+    this.#engine = new Engine();
     this.#prepare(this.#engine);
   }
 
@@ -248,11 +265,12 @@ export class Host {
       else this.#changed();
     };
     const hasViews = this.#definitions.text !== undefined;
-    const options = { addresses: [url].flat(), hasViews, token, watch, found, start };
+    const options = { addresses: [url].flat(), hasViews, token, watch, found, start, prepare: this.#zones.prepare };
     this.#following = engine;
     const opening = this.#during(wait, async (signal) => {
       const loading = this.#keeper.load(options.addresses);
       const keeping = loading && (await loading);
+      if (keeping && !hasViews) await this.#zones.prepare(keeping.definitions());
       if (this.#following !== engine) throw coded("closed", "the server is not followed any more");
       return followWith(engine, { ...options, keeping, signal, messages: Array.isArray(url) ? undefined : read });
     });
@@ -317,6 +335,7 @@ export class Host {
   }
 
   wake(): void {
+    this.#zones.wake();
     this.#following?.__connection?.wake();
     // A frozen tab misses the messages of the others.
     this.#keeper.outbox.read();

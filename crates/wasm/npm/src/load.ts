@@ -34,6 +34,19 @@ export function loadOnce(find: Find): Promise<void> {
 /** The exports of a module that lacks the code for inquiries, while it is in use. */
 let partial: WebAssembly.Exports | undefined;
 
+/** The exports in use, and the data of time zones once it has been given. */
+let current: WebAssembly.Exports | undefined;
+let zones: string | undefined;
+
+/** Puts the data of time zones where `build.mjs` has cut it out, now or when the module is loaded. */
+export function giveZones(text: string): void {
+  zones = text;
+  if (!current) return;
+  const address = (current.zonesAddress as () => number)();
+  const { buffer } = current.memory as WebAssembly.Memory;
+  if (address) new TextEncoder().encodeInto(text, new Uint8Array(buffer, address, text.length));
+}
+
 function instantiate(module: Module): Promise<WebAssembly.Instance> {
   return WebAssembly.instantiate(module, { "./everview_bg.js": bindings as unknown as WebAssembly.ModuleImports });
 }
@@ -43,6 +56,8 @@ async function load(find: Find): Promise<void> {
   const { exports } = await instantiate(module);
   bindings.__wbg_set_wasm(exports);
   (exports.__wbindgen_start as () => void)();
+  current = exports;
+  if (zones) giveZones(zones);
   if (WebAssembly.Module.customSections(module, "partial").length > 0) partial = exports;
 }
 
@@ -64,5 +79,5 @@ export async function complete(module: Module): Promise<void> {
   // This detaches the old buffer, so the bindings drop their views of it.
   memory.grow(0);
   bindings.__wbg_set_wasm(exports);
-  partial = undefined;
+  [current, partial] = [exports, undefined];
 }

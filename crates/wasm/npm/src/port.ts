@@ -44,7 +44,7 @@ const TAKEN = "taken";
  */
 export function serve<News>(
   port: Port,
-  make: (changed: () => void) => { news(): News; close(): void },
+  make: (changed: () => void) => { news(): News; close(): void; inTurn(name: string, run: () => unknown): unknown },
   soon: (run: () => void) => void,
 ): () => void {
   let answers: Answer[] = [];
@@ -69,7 +69,7 @@ export function serve<News>(
     }
     const { call, name, values } = data;
     try {
-      const value = await target[name](...values);
+      const value = await target.inTurn(name, () => target[name](...values));
       answers.push({ call, value });
     } catch (error) {
       const { code, message, field } = error as Error & { code?: string; field?: string };

@@ -3,7 +3,7 @@
 import { coded } from "./border.js";
 import { Compiled, notLoaded, whole } from "./compile.js";
 import type { Host, News } from "./host.js";
-import { parts } from "./parts.js";
+import { loadZones, parts } from "./parts.js";
 import type { Module } from "./platform.js";
 import { type Port, type Remote, connected, remote, serve } from "./port.js";
 import { unpack } from "./unpack.js";
@@ -40,7 +40,14 @@ export async function start(inWorker: boolean | Worker, take: (news: News) => vo
 }
 
 function running(port: Port, take: (news: News) => void, close: () => void): Running {
-  const [call, stop] = remote<Host, News>(port, take);
+  const giveZones = async () => {
+    const answer = await loadZones().then((text) => ({ text }), ({ message }) => ({ problem: message }));
+    await call("giveZones", answer).catch(() => undefined);
+  };
+  const [call, stop] = remote<Host, News>(port, ({ wantsZones, ...news }) => {
+    if (wantsZones) void giveZones();
+    take(news);
+  });
   const end = (error: Error) => {
     stop(error);
     close();

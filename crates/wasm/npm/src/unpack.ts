@@ -18,10 +18,10 @@ const END = 0x0b;
 /** An empty custom section with the name `partial`, by which `load.ts` knows a module that cannot answer inquiries. */
 const PARTIAL = [0, 8, 7, 112, 97, 114, 116, 105, 97, 108];
 
-/** Returns the bytes of the module. Without both further parts, it serves only an `Everview`. */
+/** Returns the bytes of the module. Without both further parts, it serves only an `Everview`. `load.ts` adds the time zones. */
 export function unpack({ gaps, part }: typeof import("./wasm.js"), parts: { inquired?: Part; seldom?: Part } = {}): Uint8Array<ArrayBuffer> {
   const [common, mark] = [bytesOf(part), parts.inquired ? [] : PARTIAL];
-  const functions = { inquired: parts.inquired && bytesOf(parts.inquired), seldom: parts.seldom && bytesOf(parts.seldom) };
+  const functions: Record<string, Uint8Array | undefined> = { inquired: parts.inquired && bytesOf(parts.inquired), seldom: parts.seldom && bytesOf(parts.seldom) };
   const size = gaps.reduce((sum, [start, end]) => sum + end - start, common.length);
   const module = new Uint8Array(size + mark.length);
   let [at, missing] = [0, 0];

@@ -1,8 +1,11 @@
 import type { Cell, Engine, Query } from "./exports.js";
 import { type Change, changeOf } from "./change.js";
 
+/** The error of a query. */
+export type Failure = { code: string | undefined; message: string };
+
 /** A change of the answer to a query, or its error. */
-export type Watch = Change | { code: string | undefined; message: string };
+export type Watch = Change | Failure;
 
 /** A query whose answer is followed. */
 export class Watched {
@@ -17,18 +20,19 @@ export class Watched {
     this.#query = query;
   }
 
-  /** Returns the change since the last call, if there is one. */
-  changed(engine: Engine): Watch | undefined {
+  /** Returns the change since the last call, if there is one. `explain` returns the error to tell, if any. */
+  changed(engine: Engine, explain: (error: Failure) => Failure | undefined): Watch | undefined {
     try {
       const change = this.#change(engine);
       if (change) this.#problem = undefined;
       return change;
     } catch (error) {
       const { code, message } = error as Error & { code?: string };
-      const isKnown = message === this.#problem;
+      const told = explain({ code, message });
+      const isKnown = told?.message === this.#problem;
       // Once the views have changed, it may have an answer.
-      [this.#engine, this.#rows, this.#problem] = [undefined, undefined, message];
-      return isKnown ? undefined : { code, message };
+      [this.#engine, this.#rows, this.#problem] = [undefined, undefined, told?.message];
+      return isKnown ? undefined : told;
     }
   }
 

@@ -3,9 +3,10 @@
 
 import * as beside from "./beside.js";
 import * as inquired from "./inquired.js";
-import { parts } from "./parts.js";
+import { parts, zonePart } from "./parts.js";
 import * as script from "./script.js";
 import * as wasm from "./wasm.js";
+import * as zones from "./zonedata.js";
 
 Object.assign(parts, {
   wasm: async () => wasm,
@@ -13,5 +14,6 @@ Object.assign(parts, {
   script: async () => script,
   beside: async () => beside,
 });
+zonePart.load = async () => zones;
 
 export * from "./everview.js";

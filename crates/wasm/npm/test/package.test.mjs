@@ -146,7 +146,7 @@ test("installed from the repository, it has the same entries", () => {
   const { exports } = JSON.parse(readFileSync(join(consumer, "node_modules/everview/package.json"), "utf8"));
   const { resolve } = createRequire(join(installed, "../../index.js"));
   for (const [path, target] of Object.entries(exports).filter(([path]) => path !== "./package.json")) {
-    assert.equal(resolve(join("everview", path)), join(installed, "target/npm/everview", target.default ?? target));
+    assert.equal(resolve(join("everview", path)), join(installed, "target/npm/everview", target.node ?? target.default ?? target));
   }
 });
 

@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use super::error::EvaluateError;
 use super::operator::binary;
+use super::zone::{cell_of, time_of};
 use crate::cell::{Cell, Dictionary};
 use crate::sql::tree::expr::{Expr, Operator};
 use crate::sql::tree::function::Function;
@@ -63,6 +64,10 @@ impl<L> Expr<L> {
                     }
                 }
                 Cell::NULL
+            }
+            Self::Call(function @ Function::Zoned(..), _) => {
+                let time = time_of(self, *function, scope)?;
+                cell_of(time, scope.dictionary())
             }
             Self::Call(function, arguments) => {
                 let (mut few, mut many) = ([Cell::NULL; 4], Vec::new());

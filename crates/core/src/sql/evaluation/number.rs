@@ -73,13 +73,13 @@ impl Function {
                     (truth.map(Value::Bool), "true or false")
                 }
                 // `of_moment` handles these.
-                CastType::Date | CastType::Moment => (None, "a time"),
+                CastType::Date | CastType::Moment | CastType::ZonedMoment => (None, "a time"),
             };
             return cast.0.ok_or_else(|| self.misread(cast.1, text));
         }
         let number = self.number(value)?;
         Ok(match kind {
-            CastType::Date | CastType::Moment | CastType::Text => {
+            CastType::Date | CastType::Moment | CastType::Text | CastType::ZonedMoment => {
                 Value::text(&alloc::format!("{value}"))
             }
             CastType::Decimal => number.into(),

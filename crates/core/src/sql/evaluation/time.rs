@@ -59,7 +59,9 @@ impl Function {
                 let overflow = EvaluateError::Overflow { operation: self.name() };
                 self.within(span.after(moment(dictionary)?, true).ok_or(overflow)?)?
             }
-            Self::Cast(CastType::Moment) => self.within(moment(dictionary)?)?,
+            Self::Cast(CastType::Moment | CastType::ZonedMoment) => {
+                self.within(moment(dictionary)?)?
+            }
             Self::DatePart(unit) => {
                 let part = unit.part(moment(dictionary)?);
                 dictionary.integer(part)

@@ -8,12 +8,14 @@ use alloc::vec::Vec;
 use super::lexer::TokenKind;
 use super::parser::Parser;
 use super::refusal::no_function;
+use super::zone::{of_local, zoned};
 use crate::Value;
 use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
 use crate::sql::tree::expr::{Aggregation, Expr, Leaf};
 use crate::sql::tree::function::Function;
 use crate::sql::tree::modifier::Modifier;
 use crate::sql::tree::time::{DatePart, TimeSpan, unknown_format};
+use crate::sql::tree::zone::ZoneStep;
 
 /// The largest number of overlapping windows that `hop` may assign to one moment.
 const MOST_WINDOWS: i64 = 1_000;
@@ -54,12 +56,14 @@ impl Parser<'_> {
                 Ok(Expr::Case(vec![(when, then)], Box::new(otherwise)))
             }
             "date_part" | "date_trunc" => self.date_call(word, offset),
+            "timezone" => self.timezone(),
             "tumble" | "hop" => self.window(word, offset),
             _ => match self.over_only(word, offset)? {
                 Some(expr) => return Ok(expr),
                 None => self.function(word, offset),
             },
         }?;
+        let expr = of_local(expr);
         let expr = if self.take_word("FILTER") { self.filtered(expr)? } else { expr };
         self.refuse(&["WITHIN"])?;
         if self.take_word("OVER") { self.over_aggregate(expr, offset) } else { Ok(expr) }
@@ -236,13 +240,22 @@ impl Parser<'_> {
         let place = self.offset();
         let truncates = word.eq_ignore_ascii_case("date_trunc");
         let name = if truncates { "date_trunc" } else { "date_part" };
-        let [part, moment] = self.arguments(name, "2 arguments", offset)?;
+        let expected = if truncates { "2 or 3 arguments" } else { "2 arguments" };
+        let mut arguments = if self.take_symbol(")") { Vec::new() } else { self.list()? };
+        let found = arguments.len();
+        let zone = arguments.pop_if(|_| truncates && found == 3);
+        let [part, moment] =
+            arguments.try_into().map_err(|_| miscounted(name, expected, found, offset))?;
         let Expr::Literal(Value::Text(part)) = part else {
             let construct = format!("{name} of anything but a part in quotes, such as 'hour',");
             return Err(SqlError::unsupported(construct, place));
         };
         let function = if truncates {
-            Function::DateTrunc(unit(&part, DatePart::truncates, place)?)
+            let unit = unit(&part, DatePart::truncates, place)?;
+            if let Some(zone) = zone {
+                return zoned(ZoneStep::Truncate(unit), moment, zone, offset);
+            }
+            Function::DateTrunc(unit)
         } else {
             Function::DatePart(unit(&part, DatePart::is_part, place)?)
         };
@@ -255,11 +268,20 @@ impl Parser<'_> {
         self.expect_symbol(",", "`,`")?;
         let first = self.length()?;
         if word.eq_ignore_ascii_case("tumble") {
+            if self.take_symbol(",") {
+                let (place, zone) = (self.offset(), self.expr()?);
+                self.expect_symbol(")", "`)`")?;
+                return zoned(ZoneStep::Tumble(first), moment, zone, place);
+            }
             self.expect_symbol(")", "`)`")?;
             return Ok(Expr::Call(Function::Tumble(first), vec![moment]));
         }
         self.expect_symbol(",", "`,`")?;
         let size = self.length()?;
+        if self.is_symbol(",") {
+            let construct = "a zone in hop; write hop(t AT TIME ZONE '…', step, size)";
+            return Err(SqlError::unsupported(construct, self.offset()));
+        }
         self.expect_symbol(")", "`)`")?;
         let windows = size.micros() / first.micros();
         if size.micros() % first.micros() != 0 || windows > MOST_WINDOWS {

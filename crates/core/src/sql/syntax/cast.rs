@@ -5,6 +5,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::parser::Parser;
+use super::zone::of_local;
 use crate::Value;
 use crate::sql::error::SqlError;
 use crate::sql::tree::expr::{Expr, Leaf};
@@ -29,7 +30,7 @@ impl Parser<'_> {
                              || ' days')";
             return Err(SqlError::unsupported(construct, offset));
         }
-        let Some(kind) = CastType::find(&name) else {
+        let Some(mut kind) = CastType::find(&name) else {
             let known = "INTEGER, DECIMAL, REAL, TEXT, BOOLEAN, DATE and TIMESTAMP";
             let construct = format!("CAST AS {name}; there are {known}");
             return Err(SqlError::unsupported(construct, offset));
@@ -37,7 +38,11 @@ impl Parser<'_> {
         let _ =
             self.take_word("PRECISION") || self.take_word("VARYING") || self.take_word("INTEGER");
         let sizes = self.sizes()?;
-        if kind == CastType::Moment && (self.take_word("WITH") || self.take_word("WITHOUT")) {
+        let has_zone = self.is_word("WITH");
+        if matches!(kind, CastType::Moment | CastType::ZonedMoment)
+            && (self.take_word("WITH") || self.take_word("WITHOUT"))
+        {
+            kind = if has_zone { CastType::ZonedMoment } else { kind };
             self.expect_word("TIME")?;
             self.expect_word("ZONE")?;
         }
@@ -50,7 +55,7 @@ impl Parser<'_> {
             (CastType::Decimal, [_, digits]) if is_exact => cut(Function::Round, *digits),
             (CastType::Decimal, [_]) if is_exact => cut(Function::Round, 0),
             (CastType::Text, [length]) => cut(Function::Left, *length),
-            _ => cast,
+            _ => of_local(cast),
         })
     }
 

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use super::lexer::TokenKind;
 use super::literal::number;
 use super::parser::{Parser, binary, is_reserved};
+use super::zone::of_local;
 use crate::Value;
 use crate::sql::error::SqlError;
 use crate::sql::tree::expr::{Expr, Leaf, Name, Operator, PathStep};
@@ -62,7 +63,12 @@ impl Parser<'_> {
                 self.deepen()?;
                 let is_sum = operator == Operator::Add;
                 let span = self.span(if is_sum { Some } else { TimeSpan::negated })?;
-                expr = Expr::Call(Function::Shift(span), vec![self.row(expr, &mut rest)?]);
+                if self.is_at("TIME") {
+                    let construct = "AT TIME ZONE after an INTERVAL; put the sum in parentheses";
+                    return Err(SqlError::unsupported(construct, self.offset()));
+                }
+                expr =
+                    of_local(Expr::Call(Function::Shift(span), vec![self.row(expr, &mut rest)?]));
             } else {
                 rest.push((operator, self.product()?));
             }
@@ -79,7 +85,7 @@ impl Parser<'_> {
         if !self.take_symbol("+") {
             return Err(SqlError::unsupported(LONE_INTERVAL, offset));
         }
-        Ok(Expr::Call(Function::Shift(span), vec![self.product()?]))
+        Ok(of_local(Expr::Call(Function::Shift(span), vec![self.product()?])))
     }
 
     fn product(&mut self) -> Result<Expr<Leaf>, SqlError> {
@@ -96,8 +102,10 @@ impl Parser<'_> {
         let mut expr = self.unary()?;
         let (depth, mut rest) = (self.depth, Vec::new());
         loop {
+            expr = self.at_zones(expr)?;
             let function = if self.take_symbol("||") {
-                rest.push((Operator::Concat, self.unary()?));
+                let other = self.unary()?;
+                rest.push((Operator::Concat, self.at_zones(other)?));
                 continue;
             } else if self.take_symbol("->>") {
                 Function::Member
@@ -118,7 +126,7 @@ impl Parser<'_> {
         Some(operator)
     }
 
-    fn unary(&mut self) -> Result<Expr<Leaf>, SqlError> {
+    pub(super) fn unary(&mut self) -> Result<Expr<Leaf>, SqlError> {
         if self.take_symbol("-") {
             return Ok(Expr::Negate(Box::new(self.deeper(Self::unary)?)));
         }

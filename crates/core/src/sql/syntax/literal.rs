@@ -29,6 +29,8 @@ impl Parser<'_> {
             && (self.is_word_at(1, "WITH") || self.is_word_at(1, "WITHOUT"))
             && self.is_word_at(2, "TIME")
             && self.is_word_at(3, "ZONE");
+        let kind =
+            if has_zone && self.is_word_at(1, "WITH") { Some(CastType::ZonedMoment) } else { kind };
         let words = if has_zone { 4 } else { 1 };
         let TokenKind::Text(text) = self.peek_at(words).clone() else { return Ok(None) };
         self.skip(words);
@@ -44,8 +46,11 @@ impl Parser<'_> {
             Some(CastType::Date) => {
                 literal(moment(&text, "a date such as '2026-01-31'")?.get(..10))
             }
-            Some(CastType::Moment) => {
-                literal(Some(&moment(&text, "a moment such as '2026-01-31 10:00:00'")?))
+            Some(kind @ (CastType::Moment | CastType::ZonedMoment)) => {
+                let usual = moment(&text, "a moment such as '2026-01-31 10:00:00'")?;
+                // Without an offset it is a local time there, which the usual form would hide.
+                let is_converted = kind == CastType::Moment && self.is_before_zone();
+                literal(Some(if is_converted { text.trim() } else { &usual }))
             }
             Some(kind) => Expr::Call(Function::Cast(kind), alloc::vec![literal(Some(&text))]),
             None if word.eq_ignore_ascii_case("TIME") => {

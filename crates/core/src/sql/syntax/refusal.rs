@@ -42,6 +42,7 @@ to_char date_format format_date format_timestamp: write strftime('%Y-%m-%d', mom
 datediff date_diff julianday timestampdiff age: write unixepoch(later) - unixepoch(earlier), which is in seconds
 dateadd date_add date_sub timestampadd adddate: write moment + INTERVAL '1 day'
 to_timestamp from_unixtime: write datetime(seconds, 'unixepoch')
+convert_tz convert_timezone from_utc_timestamp to_utc_timestamp: write moment AT TIME ZONE 'Europe/Berlin'
 unix_timestamp epoch: write unixepoch(moment)
 to_date str_to_date strptime make_date: write CAST('2026-01-31' AS DATE)
 dayofweek weekday dayofyear quarter: write extract(dow FROM moment), or doy or quarter

@@ -1,6 +1,8 @@
 //! The scalar functions: their names and their arguments.
 
 use super::time::{DatePart, TimeSpan};
+use super::zone::ZoneStep;
+use crate::time::zone::Zone;
 
 /// A function. Arguments that must be literals, such as the part of `extract`, are part of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -70,6 +72,8 @@ pub(crate) enum Function {
     Tumble(TimeSpan),
     UnixEpoch,
     Upper,
+    /// A step with a time. Its zone, if it has one, is here or else the second argument.
+    Zoned(ZoneStep, Option<Zone>),
 }
 
 /// The types to which `CAST` converts.
@@ -81,6 +85,8 @@ pub(crate) enum CastType {
     Integer,
     Moment,
     Text,
+    /// `TIMESTAMPTZ`. It differs from `Moment` only beside `AT TIME ZONE`.
+    ZonedMoment,
 }
 
 impl CastType {
@@ -94,7 +100,8 @@ impl CastType {
             }
             "bigint" | "int" | "int2" | "int4" | "int8" | "integer" | "signed" | "smallint"
             | "tinyint" => Self::Integer,
-            "datetime" | "timestamp" | "timestamptz" => Self::Moment,
+            "datetime" | "timestamp" => Self::Moment,
+            "timestamptz" => Self::ZonedMoment,
             "char" | "character" | "nvarchar" | "string" | "text" | "varchar" => Self::Text,
             _ => return None,
         })
@@ -197,6 +204,7 @@ impl Function {
             Self::Tumble(_) => "tumble",
             Self::UnixEpoch => "unixepoch",
             Self::Upper => "upper",
+            Self::Zoned(step, _) => step.name(),
         }
     }
 

@@ -59,7 +59,7 @@ export class Keeper {
   }
 
   /** Reads what is kept of some addresses. Resolves to the option `keeping` of `live.js`; is undefined without a storage. */
-  load(addresses: string[]): Promise<object> | undefined {
+  load(addresses: string[]): Promise<{ definitions(): string }> | undefined {
     const storage = this.#storage;
     this.#servers = addresses.map(serverOf);
     if (!storage) return undefined;
@@ -69,7 +69,12 @@ export class Keeper {
       this.unfollow();
       void storage.run(undefined, (store) => storage.removeRows(store));
     };
-    const keeping = { take: () => log.take(), refuse: () => log.refuse(), disown };
+    const keeping = {
+      definitions: () => log.definitions(),
+      take: () => log.take(),
+      refuse: () => log.refuse(),
+      disown,
+    };
     const loaded = Promise.resolve(this.#opening).then(() => this.outbox.read());
     return loaded.then(() => log.load()).then(() => keeping);
   }

@@ -1,0 +1,2 @@
+/** The data of time zones, which `wasm.js` lacks. */
+export const text: string;
