@@ -15,6 +15,8 @@ mod laws;
 #[cfg(not(target_family = "wasm"))]
 mod many_types;
 #[cfg(not(target_family = "wasm"))]
+mod nested_rows;
+#[cfg(not(target_family = "wasm"))]
 mod nursery;
 #[cfg(not(target_family = "wasm"))]
 mod oracle;

@@ -8,6 +8,7 @@ mod dialects;
 mod forms;
 mod generate;
 mod joins;
+mod lists;
 mod nested;
 mod overs;
 mod windows;

@@ -5,6 +5,7 @@
 //! kind. So rows are copied, compared and kept for undoing without decoding them.
 
 mod lists;
+mod pieces;
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
@@ -100,7 +101,7 @@ impl Cell {
         Self(Self::of_code(TEXT, code).0 | IS_LIST)
     }
 
-    const fn is_list(self) -> bool {
+    pub(crate) const fn is_list(self) -> bool {
         self.kind() == TEXT && self.0 & IS_LIST != 0
     }
 
@@ -201,6 +202,7 @@ impl Dictionary {
     /// Lets copies share the current texts.
     pub(crate) fn share(&mut self) {
         self.texts.share();
+        self.lists.pieces.share();
     }
 
     /// Returns the number of texts.
@@ -270,15 +272,28 @@ impl Dictionary {
         Cell::of_list(code)
     }
 
+    /// Returns the cell of a text that may be one of many long versions. They share what they can.
+    pub(crate) fn version(&mut self, text: &str) -> Cell {
+        if text.len() < pieces::SHORTEST
+            || self.texts.find(text).is_some()
+            || self.lists.find_stretch(text.as_bytes()).is_some()
+        {
+            return self.text(text);
+        }
+        let (code, bytes) = self.lists.add_in_pieces(text);
+        self.computed += bytes as u64;
+        Cell::of_list(code)
+    }
+
     /// Returns the number of elements, if [`Dictionary::list`] has kept it. The text is then as that
     /// function expects it.
     pub(crate) fn list_len(&self, cell: Cell) -> Option<usize> {
-        cell.is_list().then(|| self.lists.count(cell.code()))
+        cell.is_list().then(|| self.lists.count(cell.code()))?
     }
 
-    /// Returns the bytes of the elements of a list, and 0 for other cells.
+    /// Returns the bytes of a list, and 0 for other cells.
     pub(crate) fn list_bytes(&self, cell: Cell) -> usize {
-        if cell.is_list() { self.lists.elements(cell.code()).len() } else { 0 }
+        if cell.is_list() { self.lists.text(cell.code()).len() } else { 0 }
     }
 
     #[inline]

@@ -21,6 +21,7 @@ mod intake;
 mod kinds;
 mod late;
 mod memory;
+mod nesting;
 mod quarantine;
 mod read;
 mod reading;
@@ -492,7 +493,7 @@ impl<'a> View<'a> {
     /// clauses imply it.
     pub fn column_types(self) -> impl Iterator<Item = Option<ColumnType>> + 'a {
         let declared = match &self.state.fold {
-            Fold::Declared(declared) => declared.types.as_slice(),
+            Fold::Declared(declared) => &*declared.types,
             Fold::Projector(_) | Fold::Batched(_) | Fold::Query { .. } => &[],
         };
         let unknown = core::iter::repeat(None);

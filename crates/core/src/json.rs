@@ -64,6 +64,20 @@ impl<'a> Json<'a> {
         self.text
     }
 
+    /// Appends the value's text without the space between its parts, so on one line.
+    pub fn write_compact(self, out: &mut String) {
+        let (mut start, mut is_in_string, mut is_escaped) = (0, false, false);
+        for (at, byte) in self.text.bytes().enumerate() {
+            is_in_string ^= byte == b'"' && !is_escaped;
+            is_escaped = byte == b'\\' && !is_escaped;
+            if byte <= b' ' && !is_in_string {
+                out.push_str(&self.text[start..at]);
+                start = at + 1;
+            }
+        }
+        out.push_str(&self.text[start..]);
+    }
+
     /// Returns true if the value is `null`.
     pub fn is_null(self) -> bool {
         self.text == "null"

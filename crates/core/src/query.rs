@@ -15,6 +15,7 @@ mod over;
 mod result;
 mod stream;
 mod top;
+mod unnest;
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -22,7 +23,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use crate::cell::{Cell, Dictionary};
-use crate::sql::{EvaluateError, Expr, Scope};
+use crate::sql::{EvaluateError, Expr, Nesting, Scope};
 use crate::table::{ChangedRow, Slot, Table};
 use crate::{Key, OverBudget};
 pub(crate) use bind::{SourceShape, bind, sources};
@@ -33,6 +34,7 @@ use meter::Meter;
 use result::{Items, ResultRows, ResultState};
 use stream::{Stream, StreamChange};
 pub(crate) use top::Term;
+use unnest::Unnest;
 
 /// The source of a value in an expression of a query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,6 +51,8 @@ pub(crate) struct Query {
     branches: Vec<Branch>,
     /// For each source, the branch that reads it, and its number in that branch.
     inputs: Vec<(usize, usize)>,
+    /// The extent to which each column is JSON.
+    pub(crate) nesting: Vec<Nesting>,
     result: ResultRows,
     errors: Rc<Errors>,
     /// True until it has read the rows of its sources.
@@ -90,6 +94,7 @@ enum ResultPlan {
     Each(Option<Expr<Operand>>),
     /// A result row for each group, with the group's values as its key.
     Group(Box<Group>),
+    Unnest(Unnest),
 }
 
 /// The state of a query that depends on the rows of its sources, taken when no change is under way.
@@ -162,6 +167,11 @@ impl Query {
     /// columns alone.
     pub(crate) fn terms(&self) -> Option<&[Term]> {
         self.result.terms()
+    }
+
+    /// Does the same, but returns no columns if it does not sort.
+    pub(crate) fn order(&self) -> Option<&[Term]> {
+        if self.ordered().is_some() { self.terms() } else { Some(&[]) }
     }
 
     /// Returns the rows that are left out because they could not be computed, with the error.
@@ -254,7 +264,10 @@ impl Query {
             for (number, (slot, before, after)) in (1_usize..).zip(changes) {
                 let change = StreamChange { slot, key: source.key(slot), before, after };
                 branch.change(change, &mut self.result, &mut context);
-                if number.is_multiple_of(CHECKED_AFTER) {
+                // One row may have hundreds of thousands of elements.
+                if number.is_multiple_of(CHECKED_AFTER)
+                    || matches!(branch.plan, ResultPlan::Unnest(_))
+                {
                     meter.check(branch, &context)?;
                 }
             }
@@ -328,7 +341,7 @@ impl Branch {
     fn checkpoint(&self) -> (Vec<JoinState>, Option<GroupState>) {
         let group = match &self.plan {
             ResultPlan::Group(group) => Some(group.checkpoint()),
-            ResultPlan::Each(_) => None,
+            ResultPlan::Each(_) | ResultPlan::Unnest(_) => None,
         };
         (self.joins.iter().map(Join::checkpoint).collect(), group)
     }
@@ -397,6 +410,7 @@ impl Branch {
         context.work += CHANGE_WORK;
         let error = match &mut self.plan {
             ResultPlan::Group(group) => group.change(change, context),
+            ResultPlan::Unnest(unnest) => unnest.change(&self.items.exprs, change, context),
             ResultPlan::Each(filter) => {
                 let computed = change.after.map_or(Ok(false), |row| {
                     let mut scope = RowScope { row, dictionary: context.dictionary };

@@ -20,7 +20,7 @@ use alloc::vec::Vec;
 
 use crate::cold::ColdError;
 use crate::{Digest, Epoch, EvaluateError, Key, OverBudget, Position, Row, SqlError, Timestamp};
-pub(crate) use aggregate::aggregate;
+pub(crate) use aggregate::{aggregate, bind_aggregates};
 use cursor::Cursor;
 pub use cursor::CursorError;
 pub(crate) use index::Index;

@@ -67,6 +67,12 @@ impl Value {
         })
     }
 
+    /// Returns the JSON in a text. That is how to read a cell of one of the
+    /// [`View::nested_columns`](crate::View::nested_columns). Any other cell there stands for itself.
+    pub fn as_json(&self) -> Option<Json<'_>> {
+        if let Self::Text(text) = self { Json::parse(text).ok() } else { None }
+    }
+
     /// Returns true if the value is NULL.
     pub const fn is_null(&self) -> bool {
         matches!(self, Self::Null)

@@ -194,9 +194,11 @@ impl Everview {
     ///
     /// When the read is invalid, or a row is no `T`.
     pub fn query<T: DeserializeOwned>(&self, read: Read) -> Result<Vec<T>> {
-        let answer = self.read(move |engine| engine.query(&read, None))??;
-        let rows =
-            answer.rows.into_iter().map(|row| NamedRow::new(Arc::clone(&answer.columns), row).to());
+        let (answer, nested) = self
+            .read(move |engine| (engine.query(&read, None), engine.nested_columns(&read.view)))?;
+        let answer = answer?;
+        let named = |row| NamedRow::new(Arc::clone(&answer.columns), row).with_nested(&nested);
+        let rows = answer.rows.into_iter().map(|row| named(row).to());
         Ok(rows.collect::<Result<_, _>>()?)
     }
 

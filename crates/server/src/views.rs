@@ -25,7 +25,7 @@ use std::thread;
 use std::time::Duration;
 
 use everview_cluster::History;
-use everview_core::{Answer, AtTime, Engine, Position, Progress, Read, ReadError};
+use everview_core::{AtTime, Engine, Position, Progress, Read, ReadError};
 use everview_protocol::release::DryRun;
 use tokio::sync::{oneshot, watch};
 
@@ -201,7 +201,10 @@ impl Views {
     }
 
     /// Answers a query of the latest rows. A long one lets other work go on meanwhile.
-    pub(crate) async fn query(&self, read: Read) -> Result<Result<Answer, ReadError>, Stopped> {
+    pub(crate) async fn query(
+        &self,
+        read: Read,
+    ) -> Result<Result<scans::NestedAnswer, ReadError>, Stopped> {
         self.ask(|answer| Message::Query(LatestQuery { read, answer })).await
     }
 

@@ -16,7 +16,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::engine::exact;
 use crate::error::message;
-use crate::values::out;
+use crate::values::out_cell;
 
 /// The user of a node that asks for no key, and of an engine without a server.
 pub(crate) const ANONYMOUS: &str = "$anonymous";
@@ -283,8 +283,8 @@ impl AnyDecider for Decider {
 fn row(context: &Context<'_>, view: &str, key: &str) -> Option<JsValue> {
     let key: Option<Vec<_>> = Json::parse(key).ok()?.elements().map(Value::from_json).collect();
     let (found, row) = (context.row(view, &key?)?, Object::new());
-    for (column, value) in found.columns.iter().zip(found.cells.iter()) {
-        let cell = out(&javascript::Cell::from(value)).ok()?.js_value();
+    for (index, (column, value)) in found.columns.iter().zip(found.cells.iter()).enumerate() {
+        let cell = out_cell(value, found.nested.contains(&index)).ok()?.js_value();
         Reflect::set(&row, &column.into(), &cell).ok()?;
     }
     Some(row.into())

@@ -18,7 +18,7 @@ use crate::memory::Budget;
 use crate::projector::{Definition, Projector};
 use crate::reader::Reader;
 use crate::reading::refused;
-use crate::values::out;
+use crate::values::{out, out_cell, out_rows};
 
 /// The bytes of an input that are copied at once.
 const CHUNK_BYTES: u32 = 1 << 20;
@@ -178,14 +178,15 @@ impl Engine {
             (first.map_or(0, argument::count), count.map_or(usize::MAX, argument::count));
         let rows = view.page(first, count).map(|row| cells(&row)).collect();
         let position = engine.position();
-        out(&Page {
+        let page = Page {
             columns: view.columns().to_vec(),
             rows,
             total: view.len() as u64,
             position: position.get(),
             epoch: engine.log().epoch_at(position).get(),
             digest: view.digest().to_string(),
-        })
+        };
+        out_rows(&page, view.nested_columns())
     }
 
     /// Returns the row with a key. The key has the values of the key columns or, in a derived view,
@@ -198,8 +199,11 @@ impl Engine {
         view: &str,
         key: Vec<Ts<Cell>>,
     ) -> Result<Option<Vec<Ts<Cell>>>, JsValue> {
-        let row = named(self.engine(), view)?.get(&values(&key)?);
-        row.map(|row| row.iter().map(|value| out(&Cell::from(value))).collect()).transpose()
+        let view = named(self.engine(), view)?;
+        let nested = view.nested_columns();
+        let Some(row) = view.get(&values(&key)?) else { return Ok(None) };
+        let cell = |(column, value)| out_cell(value, nested.contains(&column));
+        row.iter().enumerate().map(cell).collect::<Result<_, _>>().map(Some)
     }
 
     /// Returns the net changes to a view's rows since the last call. The first call returns every
@@ -208,8 +212,9 @@ impl Engine {
     /// Throws `view-unknown`.
     pub fn deltas(&mut self, view: &str) -> Result<Vec<Ts<Delta>>, JsValue> {
         let engine = self.engine();
-        named(engine, view)?;
-        engine.drain_deltas(view).into_iter().map(|delta| out(&Delta::from(delta))).collect()
+        let nested = named(engine, view)?.nested_columns();
+        let deltas = engine.drain_deltas(view).into_iter();
+        deltas.map(|delta| out_rows(&Delta::from(delta), nested.clone())).collect()
     }
 
     /// Returns the events up to the playhead that views set aside, in order. For each view these
@@ -245,13 +250,21 @@ impl Engine {
         events
     }
 
-    /// Returns the type of each column of a view, such as `integer`, or `any` if it is not known.
+    /// Returns the type of each column of a view, such as `integer`, `json` for objects and lists, or
+    /// `any` if it is not known.
     ///
     /// Throws `view-unknown`.
     #[wasm_bindgen(js_name = columnTypes)]
     pub fn column_types(&mut self, view: &str) -> Result<Vec<String>, JsValue> {
-        let types = named(self.engine(), view)?.column_types();
-        Ok(types.map(|known| known.map_or("any", core::ColumnType::name).to_owned()).collect())
+        let view = named(self.engine(), view)?;
+        let mut types: Vec<String> = view
+            .column_types()
+            .map(|known| known.map_or("any", core::ColumnType::name).to_owned())
+            .collect();
+        for column in view.nested_columns() {
+            types[column] = "json".into();
+        }
+        Ok(types)
     }
 
     /// Returns the events after a position, or all, in Everview's own format. It takes a fraction

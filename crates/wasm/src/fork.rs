@@ -11,7 +11,7 @@ use crate::engine::{Engine, place};
 use crate::error::{Code, with_code};
 use crate::reader::Reader;
 use crate::reading::{read, refused};
-use crate::values::out;
+use crate::values::{out, out_rows};
 
 #[wasm_bindgen]
 impl Engine {
@@ -64,10 +64,11 @@ impl Engine {
         let there = (other.engine(), place(other_position));
         let diff = self.ask(|engine| engine.diff_with(view, place(position), there))?;
         other.check()?;
-        out(&Diff::from(diff.map_err(|error| match error {
+        let diff = diff.map_err(|error| match error {
             CompareError::View(error) => refused(error),
             error => Code::ForkRefused.error(error),
-        })?))
+        })?;
+        out_rows(&Diff::from(diff), self.engine().nested_columns(view))
     }
 
     /// Answers a query at another position than the playhead's. The playhead stays where it is.
@@ -84,7 +85,7 @@ impl Engine {
         let (position, now): (Position, _) = (place(position), now.map(javascript::moment));
         let query = read(&query)?;
         let answer = self.ask(|engine| engine.query_at(position, &query, now))?;
-        out(&Answer::from(answer.map_err(refused)?))
+        out_rows(&Answer::from(answer.map_err(refused)?), self.engine().nested_columns(&query.view))
     }
 }
 

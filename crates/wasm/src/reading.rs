@@ -12,7 +12,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 use crate::argument;
 use crate::engine::Engine;
 use crate::error::{Code, with_code};
-use crate::values::out;
+use crate::values::{out, out_rows};
 
 #[wasm_bindgen]
 impl Engine {
@@ -22,8 +22,9 @@ impl Engine {
     /// Throws `view-unknown`, `query-invalid` and `cursor-refused`.
     pub fn query(&mut self, query: Ts<Query>, now: Option<f64>) -> Result<Ts<Answer>, JsValue> {
         let now = now.map(javascript::moment);
-        let answer = self.engine().query(&read(&query)?, now).map_err(refused)?;
-        out(&Answer::from(answer))
+        let (engine, read) = (self.engine(), read(&query)?);
+        let answer = engine.query(&read, now).map_err(refused)?;
+        out_rows(&Answer::from(answer), engine.nested_columns(&read.view))
     }
 
     /// Runs a query and returns how it finds its rows.
@@ -44,8 +45,9 @@ impl Engine {
         now: Option<f64>,
     ) -> Result<Ts<Answer>, JsValue> {
         let now = now.map(javascript::moment);
-        let answer = self.engine().aggregate(&read(&query)?, aggregates, now).map_err(refused)?;
-        out(&Answer::from(answer))
+        let (engine, read) = (self.engine(), read(&query)?);
+        let answer = engine.aggregate(&read, aggregates, now).map_err(refused)?;
+        out_rows(&Answer::from(answer), engine.nested_aggregates(&read.view, aggregates))
     }
 
     /// Subscribes to a query. Returns the number for `poll`, which first returns every row as new.
@@ -71,8 +73,13 @@ impl Engine {
         if !self.engine().has_news(number).map_err(refused)? {
             return Ok(None);
         }
-        let batch = self.engine().poll(number, now).map_err(refused)?;
-        if batch.deltas.is_empty() { Ok(None) } else { out(&Batch::from(batch)).map(Some) }
+        let engine = self.engine();
+        let batch = engine.poll(number, now).map_err(refused)?;
+        if batch.deltas.is_empty() {
+            return Ok(None);
+        }
+        let nested = engine.nested_columns(engine.subscribed_view(number).unwrap_or_default());
+        out_rows(&Batch::from(batch), nested).map(Some)
     }
 
     /// Polls a subscription, and returns only whether the answer changed. That is quicker than `poll`

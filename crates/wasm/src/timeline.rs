@@ -10,7 +10,7 @@ use crate::argument;
 use crate::engine::{Engine, number, place, values};
 use crate::error::{Code, with_code};
 use crate::reading::refused;
-use crate::values::out;
+use crate::values::{out, out_rows};
 
 /// The number of changes that `history` returns by default.
 const LATEST: usize = 100;
@@ -41,7 +41,7 @@ impl Engine {
     /// Throws `view-unknown`.
     pub fn diff(&mut self, view: &str, from: f64, to: f64) -> Result<Ts<Diff>, JsValue> {
         let diff = self.ask(|engine| engine.diff(view, place(from), place(to)))?;
-        out(&Diff::from(diff.map_err(refused)?))
+        out_rows(&Diff::from(diff.map_err(refused)?), self.engine().nested_columns(view))
     }
 
     /// Returns the latest changes to a row up to the playhead, 100 by default. For a table view it
@@ -59,7 +59,7 @@ impl Engine {
         let latest = latest.map_or(LATEST, argument::count);
         let key = values(&key)?;
         let history = self.ask(|engine| engine.history(view, &key, latest))?;
-        out(&RowHistory::from(history.map_err(refused)?))
+        out_rows(&RowHistory::from(history.map_err(refused)?), self.engine().nested_columns(view))
     }
 
     /// Returns the events that made a cell what it is at the playhead. In a derived view, it also

@@ -1,7 +1,7 @@
 // Makes JavaScript values from a tape of numbers and one text, in one call for a whole answer.
 
 /** The tags on the tape, which `values.rs` writes. */
-const [NULL, FALSE, TRUE, NUMBER, TEXT, BIGINT, LIST, OBJECT] = [0, 1, 2, 3, 4, 5, 6, 7];
+const [NULL, FALSE, TRUE, NUMBER, TEXT, BIGINT, LIST, OBJECT, RECORD] = [0, 1, 2, 3, 4, 5, 6, 7, 8];
 
 /** The field names by their numbers. */
 const names = [];
@@ -30,6 +30,14 @@ function value(text, numbers) {
         object[name] = value(text, numbers);
       }
       return object;
+    }
+    case RECORD: {
+      // An assignment would take the name `__proto__` for the prototype.
+      const entries = [];
+      for (let left = numbers[at++]; left > 0; left -= 1) {
+        entries.push([text.slice(from, (from += numbers[at++])), value(text, numbers)]);
+      }
+      return Object.fromEntries(entries);
     }
     case BIGINT:
       return BigInt(text.slice(from, (from += numbers[at++])));

@@ -4,6 +4,8 @@
 use std::cell::RefCell;
 use std::fmt::{Error, Write as _};
 
+use everview_core::Value;
+use everview_core::json::Json;
 use everview_protocol::javascript::Cell;
 use serde::ser::{Error as _, Impossible, SerializeSeq, SerializeStruct};
 use serde::{Serialize, Serializer};
@@ -41,12 +43,35 @@ enum Tag {
     BigInt,
     List,
     Object,
+    /// An object whose names are texts on the tape.
+    Record,
 }
 
 /// Converts a Rust value to a JavaScript value.
 pub(crate) fn out<T: Tsify + Serialize>(value: &T) -> Result<Ts<T>, JsValue> {
-    let mut tape =
-        Tape { text: String::with_capacity(FIRST_ROOM), numbers: Vec::with_capacity(FIRST_ROOM) };
+    convert(value, Vec::new(), false)
+}
+
+/// Does the same for a value with rows, in whose `nested` columns the JSON becomes objects and lists.
+pub(crate) fn out_rows<T: Tsify + Serialize>(
+    value: &T,
+    nested: Vec<usize>,
+) -> Result<Ts<T>, JsValue> {
+    convert(value, nested, false)
+}
+
+/// Does the same for one cell.
+pub(crate) fn out_cell(value: &Value, is_nested: bool) -> Result<Ts<Cell>, JsValue> {
+    convert(&Cell::from(value), vec![0], is_nested)
+}
+
+fn convert<T: Tsify + Serialize>(
+    value: &T,
+    nested: Vec<usize>,
+    is_in_row: bool,
+) -> Result<Ts<T>, JsValue> {
+    let (text, numbers) = (String::with_capacity(FIRST_ROOM), Vec::with_capacity(FIRST_ROOM));
+    let mut tape = Tape { text, numbers, nested, is_in_row, column: 0 };
     value.serialize(&mut tape).map_err(with_code(Code::ArgumentInvalid))?;
     Ok(Ts::new_unchecked(value_of(&tape.text, &tape.numbers)))
 }
@@ -58,6 +83,11 @@ struct Tape {
     text: String,
     /// Tags, each followed by its numbers. The lengths of texts are in UTF-16 units.
     numbers: Vec<f64>,
+    nested: Vec<usize>,
+    /// True within a field that holds rows, if some columns are nested.
+    is_in_row: bool,
+    /// The index in the innermost list.
+    column: usize,
 }
 
 impl Tape {
@@ -85,6 +115,7 @@ impl Tape {
     }
 
     fn name(&mut self, name: &'static str) {
+        self.is_in_row = !self.nested.is_empty() && matches!(name, "rows" | "before" | "after");
         let number = NAMES.with_borrow_mut(|names| {
             names.iter().position(|known| std::ptr::eq(*known, name)).unwrap_or_else(|| {
                 add_name(name);
@@ -93,6 +124,31 @@ impl Tape {
             })
         });
         self.numbers.push(length(number));
+    }
+
+    /// Writes JSON, whose numbers stay as exact as those of cells.
+    fn json(&mut self, json: Json<'_>) -> Result<(), Error> {
+        let tag = match json.text().as_bytes()[0] {
+            b'[' => Tag::List,
+            b'{' => Tag::Record,
+            _ => {
+                let value = Value::from_json(json).unwrap_or_else(|| Value::text(json.text()));
+                return Cell(value).serialize(self);
+            }
+        };
+        self.tag(tag);
+        let count = self.numbers.len();
+        self.numbers.push(0.0);
+        for element in json.elements() {
+            self.numbers[count] += 1.0;
+            self.json(element)?;
+        }
+        for (name, member) in json.members() {
+            self.numbers[count] += 1.0;
+            self.text(&name);
+            self.json(member)?;
+        }
+        Ok(())
     }
 
     fn text(&mut self, text: &str) {
@@ -183,6 +239,15 @@ impl Serializer for &mut Tape {
     }
 
     fn serialize_str(self, text: &str) -> Result<(), Error> {
+        if self.is_in_row
+            && self.nested.contains(&self.column)
+            && let Ok(json) = Json::parse(text)
+        {
+            self.is_in_row = false;
+            self.json(json)?;
+            self.is_in_row = true;
+            return Ok(());
+        }
         self.tag(Tag::Text);
         self.text(text);
         Ok(())
@@ -223,6 +288,7 @@ impl Serializer for &mut Tape {
     }
 
     fn serialize_seq(self, len: Option<usize>) -> Result<Self, Error> {
+        self.column = 0;
         self.tag(Tag::List);
         self.numbers.push(length(len.ok_or_else(|| Error::custom("a list without a length"))?));
         Ok(self)
@@ -240,7 +306,9 @@ impl SerializeSeq for &mut Tape {
     type Error = Error;
 
     fn serialize_element<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Error> {
-        value.serialize(&mut **self)
+        value.serialize(&mut **self)?;
+        self.column += 1;
+        Ok(())
     }
 
     fn end(self) -> Result<(), Error> {

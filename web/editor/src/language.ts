@@ -12,11 +12,14 @@ export const KEYWORDS = words(
 );
 
 export const FUNCTIONS = words(
-  "abs ceil coalesce concat concat_ws date datetime day floor greatest hour instr json_extract least left length " +
+  "abs ceil coalesce concat concat_ws date datetime day floor greatest hour instr least left length " +
+    "json json_array json_array_length json_each json_extract json_object " +
     "lower ltrim minute mod month nullif replace right round rtrim second sign strftime substr timezone trim unixepoch upper year",
 );
 
-export const AGGREGATES = words("AVG COUNT MAX MIN SUM");
+export const AGGREGATES = words(
+  "AVG COUNT GROUP_CONCAT JSON_GROUP_ARRAY JSON_GROUP_OBJECT MAX MEDIAN MIN PERCENTILE_CONT STDDEV SUM VARIANCE",
+);
 
 /** The place of the reader in the text. */
 export interface Place {

@@ -7,6 +7,7 @@ use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::pieces::{Pieces, PiecesMark};
 use crate::hashed::Hashed;
 use crate::pages::List;
 use crate::text::hash;
@@ -23,7 +24,11 @@ pub(super) struct Lists {
     codes: Hashed,
     /// The bytes of the runs.
     bytes: usize,
+    /// The lists of groups, which may change anywhere. Their codes have the bit [`IN_PIECES`].
+    pub(super) pieces: Pieces,
 }
+
+const IN_PIECES: usize = 1 << 31;
 
 /// The text between the brackets of a list.
 #[derive(Debug, Clone, Copy, Default)]
@@ -41,6 +46,7 @@ struct ListSpan {
 pub(super) struct ListsMark {
     runs: usize,
     stretches: usize,
+    pieces: PiecesMark,
 }
 
 /// The bytes that a run takes beside its text, roughly.
@@ -48,22 +54,35 @@ const RUN_BYTES: usize = 64;
 
 impl Lists {
     /// Returns the text of a list without its brackets.
-    pub(super) fn elements(&self, code: usize) -> &str {
+    fn elements(&self, code: usize) -> &str {
         let ListSpan { run, start, end, .. } = self.stretches[code];
         &self.runs[run][start..end]
     }
 
     #[cold]
     pub(super) fn text(&self, code: usize) -> String {
-        ["[", self.elements(code), "]"].concat()
+        match code.checked_sub(IN_PIECES) {
+            Some(code) => self.pieces.text(code),
+            None => ["[", self.elements(code), "]"].concat(),
+        }
     }
 
-    pub(super) fn count(&self, code: usize) -> usize {
-        self.stretches[code].count as usize
+    pub(super) fn count(&self, code: usize) -> Option<usize> {
+        (code < IN_PIECES).then(|| self.stretches[code].count as usize)
+    }
+
+    /// Returns the code of a text that is not there as a stretch, and the bytes that were added for it.
+    pub(super) fn add_in_pieces(&mut self, text: &str) -> (usize, usize) {
+        let (code, bytes) = self.pieces.add(text);
+        (code + IN_PIECES, bytes)
     }
 
     #[inline(never)]
     pub(super) fn find(&self, text: &[u8]) -> Option<usize> {
+        self.find_stretch(text).or_else(|| Some(self.pieces.find(text)? + IN_PIECES))
+    }
+
+    pub(super) fn find_stretch(&self, text: &[u8]) -> Option<usize> {
         match text {
             [b'[', elements @ .., b']'] if !self.codes.is_empty() => {
                 self.find_hashed(hash(elements), elements)
@@ -90,6 +109,10 @@ impl Lists {
         if let Some(code) = self.find_hashed(hash, elements.as_bytes()) {
             return (code, 0);
         }
+        if let Some(code) = self.pieces.find(text.as_bytes()) {
+            return (code + IN_PIECES, 0);
+        }
+        let before = before.filter(|(code, _)| *code < IN_PIECES);
         // The run may have gone on with other elements: before a rewind, or in another row.
         let before = before.map(|(code, kept)| (self.stretches[code], kept));
         let (run, kept) = match before {
@@ -115,12 +138,17 @@ impl Lists {
     }
 
     pub(super) fn mark(&self) -> ListsMark {
-        ListsMark { runs: self.runs.len(), stretches: self.stretches.len() }
+        ListsMark {
+            runs: self.runs.len(),
+            stretches: self.stretches.len(),
+            pieces: self.pieces.mark(),
+        }
     }
 
     /// Removes the lists after a mark. Their elements stay in the runs that are older.
     pub(super) fn truncate(&mut self, mark: ListsMark) {
-        let Self { runs, stretches, codes, bytes } = self;
+        let Self { runs, stretches, codes, bytes, pieces } = self;
+        pieces.truncate(mark.pieces);
         while stretches.len() > mark.stretches {
             let (last, hash_of) = (stretches.len() - 1, |code: u32| stretches[code as usize].hash);
             codes.remove((stretches[last].hash, narrow(last)), hash_of);
@@ -132,7 +160,7 @@ impl Lists {
     }
 
     pub(super) fn memory(&self) -> usize {
-        self.bytes + self.stretches.memory() + self.codes.memory()
+        self.bytes + self.stretches.memory() + self.codes.memory() + self.pieces.memory()
     }
 }
 

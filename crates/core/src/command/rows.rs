@@ -3,6 +3,7 @@
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 use core::cell::{Cell, OnceCell};
 
 use super::EventStore;
@@ -15,6 +16,8 @@ pub struct FoundRow {
     pub columns: Arc<[String]>,
     /// A value for each column.
     pub cells: Row,
+    /// The [`View::nested_columns`](crate::View::nested_columns).
+    pub nested: Vec<usize>,
 }
 
 impl FoundRow {
@@ -56,7 +59,11 @@ pub(super) fn at_playhead(engine: &Engine, name: &str, key: &[Value]) -> RowAnsw
         return Err(format!("expected {expected} values for a key of `{name}`, found {found}"));
     }
     if let Some(cells) = view.get(key) {
-        return Ok(Some(FoundRow { columns: view.columns().into(), cells }));
+        return Ok(Some(FoundRow {
+            columns: view.columns().into(),
+            cells,
+            nested: view.nested_columns(),
+        }));
     }
     // Such a row is left out of the view, and yet it is not free.
     let error = view.errors().find(|(failed, _)| ***failed == *key);

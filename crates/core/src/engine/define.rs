@@ -290,15 +290,10 @@ impl Views {
                 Reads::Nothing => None,
             };
             let sources: Vec<usize> = query::sources(statement).filter_map(source).collect();
-            let shape = |index: &usize| {
-                let ViewState { table, key_columns, .. } = &self.all[*index];
-                let key_width = table.key_width();
-                let key_columns = if *key_columns == key_width { key_width } else { 0 };
-                query::SourceShape { columns: &table.columns, key_width, key_columns }
-            };
+            let shape = |index: &usize| self.all[*index].shape();
             let mut shapes: Vec<_> = sources.iter().map(shape).collect();
             if sources.is_empty() {
-                shapes.push(query::SourceShape { columns: &[], key_width: 0, key_columns: 0 });
+                shapes.push(query::SourceShape::default());
             }
             let (mut query, columns) = query::bind(statement, &shapes, &mut self.dictionary)
                 .map_err(|problem| error(waiting.name, "sql", problem))?;

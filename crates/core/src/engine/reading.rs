@@ -9,7 +9,8 @@ use alloc::vec::Vec;
 
 use super::{Engine, Fold, ViewState, Views};
 use crate::cell::Dictionary;
-use crate::reading::{Compiled, ReadSource, Subscription, aggregate, find};
+use crate::query::SourceShape;
+use crate::reading::{Compiled, ReadSource, Subscription, aggregate, bind_aggregates, find};
 use crate::{
     Answer, AsOf, Batch, DefineError, Delta, Explain, IndexDefinition, Position, Read, ReadError,
     Since, Timestamp, Violation,
@@ -109,9 +110,20 @@ impl Engine {
     ) -> Result<Answer, ReadError> {
         let view = self.views.number(&read.view)?;
         let as_of = self.as_of(view, now);
+        let state = &self.views.all[view];
+        let (nesting, order) = (state.nesting().to_vec(), state.shape().order.map(<[_]>::to_vec));
         self.views.with_source(view, |source, dictionary| {
             let (_, _, found) = find(read, source, dictionary)?;
-            let made = aggregate(aggregates, (source.table, &found.slots), dictionary)?;
+            let (columns, key_width) = (&*source.table.columns, source.table.key_width());
+            let shape = SourceShape {
+                columns,
+                key_width,
+                key_columns: 0,
+                nesting: &nesting,
+                order: order.as_deref(),
+            };
+            let bound = bind_aggregates(aggregates, shape, dictionary)?;
+            let made = aggregate(bound, (source.table, &found.slots), dictionary)?;
             let mut errors = found.errors;
             errors.extend(made.errors);
             Ok(Answer {
@@ -221,6 +233,11 @@ impl Engine {
     pub fn has_news(&self, subscription: u64) -> Result<bool, ReadError> {
         let unknown = ReadError::UnknownSubscription { number: subscription };
         Ok(self.subscriptions.all.get(&subscription).ok_or(unknown)?.has_news())
+    }
+
+    /// Returns the name of the view that a subscription reads, if there is one with this number.
+    pub fn subscribed_view(&self, subscription: u64) -> Option<&str> {
+        Some(&self.subscriptions.all.get(&subscription)?.read.view)
     }
 
     /// Ends a subscription. Returns false if there is none with this number.

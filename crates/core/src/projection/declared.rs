@@ -17,7 +17,7 @@ use alloc::vec::Vec;
 use super::{EventScope, ProjectError};
 use crate::ColumnType;
 use crate::cell::Cell;
-use crate::sql::Name;
+use crate::sql::{Name, Nesting};
 use crate::table::{Recorder, Table};
 use flat::FlatPlan;
 use item::ArrayItem;
@@ -33,9 +33,10 @@ pub(crate) struct Declared {
     pub(crate) columns: Vec<String>,
     pub(crate) key_columns: usize,
     /// The types of the columns, where they are declared or can be inferred.
-    pub(crate) types: Vec<Option<ColumnType>>,
+    pub(crate) types: Box<[Option<ColumnType>]>,
+    pub(crate) nesting: Box<[Nesting]>,
     /// The values of a new row.
-    defaults: Vec<Cell>,
+    defaults: Box<[Cell]>,
     /// The clauses.
     changes: Vec<CompiledClause>,
     /// The clauses that apply to each event type with its own entry, by their indexes.
@@ -213,7 +214,7 @@ impl Declared {
 
     /// Returns a new row with this key.
     pub(crate) fn new_row(&self, key: &[Cell]) -> Vec<Cell> {
-        let mut row = self.defaults.clone();
+        let mut row = self.defaults.to_vec();
         self.begin_row(key, &mut row);
         row
     }

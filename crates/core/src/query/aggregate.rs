@@ -1,5 +1,11 @@
 //! Keeps the aggregates of groups up to date. Each value that was added can be removed again.
 
+mod bag;
+mod collector;
+mod list;
+mod percentile;
+mod spread;
+
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
@@ -9,10 +15,11 @@ use hashbrown::HashMap;
 use super::{Operand, RowScope};
 use crate::cell::{Cell, Dictionary};
 use crate::pages::Pages;
-use crate::sorted::Sorted;
 use crate::sql::{Aggregation, EvaluateError, Expr};
 use crate::table::Slot;
 use crate::{Decimal, Value};
+use bag::{Bag, CountedValue};
+use collector::{Collected, Collector};
 
 /// The aggregates of a query and their state for each group. Aggregates over the same expression
 /// share their state.
@@ -25,6 +32,7 @@ pub(super) struct Aggregates {
     bagged: Vec<Expr<Operand>>,
     /// The arguments of aggregates with DISTINCT.
     counted: Vec<Counted>,
+    collectors: Vec<Collector>,
     held: AggregateState,
     parts: AggregateInput,
 }
@@ -46,6 +54,7 @@ pub(super) struct AggregateState {
     sums: Sums,
     bags: Vec<Bag>,
     sets: Vec<Set>,
+    collected: Vec<Collected>,
 }
 
 impl AggregateState {
@@ -54,6 +63,9 @@ impl AggregateState {
         self.sums.fractions.share(&other.sums.fractions);
         for (bag, other) in self.bags.iter_mut().zip(&other.bags) {
             bag.share(other);
+        }
+        for (collected, other) in self.collected.iter_mut().zip(&other.collected) {
+            collected.share(other);
         }
         for (set, other) in self.sets.iter_mut().zip(&other.sets) {
             set.times.share(&other.times);
@@ -66,7 +78,7 @@ impl AggregateState {
 
 impl Default for AggregateState {
     fn default() -> Self {
-        Self { sums: Sums::new(0), bags: Vec::new(), sets: Vec::new() }
+        Self { sums: Sums::new(0), bags: Vec::new(), sets: Vec::new(), collected: Vec::new() }
     }
 }
 
@@ -79,6 +91,7 @@ enum Measure {
     Distinct(usize),
     /// SUM or AVG with DISTINCT.
     SumOfDistinct(usize, Aggregation),
+    Collected(usize),
 }
 
 /// The contribution of one row to the aggregates. The allocation is reused for each row.
@@ -127,16 +140,6 @@ struct Fraction {
     fraction: i128,
 }
 
-/// The values of each group in order, with their counts.
-type Bag = Sorted<CountedValue>;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct CountedValue {
-    group: Slot,
-    times: u32,
-    cell: Cell,
-}
-
 /// The number of times that each value is in its group, by the number of the value, and the number
 /// of distinct values in each group.
 #[derive(Debug, Clone)]
@@ -168,6 +171,10 @@ impl Aggregates {
             (Aggregation::SumDistinct | Aggregation::AverageDistinct, Some(expr)) => {
                 Measure::SumOfDistinct(self.set(expr, true), aggregate)
             }
+            (
+                Aggregation::List(_) | Aggregation::Percentile(_) | Aggregation::Spread(_),
+                Some(expr),
+            ) => Measure::Collected(self.collector(aggregate, expr)),
             (aggregate, Some(expr)) => {
                 let summed = (expr, aggregate != Aggregation::Count);
                 let known = self.summed.iter().position(|known| *known == summed);
@@ -206,6 +213,15 @@ impl Aggregates {
         })
     }
 
+    fn collector(&mut self, aggregate: Aggregation, expr: Expr<Operand>) -> usize {
+        let is_it = |known: &Collector| known.aggregate == aggregate && known.argument == expr;
+        self.collectors.iter().position(is_it).unwrap_or_else(|| {
+            self.collectors.push(Collector::new(aggregate, expr));
+            self.held.collected.push(Collected::new(aggregate));
+            self.collectors.len() - 1
+        })
+    }
+
     pub(super) fn checkpoint(&self) -> AggregateState {
         self.held.clone()
     }
@@ -216,13 +232,14 @@ impl Aggregates {
 
     /// Returns the memory of the state of all groups, roughly, in bytes.
     pub(super) fn bytes(&self) -> usize {
-        let AggregateState { sums, bags, sets } = &self.held;
+        let AggregateState { sums, bags, sets, collected } = &self.held;
+        let collected = self.collectors.iter().zip(collected).map(|(it, held)| it.bytes(held));
         let bags = bags.iter().map(|bag| 2 * bag.len() * size_of::<CountedValue>());
         let sets = sets.iter().map(|set| set.times.memory() + set.sums.wholes.memory());
         let numbers = self.counted.iter().map(|counted| counted.numbers.allocation_size());
         sums.wholes.memory()
             + sums.fractions.memory()
-            + bags.chain(sets).chain(numbers).sum::<usize>()
+            + bags.chain(sets).chain(numbers).chain(collected).sum::<usize>()
     }
 
     /// Returns the arguments of all aggregates, which are expressions over a row.
@@ -231,6 +248,7 @@ impl Aggregates {
         summed
             .chain(&mut self.bagged)
             .chain(self.counted.iter_mut().map(|counted| &mut counted.expr))
+            .chain(self.collectors.iter_mut().map(|collector| &mut collector.argument))
     }
 
     /// Returns the argument of a measure, or `None` for `COUNT(*)`.
@@ -242,6 +260,7 @@ impl Aggregates {
             Measure::Distinct(index) | Measure::SumOfDistinct(index, _) => {
                 &self.counted[index].expr
             }
+            Measure::Collected(index) => &self.collectors[index].argument,
         })
     }
 
@@ -250,12 +269,15 @@ impl Aggregates {
     }
 
     /// Returns the contribution of a row to a measure: 1 to a count and the value to others. NULL
-    /// contributes nothing.
+    /// contributes nothing, except to JSON. The row must be the one that was computed last.
     pub(super) fn gives(
         &self,
         measure: usize,
         scope: &mut RowScope<'_>,
     ) -> Result<Option<Cell>, EvaluateError> {
+        if let Measure::Collected(index) = self.measures[measure] {
+            return Ok(self.collectors[index].value());
+        }
         let argument = self.argument(measure);
         let cell = argument.map_or(Ok(Cell::TRUE), |argument| argument.evaluate(scope))?;
         let counts =
@@ -270,6 +292,9 @@ impl Aggregates {
         sums.clear();
         for (argument, is_number) in &self.summed {
             sums.push(part(argument.evaluate(scope)?, *is_number, scope.dictionary)?);
+        }
+        for collector in &mut self.collectors {
+            collector.compute(scope)?;
         }
         if self.bagged.is_empty() && self.counted.is_empty() {
             Ok(())
@@ -296,8 +321,12 @@ impl Aggregates {
         Ok(())
     }
 
-    /// Adds the computed contribution to a group. With a sign of -1, removes it.
-    pub(super) fn add(&mut self, group: Slot, sign: i64, dictionary: &Dictionary) {
+    /// Adds the computed contribution of the row with this key to a group. With a sign of -1,
+    /// removes it.
+    pub(super) fn add(&mut self, group: Slot, sign: i64, key: &[Cell], dictionary: &Dictionary) {
+        for (collector, held) in self.collectors.iter_mut().zip(&mut self.held.collected) {
+            collector.add(held, (group, sign), key, dictionary);
+        }
         self.held.sums.add(group, sign, &self.parts.sums);
         if !self.parts.cells.is_empty() {
             self.add_cells(group, sign, dictionary);
@@ -310,7 +339,7 @@ impl Aggregates {
         let mut cells = self.parts.cells.iter().copied();
         for (bag, cell) in bags.iter_mut().zip(&mut cells) {
             if !cell.is_null() {
-                update_bag(bag, group, cell, sign, dictionary);
+                bag.count(bag.place(group, cell, dictionary), (group, cell), sign);
             }
         }
         for ((counted, set), cell) in self.counted.iter_mut().zip(sets).zip(cells) {
@@ -335,7 +364,7 @@ impl Aggregates {
         dictionary: &mut Dictionary,
         row: &mut Vec<Cell>,
     ) -> Result<(), EvaluateError> {
-        let AggregateState { sums, bags, sets } = &self.held;
+        let AggregateState { sums, bags, sets, collected } = &self.held;
         for measure in &self.measures {
             row.push(match *measure {
                 Measure::Rows => dictionary.integer(i64::try_from(rows).unwrap_or(i64::MAX)),
@@ -344,16 +373,12 @@ impl Aggregates {
                 }
                 Measure::Least(index) => {
                     let bag = &bags[index];
-                    let first =
-                        bag.find(|held: CountedValue| at_or_after(held, group, Ordering::Greater));
-                    let held = bag.get(first.unwrap_or_else(|place| place));
+                    let held = bag.get(bag.edge(group, Ordering::Greater));
                     held.filter(|held| held.group == group).map_or(Cell::NULL, |held| held.cell)
                 }
                 Measure::Greatest(index) => {
                     let bag = &bags[index];
-                    let end =
-                        bag.find(|held: CountedValue| at_or_after(held, group, Ordering::Less));
-                    let held = bag.before(end.unwrap_or_else(|place| place));
+                    let held = bag.before(bag.edge(group, Ordering::Less));
                     held.filter(|held| held.group == group).map_or(Cell::NULL, |held| held.cell)
                 }
                 Measure::Distinct(index) => {
@@ -363,34 +388,12 @@ impl Aggregates {
                 Measure::SumOfDistinct(index, aggregate) => {
                     sets[index].sums.get(group, 0).result(aggregate, dictionary)?
                 }
+                Measure::Collected(index) => {
+                    self.collectors[index].result(&collected[index], group, dictionary)?
+                }
             });
         }
         Ok(())
-    }
-}
-
-/// Compares a value with the edge of a group. Values of the group itself compare as `within`.
-fn at_or_after(held: CountedValue, group: Slot, within: Ordering) -> Ordering {
-    held.group.cmp(&group).then(within)
-}
-
-fn update_bag(bag: &mut Bag, group: Slot, cell: Cell, sign: i64, dictionary: &Dictionary) {
-    let place = bag.find(|held| {
-        // An integer and a decimal that are equal are kept apart. Otherwise the result would depend
-        // on which came first.
-        let by_value = || dictionary.compare(held.cell, cell);
-        let by_kind = || dictionary.is_decimal(held.cell).cmp(&dictionary.is_decimal(cell));
-        held.group.cmp(&group).then_with(by_value).then_with(by_kind)
-    });
-    match place {
-        Err(place) => bag.insert(place, CountedValue { group, times: 1, cell }),
-        Ok(place) => {
-            let Some(held) = bag.get_mut(place) else { return };
-            held.times = held.times.wrapping_add_signed(if sign < 0 { -1 } else { 1 });
-            if held.times == 0 {
-                bag.remove(place);
-            }
-        }
     }
 }
 

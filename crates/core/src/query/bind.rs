@@ -3,6 +3,7 @@
 mod conditions;
 mod join;
 mod names;
+mod nesting;
 mod overs;
 mod ranks;
 mod sequence;
@@ -17,12 +18,12 @@ use super::group::Group;
 use super::over::Overs;
 use super::result::{Items, ResultRows};
 use super::top::{Term, Top};
-use super::{Branch, Operand, Query, ResultPlan};
+use super::{Branch, Operand, Query, ResultPlan, Unnest};
 use crate::Value;
 use crate::cell::Dictionary;
 use crate::sql::{
-    Expr, FromItem, Leaf, PathStep, Reads, Select, SortTerm, SqlError, SqlProblem, Statement,
-    first_over,
+    Expr, FromItem, Leaf, Nesting, PathStep, Reads, Select, SortTerm, SqlError, SqlProblem,
+    Statement, first_over,
 };
 use join::Joins;
 use names::{Input, SelectNames};
@@ -32,12 +33,16 @@ use names::{Input, SelectNames};
 const MAX_SOURCES: usize = 21_845;
 
 /// The shape of a source.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct SourceShape<'a> {
     pub(crate) columns: &'a [String],
     pub(crate) key_width: usize,
     /// The number of its first columns that are known to identify a row, or 0.
     pub(crate) key_columns: usize,
+    /// The extent to which the first columns are JSON. The others are plain.
+    pub(crate) nesting: &'a [Nesting],
+    /// The columns that it is sorted by before its keys, or none if it is sorted by more.
+    pub(crate) order: Option<&'a [Term]>,
 }
 
 /// Returns the sources of a statement with their positions in the text. A view that is read twice
@@ -88,7 +93,11 @@ pub(crate) fn bind(
     let skipped = (skipped > 0).then(|| top(Some(skipped)));
     let width = bound.iter().map(|bound| bound.branch.items.exprs.len()).max().unwrap_or(0);
     let (mut branches, mut qualify, mut overs) = (Vec::new(), Vec::new(), None);
+    let mut nesting = vec![Nesting::Plain; columns.len()];
     for one in bound {
+        for (all, own) in nesting.iter_mut().zip(one.nesting) {
+            *all = own.max(*all);
+        }
         branches.push(one.branch);
         qualify.push(one.qualify);
         // The parser puts window functions into a SELECT of their own.
@@ -97,7 +106,10 @@ pub(crate) fn bind(
     number(&mut branches, dictionary);
     let result = ResultRows::new(columns.len(), width, qualify, [order, skipped], overs);
     let errors = Rc::default();
-    Ok((Query { branches, inputs, result, errors, is_new: true, computed: 0, work: 0 }, columns))
+    Ok((
+        Query { branches, inputs, nesting, result, errors, is_new: true, computed: 0, work: 0 },
+        columns,
+    ))
 }
 
 /// Sets what distinguishes the branches of a UNION ALL: the prefixes of their keys and the numbers
@@ -165,6 +177,7 @@ fn numbered(number: &Value, columns: usize, offset: usize) -> Result<usize, SqlE
 struct BoundSelect {
     branch: Branch,
     columns: Vec<String>,
+    nesting: Vec<Nesting>,
     qualify: Option<Top>,
     overs: Option<Overs>,
     terms: Vec<Term>,
@@ -178,8 +191,12 @@ fn bind_select(
     dictionary: &mut Dictionary,
 ) -> Result<BoundSelect, SqlError> {
     let mut names = SelectNames::new(inputs(select, shapes)?, dictionary, select.offset);
+    names.learn(shapes);
     let joins = Joins::bind(select, &mut names)?;
     let (columns, items) = names.items(select, is_first)?;
+    let items =
+        items.iter().map(|item| names.marked(select, item)).collect::<Result<Vec<_>, _>>()?;
+    let nesting = names.nestings(select, &items);
     names.aliases = Some((columns.clone(), items.clone()));
     let filter = select.filter.as_ref().map(|filter| names.scalar(filter)).transpose()?;
     if select.is_distinct || select.is_grouped() {
@@ -221,7 +238,12 @@ fn bind_select(
             let group = Group::new(filter, keys, names.aggregates, having);
             (ResultPlan::Group(Box::new(group)), width)
         }
-        None => (ResultPlan::Each(filter), source_key),
+        None => match Unnest::of(&exprs) {
+            Some(part) => {
+                (ResultPlan::Unnest(part), source_key + usize::from(part == Unnest::Elements))
+            }
+            None => (ResultPlan::Each(filter), source_key),
+        },
     };
     let items = Items::new(exprs, canonical_from, 0);
     let prefix = Vec::new();
@@ -237,7 +259,7 @@ fn bind_select(
         stage: 0,
     };
     joins.finish(&mut branch, shapes);
-    Ok(BoundSelect { branch, columns, qualify, overs, terms })
+    Ok(BoundSelect { branch, columns, nesting, qualify, overs, terms })
 }
 
 fn inputs<'a>(select: &Select, shapes: &[SourceShape<'a>]) -> Result<Vec<Input<'a>>, SqlError> {

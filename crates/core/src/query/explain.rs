@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 
 use super::stream::StreamChange;
-use super::{BATCH, Branch, Operand, Query, QueryContext, ResultPlan, RowScope};
+use super::{BATCH, Branch, Operand, Query, QueryContext, ResultPlan, RowScope, Unnest};
 use crate::cell::{Cell, Dictionary};
 use crate::order;
 use crate::sql::Expr;
@@ -153,7 +153,9 @@ impl Branch {
         };
         let expr = column.map(|column| &self.items.exprs[column]);
         match &self.plan {
-            ResultPlan::Each(_) => expr.into_iter().for_each(see),
+            // All columns of the elements come from the list in the first one.
+            ResultPlan::Unnest(Unnest::Elements) => see(&self.items.exprs[0]),
+            ResultPlan::Each(_) | ResultPlan::Unnest(_) => expr.into_iter().for_each(see),
             ResultPlan::Group(group) => {
                 group.filter.iter().chain(&group.keys).for_each(&mut see);
                 let measure = expr.and_then(|expr| group.measure_of(expr));

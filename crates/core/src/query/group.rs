@@ -106,7 +106,7 @@ impl Group {
             let Some(row) = row else { continue };
             match self.compute(&mut RowScope { row, dictionary: context.dictionary }) {
                 Ok(false) => {}
-                Ok(true) => self.add(sign, context.table, context.dictionary),
+                Ok(true) => self.add(sign, change.key, context.table, context.dictionary),
                 // The error of the old row was returned when it was new.
                 Err(found) => error = (sign > 0).then_some(found),
             }
@@ -186,14 +186,14 @@ impl Group {
         measure.map_or(Ok(Some(Cell::NULL)), |measure| self.aggregates.gives(measure, scope))
     }
 
-    fn add(&mut self, sign: i64, table: &mut Table, dictionary: &Dictionary) {
+    fn add(&mut self, sign: i64, row: &[Cell], table: &mut Table, dictionary: &Dictionary) {
         for window in 0..self.windows.1.len().max(1) {
             if let Some(start) = self.windows.1.get(window) {
                 self.key[self.windows.0] = *start;
             }
             let slot = table.slot(&self.key);
             self.note(slot, if sign < 0 { -1 } else { 1 });
-            self.aggregates.add(slot, sign, dictionary);
+            self.aggregates.add(slot, sign, row, dictionary);
         }
     }
 

@@ -74,7 +74,7 @@ impl Branch {
     fn bytes(&self) -> u64 {
         let groups = match &self.plan {
             ResultPlan::Group(group) => group.aggregates.bytes(),
-            ResultPlan::Each(_) => 0,
+            ResultPlan::Each(_) | ResultPlan::Unnest(_) => 0,
         };
         groups as u64 + self.joins.iter().map(|join| join.bytes() as u64).sum::<u64>()
     }

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::ReadError;
 use crate::cell::Dictionary;
-use crate::query;
+use crate::query::{self, Query, SourceShape};
 use crate::sql::{Inner, SqlError, parse_select};
 use crate::table::{Slot, Table};
 use crate::{EvaluateError, Key, Row};
@@ -22,17 +22,19 @@ pub(crate) struct Aggregated {
 
 const SELECT: &str = "SELECT ";
 
-/// Computes a list of aggregates, such as `COUNT(*) AS orders, SUM(total)`, over rows of a table.
-/// The results are those of a derived view over these rows.
-pub(crate) fn aggregate(
+fn wrong(items: &str, SqlError { offset, problem }: SqlError) -> ReadError {
+    let offset = offset.saturating_sub(SELECT.len()).min(items.len());
+    ReadError::Sql { place: "aggregates", problem: SqlError { offset, problem } }
+}
+
+/// Returns the query and the columns for a list of aggregates, such as `COUNT(*) AS orders,
+/// SUM(total)`.
+pub(crate) fn bind_aggregates(
     items: &str,
-    (table, slots): (&Table, &[Slot]),
+    shape: SourceShape<'_>,
     dictionary: &mut Dictionary,
-) -> Result<Aggregated, ReadError> {
-    let wrong = |SqlError { offset, problem }| {
-        let offset = offset.saturating_sub(SELECT.len()).min(items.len());
-        ReadError::Sql { place: "aggregates", problem: SqlError { offset, problem } }
-    };
+) -> Result<(Query, Vec<String>), ReadError> {
+    let wrong = |error| wrong(items, error);
     // FROM is on a line of its own, so that a comment in `items` cannot hide it.
     let sql = alloc::format!("{SELECT}{items}\nFROM view_rows");
     let selects = parse_select(&sql).map_err(wrong)?;
@@ -42,16 +44,22 @@ pub(crate) fn aggregate(
     if query::sources(statement).count() != 1 {
         return Err(wrong(SqlError::unsupported("UNION ALL", SELECT.len())));
     }
-    let shape = query::SourceShape {
-        columns: &table.columns,
-        key_width: table.key_width().max(1),
-        key_columns: 0,
-    };
-    let (mut query, columns) = query::bind(statement, &[shape], dictionary).map_err(wrong)?;
+    let shape = SourceShape { key_width: shape.key_width.max(1), ..shape };
+    let (query, columns) = query::bind(statement, &[shape], dictionary).map_err(wrong)?;
     if query.key_width() != 0 {
         let problem = SqlError::unsupported("what is no aggregate", SELECT.len());
         return Err(wrong(problem));
     }
+    Ok((query, columns))
+}
+
+/// Computes bound aggregates over rows of a table. The results are those of a derived view over these
+/// rows.
+pub(crate) fn aggregate(
+    (mut query, columns): (Query, Vec<String>),
+    (table, slots): (&Table, &[Slot]),
+    dictionary: &mut Dictionary,
+) -> Result<Aggregated, ReadError> {
     let mut rows = Table::new(table.columns.to_vec(), table.key_width());
     for slot in slots {
         let to = rows.slot(table.key(*slot));
@@ -74,7 +82,7 @@ pub(crate) fn aggregate(
         }),
         None => match errors.find(|(key, _)| key.is_empty()) {
             Some((_, error)) => Err(error.into()),
-            None => Err(wrong(SqlError::unsupported("what has no row", SELECT.len()))),
+            None => Err(wrong("", SqlError::unsupported("what has no row", SELECT.len()))),
         },
     }
 }

@@ -5,6 +5,7 @@ mod call;
 pub(super) mod error;
 pub(super) mod expr;
 mod json;
+pub(super) mod nesting;
 mod number;
 pub(super) mod operator;
 mod text;

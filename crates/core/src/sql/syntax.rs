@@ -1,10 +1,12 @@
 //! Turns text into trees. Many forms become simpler ones here, which is all that binding has to know.
 
+mod aggregate;
 mod call;
 mod cast;
 mod compare;
 mod compound;
 mod correlation;
+mod each;
 pub(super) mod expression;
 mod having;
 mod lexer;

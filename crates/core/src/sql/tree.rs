@@ -1,7 +1,9 @@
 //! The trees that the parser makes, and that binding and evaluation read.
 
+pub(super) mod aggregate;
 pub(super) mod expr;
 pub(super) mod function;
+pub(super) mod json;
 pub(super) mod modifier;
 pub(super) mod over;
 pub(super) mod select;

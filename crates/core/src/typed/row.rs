@@ -11,6 +11,7 @@ use serde::de::{DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Vi
 use serde_json::Error;
 
 use super::message::{problem, write};
+use crate::json::Json;
 use crate::{Row, Value, View};
 
 /// A row with the names of its columns.
@@ -18,6 +19,7 @@ use crate::{Row, Value, View};
 pub struct NamedRow {
     columns: Arc<[String]>,
     cells: Row,
+    nested: Vec<usize>,
 }
 
 /// A row or cell that is not what the program expects.
@@ -31,7 +33,13 @@ pub struct RowError {
 impl NamedRow {
     /// Creates a row from a name and a cell for each column.
     pub const fn new(columns: Arc<[String]>, cells: Row) -> Self {
-        Self { columns, cells }
+        Self { columns, cells, nested: Vec::new() }
+    }
+
+    /// Returns the row with the [`View::nested_columns`] of its view. A type that takes anything, such
+    /// as `serde_json::Value`, then gets objects and lists there instead of their text.
+    pub fn with_nested(self, nested: &[usize]) -> Self {
+        Self { nested: nested.to_vec(), ..self }
     }
 
     /// Returns a cell as a `T`. A cell that may be NULL needs an `Option`.
@@ -40,7 +48,7 @@ impl NamedRow {
     ///
     /// Returns an error if there is no such column, or if the cell has another type.
     pub fn get<T: DeserializeOwned>(&self, column: &str) -> Result<T, RowError> {
-        T::deserialize(&NamedCell::new(column, self.cell(column)?))
+        T::deserialize(&self.named(column, self.cell(column)?))
             .map_err(|error| self.error(problem(&error)))
     }
 
@@ -50,8 +58,7 @@ impl NamedRow {
     ///
     /// Returns an error if a field has no column, or if its cell has another type.
     pub fn to<T: DeserializeOwned>(&self) -> Result<T, RowError> {
-        let cells: Vec<_> =
-            self.cells().map(|(column, cell)| NamedCell::new(column, cell)).collect();
+        let cells: Vec<_> = self.cells().map(|(column, cell)| self.named(column, cell)).collect();
         let fields = MapDeserializer::new(cells.iter().map(|cell| (cell.column, cell)));
         T::deserialize(fields).map_err(|error| self.error(problem(&error)))
     }
@@ -64,6 +71,16 @@ impl NamedRow {
     fn cell(&self, column: &str) -> Result<&Value, RowError> {
         let found = self.cells().find(|(name, _)| *name == column).map(|(_, cell)| cell);
         found.ok_or_else(|| self.error(format!("no column `{column}`")))
+    }
+
+    fn named<'a>(&self, column: &'a str, value: &'a Value) -> NamedCell<'a> {
+        let is_it = |index: &usize| self.columns.get(*index).is_some_and(|name| name == column);
+        let json = match value {
+            Value::Null => "null".into(),
+            Value::Text(text) => write(&&**text),
+            other => other.to_string(),
+        };
+        NamedCell { column, value, json, is_nested: self.nested.iter().any(is_it) }
     }
 
     fn error(&self, problem: String) -> RowError {
@@ -84,7 +101,9 @@ impl<'a> View<'a> {
     /// Returns all rows in order, with the names of their columns.
     pub fn named_rows(self) -> impl Iterator<Item = NamedRow> + 'a {
         let columns: Arc<[String]> = self.columns().into();
-        self.rows().map(move |cells| NamedRow::new(Arc::clone(&columns), cells))
+        let nested = self.nested_columns();
+        self.rows()
+            .map(move |cells| NamedRow::new(Arc::clone(&columns), cells).with_nested(&nested))
     }
 }
 
@@ -117,20 +136,16 @@ struct NamedCell<'a> {
     column: &'a str,
     value: &'a Value,
     json: String,
+    is_nested: bool,
 }
 
-impl<'a> NamedCell<'a> {
-    fn new(column: &'a str, value: &'a Value) -> Self {
-        let json = match value {
-            Value::Null => "null".into(),
-            Value::Text(text) => write(&&**text),
-            other => other.to_string(),
-        };
-        Self { column, value, json }
-    }
-
+impl NamedCell<'_> {
     fn plain(&self) -> &str {
         &self.json
+    }
+
+    fn any(&self) -> &str {
+        self.is_nested.then(|| self.value.as_json()).flatten().map_or(&self.json, Json::text)
     }
 
     /// Returns the JSON for a list or an object, which views keep as text.
@@ -155,7 +170,9 @@ macro_rules! from_json {
 impl<'de> Deserializer<'de> for &'de NamedCell<'_> {
     type Error = Error;
 
-    from_json! { plain: deserialize_any() deserialize_newtype_struct(name: &'static str) }
+    from_json! { plain: deserialize_str() deserialize_string() }
+
+    from_json! { any: deserialize_any() deserialize_newtype_struct(name: &'static str) }
 
     from_json! { nested:
         deserialize_seq()
@@ -171,7 +188,7 @@ impl<'de> Deserializer<'de> for &'de NamedCell<'_> {
     }
 
     serde::forward_to_deserialize_any! {
-        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf unit
+        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char bytes byte_buf unit
         unit_struct identifier ignored_any
     }
 }
@@ -181,5 +198,29 @@ impl<'de> IntoDeserializer<'de, Error> for &'de NamedCell<'_> {
 
     fn into_deserializer(self) -> Self {
         self
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::collections::BTreeMap;
+    use alloc::string::String;
+    use alloc::vec;
+
+    use serde_json::json;
+
+    use crate::{Decimal, Definitions, Engine, ViewDefinition};
+
+    #[test]
+    fn a_nested_column_is_read_as_lists_and_objects_or_as_its_text() {
+        let sql = "SELECT json_array(json_object('price', 0.5)) AS lines, '[1]' AS note";
+        let views = vec![("q".into(), ViewDefinition::Query(sql.into()))];
+        let mut engine = Engine::default();
+        engine.define(&Definitions { views, ..Definitions::default() }).unwrap();
+        let row = engine.view("q").unwrap().named_rows().next().unwrap();
+        let line: BTreeMap<String, Decimal> = [("price".into(), "0.5".parse().unwrap())].into();
+        assert_eq!(row.get("lines"), Ok(vec![line]));
+        assert_eq!(row.to(), Ok(json!({ "lines": [{ "price": 0.5 }], "note": "[1]" })));
+        assert_eq!(row.get("lines"), Ok(String::from(r#"[{"price":0.5}]"#)));
     }
 }

@@ -24,7 +24,7 @@ pub fn saved(rows: &mut RowCache, engine: &Engine, query: &RowsQuery) -> Option<
         RowsFormat::Tabs => table(columns, &rows, "\t", "\n", |text, is_number| {
             without_formula(text, is_number).replace(['\t', '\n', '\r'], " ")
         }),
-        RowsFormat::Json => json(columns, &rows),
+        RowsFormat::Json => json(columns, &engine.nested_columns(&query.rows.view), &rows),
     })
 }
 
@@ -60,7 +60,7 @@ fn csv_cell(text: &str, is_number: bool) -> String {
     }
 }
 
-fn json(columns: &[String], rows: &[Row]) -> String {
+fn json(columns: &[String], nested: &[usize], rows: &[Row]) -> String {
     let mut out = String::from("[");
     for (place, row) in rows.iter().enumerate() {
         out.push_str(if place == 0 { "\n  {" } else { ",\n  {" });
@@ -72,7 +72,12 @@ fn json(columns: &[String], rows: &[Row]) -> String {
             out.push_str(": ");
             match value {
                 Value::Null => out.push_str("null"),
-                Value::Text(text) => quote(text, &mut out),
+                Value::Text(text) => {
+                    match nested.contains(&place).then(|| value.as_json()).flatten() {
+                        Some(json) => json.write_compact(&mut out),
+                        None => quote(text, &mut out),
+                    }
+                }
                 other => out.push_str(&other.to_string()),
             }
         }

@@ -29,6 +29,8 @@ pub(crate) struct Listing<'a> {
     /// The digest of all rows of the view, also of those that are not listed.
     pub(crate) digest: Digest,
     pub(crate) columns: Vec<String>,
+    /// The columns with objects and lists.
+    pub(crate) nested: Vec<usize>,
     pub(crate) len: usize,
     pub(crate) rows: Box<dyn Iterator<Item = Row> + 'a>,
 }
@@ -39,6 +41,7 @@ impl<'a> From<View<'a>> for Listing<'a> {
             name: view.name(),
             digest: view.digest(),
             columns: view.columns().to_vec(),
+            nested: view.nested_columns(),
             len: view.len(),
             rows: Box::new(view.rows()),
         }

@@ -63,6 +63,10 @@ impl Selection {
             Some(aggregates) => engine.aggregate(&read, aggregates, None)?,
             None => engine.query(&read, None)?,
         };
+        let nested = match &self.aggregate {
+            Some(aggregates) => engine.nested_aggregates(view, aggregates),
+            None => engine.nested_columns(view),
+        };
         if self.explain {
             eprint_line(&format!("found by: {}", answer.explain));
         }
@@ -77,6 +81,7 @@ impl Selection {
             name: view,
             digest: answer.as_of.digest,
             columns: answer.columns.to_vec(),
+            nested,
             len: answer.rows.len(),
             rows: Box::new(answer.rows.into_iter()),
         })

@@ -80,5 +80,7 @@ fn row(engine: &Engine, name: &str, key: &[Value]) -> Result<Option<NamedRow>> {
     if let Some(reason) = view.failure() {
         return Err(ReadError::Failed { view: name.into(), reason }.into());
     }
-    Ok(view.get(key).map(|row| NamedRow::new(view.columns().into(), row)))
+    Ok(view
+        .get(key)
+        .map(|row| NamedRow::new(view.columns().into(), row).with_nested(&view.nested_columns())))
 }

@@ -23,7 +23,7 @@ use utoipa::IntoParams;
 use self::list::List;
 use super::guard::{Limited, Within};
 use super::{Problem, event_stream, group_rows};
-use crate::command_line::output::json::push_value;
+use crate::command_line::output::json::push_cell;
 use crate::log::LogError;
 use crate::node::Node;
 use crate::slices::Slice;
@@ -173,12 +173,20 @@ enum Polled {
     Rows(Answer),
 }
 
+/// The read that gives some rows, their columns, and those of them that are nested.
+#[derive(PartialEq)]
+struct RowsShape {
+    read: Read,
+    columns: Vec<String>,
+    nested: Vec<usize>,
+}
+
 impl AskedRows {
-    /// Returns the read that gives these rows now, and their columns.
-    fn shape(&self, engine: &mut Engine) -> Result<(Read, Vec<String>), Problem> {
+    fn shape(&self, engine: &mut Engine) -> Result<RowsShape, Problem> {
         let read = group_rows::narrow(engine, &self.read, self.slice.as_ref())?;
         let columns = engine.view(&read.view).map(|view| view.columns().to_vec());
-        Ok((read, columns.unwrap_or_default()))
+        let nested = engine.nested_columns(&read.view);
+        Ok(RowsShape { read, columns: columns.unwrap_or_default(), nested })
     }
 
     fn poll(&self, engine: &mut Engine, number: u64, read: &Read) -> Result<Polled, Problem> {
@@ -203,7 +211,7 @@ struct Subscription {
     number: u64,
     asked: Arc<AskedRows>,
     /// The read that is subscribed, and the columns that the client was told.
-    shape: Arc<(Read, Vec<String>)>,
+    shape: Arc<RowsShape>,
     list: List,
 }
 
@@ -213,16 +221,20 @@ impl Subscription {
         let own = views.clone();
         let opened = views.run_on_latest(move |engine| {
             let shape = Arc::new(asked.shape(engine)?);
-            let number = engine.subscribe(&shape.0)?;
+            let number = engine.subscribe(&shape.read)?;
             // Created here, so that it also ends if the client has hung up meanwhile.
             let subscription = Self { views: own, number, asked, shape, list: List::default() };
-            let rows = subscription.asked.poll(engine, number, &subscription.shape.0)?;
+            let rows = subscription.asked.poll(engine, number, &subscription.shape.read)?;
             Ok::<_, Problem>((subscription, rows))
         });
         let (mut subscription, rows) = opened.await??;
         let text = match rows {
-            Polled::Changes(batch) => event(&batch, Some(&subscription.shape.1)),
-            Polled::Rows(answer) => subscription.list.event(&answer).unwrap_or_default(),
+            Polled::Changes(batch) => {
+                event(&batch, Some(&subscription.shape.columns), &subscription.shape.nested)
+            }
+            Polled::Rows(answer) => {
+                subscription.list.event(&answer, &subscription.shape.nested).unwrap_or_default()
+            }
         };
         Ok((subscription, text))
     }
@@ -233,14 +245,16 @@ impl Subscription {
         let (number, asked, told) = (self.number, Arc::clone(&self.asked), Arc::clone(&self.shape));
         let polled = self.views.run_on_latest(move |engine| {
             let has_news = asked.has_news(engine, number)?;
-            let news = has_news.then(|| asked.poll(engine, number, &told.0)).transpose()?;
+            let news = has_news.then(|| asked.poll(engine, number, &told.read)).transpose()?;
             Ok::<_, Problem>((news, asked.shape(engine)? == *told))
         });
         let (news, has_same_shape) = polled.await??;
         if has_same_shape {
             return Ok(news.and_then(|news| match news {
-                Polled::Changes(batch) => (!batch.deltas.is_empty()).then(|| event(&batch, None)),
-                Polled::Rows(answer) => self.list.event(&answer),
+                Polled::Changes(batch) => {
+                    (!batch.deltas.is_empty()).then(|| event(&batch, None, &self.shape.nested))
+                }
+                Polled::Rows(answer) => self.list.event(&answer, &self.shape.nested),
             }));
         }
         let (subscription, rows) = Self::open(&self.views, Arc::clone(&self.asked)).await?;
@@ -259,7 +273,7 @@ impl Drop for Subscription {
 }
 
 /// Returns changes as a server-sent event. With `columns`, they are all rows.
-fn event(batch: &Batch, columns: Option<&[String]>) -> String {
+fn event(batch: &Batch, columns: Option<&[String]>, nested: &[usize]) -> String {
     let (position, digest) = (batch.as_of.position.get(), batch.as_of.digest);
     let mut out = format!(
         "event: changes\nid: {position}\ndata: {{\"position\":{position},\"digest\":\"{digest}\","
@@ -271,11 +285,11 @@ fn event(batch: &Batch, columns: Option<&[String]>) -> String {
     out.push_str("\"changes\":[");
     for (index, delta) in batch.deltas.iter().enumerate() {
         out.push_str(if index == 0 { "{\"key\":" } else { ",{\"key\":" });
-        push_list(&delta.key, &mut out);
+        push_list(&delta.key, &[], &mut out);
         for (name, row) in [(",\"before\":", &delta.before), (",\"after\":", &delta.after)] {
             out.push_str(name);
             match row {
-                Some(row) => push_list(row, &mut out),
+                Some(row) => push_list(row, nested, &mut out),
                 None => out.push_str("null"),
             }
         }
@@ -285,13 +299,13 @@ fn event(batch: &Batch, columns: Option<&[String]>) -> String {
     out
 }
 
-fn push_list(values: &[Value], out: &mut String) {
+fn push_list(values: &[Value], nested: &[usize], out: &mut String) {
     out.push('[');
     for (index, value) in values.iter().enumerate() {
         if index > 0 {
             out.push(',');
         }
-        push_value(value, out);
+        push_cell(value, nested.contains(&index), out);
     }
     out.push(']');
 }

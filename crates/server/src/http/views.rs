@@ -176,7 +176,7 @@ pub(super) async fn read(
         if let Some(slice) = &slice {
             group_rows::conceal(engine, &read.view, slice, &mut answer);
         }
-        Ok::<_, Problem>((answer, at_time))
+        Ok::<_, Problem>(((answer, engine.nested_columns(&read.view)), at_time))
     };
     let (answer, at_time) = match at {
         Some(at) => node.views.run_at(at, ask).await??,
@@ -231,7 +231,7 @@ async fn reach(node: &Node, position: Position) -> Result<(), Problem> {
 /// Returns the response with the rows. `lacking` tells of events that the views at a time leave out.
 fn write(
     view: &str,
-    answer: Answer,
+    (answer, nested): (Answer, Vec<usize>),
     lacking: Option<AtTime>,
     form: RowFormat,
 ) -> Result<Response, Problem> {
@@ -243,7 +243,7 @@ fn write(
             out = format!("{{\"position\":{},\"digest\":\"{digest}\",\"rows\":[", position.get());
             for (index, row) in answer.rows.iter().enumerate() {
                 out.push_str(if index == 0 { "\n" } else { ",\n" });
-                rows::push_row(&names, row, &mut out);
+                rows::push_row(&names, &nested, row, &mut out);
             }
             out.push(']');
             if let Some(next) = &answer.next {
@@ -263,7 +263,7 @@ fn write(
         }
         RowFormat::Ndjson => {
             for row in &answer.rows {
-                rows::push_row(&names, row, &mut out);
+                rows::push_row(&names, &nested, row, &mut out);
                 out.push('\n');
             }
             "application/x-ndjson"
@@ -274,6 +274,7 @@ fn write(
                 name: view,
                 digest,
                 columns: answer.columns.to_vec(),
+                nested,
                 len: answer.rows.len(),
                 rows: Box::new(
                     answer.rows.iter().map(|row| row.iter().map(without_formula).collect()),

@@ -69,7 +69,7 @@ impl DueWork {
     pub(super) async fn run(&self, node: &Node, agent: &Agent, keys: &[Vec<u8>]) -> Ending {
         let names: Vec<String> = self.columns.names.iter().map(|name| quoted(name)).collect();
         let mut data = String::new();
-        push_row(&names, &self.row, &mut data);
+        push_row(&names, &self.columns.nested, &self.row, &mut data);
         match &self.reaction.action {
             ReactionAction::Command { command_type, .. } => {
                 self.send(node, command_type, data).await

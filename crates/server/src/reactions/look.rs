@@ -24,6 +24,7 @@ const TURN_TIME: Duration = Duration::from_millis(10);
 #[derive(Debug, Clone, Default)]
 pub(super) struct Columns {
     pub(super) names: Vec<String>,
+    pub(super) nested: Vec<usize>,
     pub(super) at: Option<usize>,
     pub(super) stream: Option<usize>,
 }
@@ -46,7 +47,7 @@ impl Columns {
             ReactionAction::Command { stream, .. } => Some(find("stream", stream)?),
             ReactionAction::Post(_) => None,
         };
-        Ok(Self { names, at, stream })
+        Ok(Self { names, nested: view.nested_columns(), at, stream })
     }
 
     /// Returns the numbers of the columns that say when and where the work is done.

@@ -241,7 +241,7 @@ fn described(
             work.key.and_then(|it| rows.get(&it)).zip(columns.as_ref())
         {
             let (names, mut text) = (columns.names.iter().map(|name| quoted(name)), String::new());
-            push_row(&names.collect::<Vec<_>>(), row, &mut text);
+            push_row(&names.collect::<Vec<_>>(), &columns.nested, row, &mut text);
             told["row"] = serde_json::from_str(&text).unwrap_or_default();
             told["due"] = json!(columns.due(row).ok().flatten().map(|due| due.to_string()));
         }

@@ -9,13 +9,12 @@ use std::time::{Duration, Instant};
 use everview_core::command::{AnyDecider, Context, Decision, DispatchError, Draft, MessageError};
 use everview_core::json::{Json, quote};
 use everview_core::{Event, Position, Value};
-use everview_protocol::number::{exact_float, is_safe};
-use serde_json::json;
 
 use super::description::AppDescription;
 use super::kept::{Folded, KeptStates};
 use super::quickjs::HostCall;
 use super::sandbox::{CallTerms, RulesError, Sandbox};
+use crate::command_line::output::json::push_exact;
 
 /// The most events that are folded in the time of a command. More get calls of their own.
 pub(crate) const FEW_EVENTS: u64 = 32;
@@ -203,18 +202,15 @@ fn command_json(context: &Context<'_>, command_type: &str, data: Json<'_>) -> St
 fn row_json(context: &Context<'_>, view: &str, key: &str) -> Option<String> {
     let key: Option<Vec<_>> = Json::parse(key).ok()?.elements().map(Value::from_json).collect();
     let row = context.row(view, &key?)?;
-    let cell = |value: &Value| match value {
-        Value::Null => json!(null),
-        Value::Bool(truth) => json!(truth),
-        Value::Int(number) if is_safe(*number) => json!(number),
-        Value::Int(number) => json!([number.to_string()]),
-        Value::Decimal(number) => {
-            exact_float(*number).map_or_else(|| json!(number.to_string()), |float| json!(float))
-        }
-        Value::Text(text) => json!(**text),
-    };
-    let cells: Vec<_> = row.columns.iter().zip(row.cells.iter().map(cell)).collect();
-    Some(json!(cells).to_string())
+    let mut out = String::from("[");
+    for (index, (column, cell)) in row.columns.iter().zip(&*row.cells).enumerate() {
+        out.push_str(if index == 0 { "[" } else { ",[" });
+        quote(column, &mut out);
+        out.push(',');
+        push_exact(cell, row.nested.contains(&index), &mut out);
+        out.push(']');
+    }
+    Some(out + "]")
 }
 
 fn read_decision(command_type: &str, answer: &str) -> Result<Decision, DispatchError> {

@@ -19,7 +19,18 @@ const MOST_SCANS: usize = 8;
 /// A query of the latest rows.
 pub(super) struct LatestQuery {
     pub(super) read: Read,
-    pub(super) answer: oneshot::Sender<Result<Answer, ReadError>>,
+    pub(super) answer: oneshot::Sender<Result<NestedAnswer, ReadError>>,
+}
+
+/// An answer, and its columns with objects and lists.
+pub(crate) type NestedAnswer = (Answer, Vec<usize>);
+
+impl LatestQuery {
+    fn send(self, engine: &Engine, answer: Result<Answer, ReadError>) {
+        let nested = engine.nested_columns(&self.read.view);
+        // The client may have hung up.
+        let _ = self.answer.send(answer.map(|answer| (answer, nested)));
+    }
 }
 
 /// The long queries that are not answered yet.
@@ -44,8 +55,7 @@ impl Scans {
             Ok(None) => engine.query(&query.read, None),
             Err(error) => Err(error),
         };
-        // The client may have hung up.
-        let _ = query.answer.send(answer);
+        query.send(engine, answer);
     }
 
     /// Goes on with the next scan for a moment.
@@ -65,8 +75,7 @@ impl Scans {
                 Ok(_) => return self.waiting.push_back(query),
                 Err(error) => Err(error),
             };
-            // The client may have hung up.
-            return drop(query.answer.send(answer));
+            return query.send(engine, answer);
         }
     }
 }

@@ -1,5 +1,6 @@
 // Sends only the changed rows of a query, so that the page makes no other objects anew.
 
+import { cellToJson } from "./cell.js";
 import type { Cell } from "./exports.js";
 
 /** The rows of a query in terms of its previous ones. */
@@ -10,18 +11,24 @@ export interface Change {
   added: Cell[][];
 }
 
+/** Objects and lists are new in each answer, so their texts are compared. */
+const compared = (cell: Cell) => (typeof cell === "object" && cell ? JSON.stringify(cellToJson(cell)) : cell);
+
+const isSameCell = (one: Cell, other: Cell) =>
+  one === other || (typeof one === typeof other && compared(one) === compared(other));
+
 /** Returns the change between two answers, or undefined if they are equal. */
 export function changeOf(
   before: readonly Cell[][],
   after: readonly Cell[][],
   columns: readonly string[],
 ): Change | undefined {
-  const text = (row: readonly Cell[]) => row.join("\0");
+  const text = (row: readonly Cell[]) => row.map(compared).join("\0");
   const known = new Map(before.map((row, place) => [text(row), place]));
   const added: Cell[][] = [];
   const places = Int32Array.from(after, (row) => {
     const place = known.get(text(row));
-    if (place !== undefined && row.every((cell, at) => cell === before[place][at])) return place;
+    if (place !== undefined && row.every((cell, at) => isSameCell(cell, before[place][at]))) return place;
     added.push(row);
     return -1;
   });

@@ -12,4 +12,5 @@ export type { LiveQuery } from "./live.js";
 export type { Condition, Sql } from "./condition.js";
 export { type SqlValue, sql } from "./sql.js";
 export type { History, Key, RowChange, StreamEvent } from "./inquiries.js";
+export type { Nested } from "./cell.js";
 export type { AppTypes, Cells, Checked, Found, RowOf, TypesOf } from "./typing.js";

@@ -1,5 +1,6 @@
 // The answer to a query as lists of cells, and as JSON.
 
+import { cellFromJson, cellToJson, type JsonCell } from "./cell.js";
 import { type Condition, textOf } from "./condition.js";
 import type { Cell } from "./exports.js";
 
@@ -8,8 +9,7 @@ export interface Table {
   readonly rows: readonly Cell[][];
 }
 
-/** A cell in JSON, which has no `bigint`. */
-export type JsonCell = Exclude<Cell, bigint> | { integer: string };
+export type { JsonCell };
 
 /** The parts of a query that its answer depends on. */
 export interface Asked {
@@ -25,9 +25,9 @@ export function keyOf({ view, where, orderBy, limit }: Asked): string {
 }
 
 export function toJson(row: readonly Cell[]): JsonCell[] {
-  return row.map((cell) => (typeof cell === "bigint" ? { integer: `${cell}` } : cell));
+  return row.map(cellToJson);
 }
 
 export function fromJson(row: readonly JsonCell[]): Cell[] {
-  return row.map((cell) => (typeof cell === "object" && cell ? BigInt(cell.integer) : cell));
+  return row.map(cellFromJson) as Cell[];
 }

@@ -1,5 +1,6 @@
 // The types that follow from definitions, and the checks of calls against them.
 
+import type { Nested } from "./cell.js";
 import type { RowQuery } from "./client.js";
 import type { Condition } from "./condition.js";
 import type { Cell } from "./exports.js";
@@ -23,6 +24,7 @@ export interface Cells {
   decimal: number | bigint | string | null;
   text: string | null;
   time: string | null;
+  json: Nested;
 }
 
 type Flat<Fields> = { [Name in keyof Fields]: Fields[Name] } & {};

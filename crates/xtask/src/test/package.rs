@@ -25,7 +25,8 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
         ["app", "deciders", "types", "first", "rows"].map(|name| format!("test/{name}.test.mjs")),
     );
     test.args(
-        ["rules", "build", "same", "behind", "zones"].map(|name| format!("test/{name}.test.mjs")),
+        ["rules", "build", "same", "behind", "zones", "nested"]
+            .map(|name| format!("test/{name}.test.mjs")),
     );
     test.args(["test/keep/folder.test.mjs", "test/keep/chromium.test.mjs"]);
     gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))

@@ -12,7 +12,7 @@ use super::plan::{Action, ClauseOperand, ColumnStep, CompiledClause, Compute, Co
 use super::{Declared, Each, KeyPart};
 use crate::cell::Dictionary;
 use crate::projection::Paths;
-use crate::sql::{Expr, Leaf, Name, parse_expr};
+use crate::sql::{Expr, Leaf, Name, Nesting, parse_expr};
 use crate::{Append, Clause, ColumnType, DefineError, DefineProblem, TableDefinition};
 use columns::TableColumns;
 
@@ -62,11 +62,24 @@ impl Declared {
             plan.splice(..0, any.iter().copied());
         }
         let types = columns.types();
-        let TableColumns { names, key_width: key_columns, defaults, .. } = columns;
+        let TableColumns { names, key_width: key_columns, nesting, defaults, .. } = columns;
         let each = slot.zip(compiler.item_paths).map(|(slot, paths)| Each { slot, paths });
+        let (types, nesting, defaults) = (types.into(), nesting.into(), defaults.into());
         let (columns, flat) = (names, Vec::new());
-        Ok(Self { key, each, columns, key_columns, types, defaults, changes, plans, any, flat }
-            .flatten())
+        Ok(Self {
+            key,
+            each,
+            columns,
+            key_columns,
+            types,
+            nesting,
+            defaults,
+            changes,
+            plans,
+            any,
+            flat,
+        }
+        .flatten())
     }
 }
 
@@ -179,7 +192,8 @@ impl Compiler<'_> {
         let (mut steps, mut written, mut is_entangled) = (Vec::new(), Vec::new(), false);
         for (verb, action, column, text) in assignments(clause) {
             let place = format!("{place}.{verb}.{column}");
-            let expr = self.expr(&place, text, columns)?;
+            let parsed = self.parse(&place, text)?;
+            let expr = self.bind(&place, &parsed, Some(&columns.names))?;
             expr.for_each_leaf(&mut |source| {
                 is_entangled |=
                     matches!(source, ClauseOperand::Column(read) if written.contains(read));
@@ -187,6 +201,10 @@ impl Compiler<'_> {
             let column = columns.index(column);
             let kind = InferredType::of(&expr, self.dictionary).after(action);
             columns.kinds[column] = columns.kinds[column].or(kind);
+            let nesting = parsed.nesting(&|_| Nesting::Plain);
+            let least =
+                if matches!(action, Action::Append(_)) { Nesting::Text } else { Nesting::Plain };
+            columns.nesting[column] = columns.nesting[column].max(nesting).max(least);
             written.push(column);
             let column_type = columns.declared[column];
             if matches!(action, Action::Append(_))
@@ -194,6 +212,10 @@ impl Compiler<'_> {
             {
                 return Err(self.error(&place, DefineProblem::ListType { found: other.name() }));
             }
+            let action = match (action, nesting) {
+                (Action::Append(limit), Nesting::Nested) => Action::AppendJson(limit),
+                _ => action,
+            };
             steps.push(ColumnStep { place, column, action, value: Compute::of(expr), column_type });
         }
         Ok(CompiledClause { place, when, steps, is_entangled, delete: clause.delete })

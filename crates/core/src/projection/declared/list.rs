@@ -1,17 +1,17 @@
 //! Columns that are lists. They hold the text of a JSON array.
 
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
 
 use crate::Value;
 use crate::cell::{Cell, Dictionary};
-use crate::json::{Json, quote};
-use crate::sql::EvaluateError;
+use crate::json::Json;
+use crate::sql::{EvaluateError, write_json};
 
 /// Appends an element to a list, and removes as many from its start as exceed the limit. NULL is
 /// the empty list. Appending NULL changes nothing.
 pub(super) fn append(
     list: Cell,
-    value: Cell,
+    (value, is_json): (Cell, bool),
     limit: usize,
     dictionary: &mut Dictionary,
 ) -> Result<Cell, EvaluateError> {
@@ -43,7 +43,7 @@ pub(super) fn append(
     };
     let kept = out.len() - 1;
     separate(&mut out);
-    write(&dictionary.value(value), &mut out);
+    write_json(&dictionary.value(value), is_json, &mut out);
     out.push(']');
     Ok(dictionary.list(&out, limit.min(count + 1), (list, kept)))
 }
@@ -58,14 +58,5 @@ fn array(list: &Value) -> Option<Json<'_>> {
 fn separate(out: &mut String) {
     if out.len() > 1 {
         out.push(',');
-    }
-}
-
-fn write(value: &Value, out: &mut String) {
-    match value {
-        Value::Null => out.push_str("null"),
-        Value::Bool(truth) => out.push_str(if *truth { "true" } else { "false" }),
-        Value::Int(_) | Value::Decimal(_) => out.push_str(&value.to_string()),
-        Value::Text(text) => quote(text, out),
     }
 }

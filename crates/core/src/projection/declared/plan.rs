@@ -175,6 +175,8 @@ pub(super) enum Action {
     Min,
     /// Appends to a list of at most this many elements.
     Append(usize),
+    /// Does the same with values that are JSON.
+    AppendJson(usize),
 }
 
 impl Action {
@@ -193,7 +195,8 @@ impl Action {
             Self::Min if value.is_null() => before,
             Self::Min if before.is_null() || dictionary.compare(value, before).is_lt() => value,
             Self::Max | Self::Min => before,
-            Self::Append(limit) => list::append(before, value, limit, dictionary)?,
+            Self::Append(limit) => list::append(before, (value, false), limit, dictionary)?,
+            Self::AppendJson(limit) => list::append(before, (value, true), limit, dictionary)?,
         })
     }
 }

@@ -29,7 +29,7 @@ impl Declared {
         table: &Table,
     ) -> Option<String> {
         let mut tracing = Tracing {
-            row: traced.before.map_or_else(|| self.defaults.clone(), <[Cell]>::to_vec),
+            row: traced.before.map_or_else(|| self.defaults.to_vec(), <[Cell]>::to_vec),
             is_there: traced.before.is_some(),
             place: None,
         };

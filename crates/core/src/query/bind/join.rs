@@ -144,6 +144,7 @@ impl Joins {
         }
         let filter = match &branch.plan {
             ResultPlan::Each(filter) => filter,
+            ResultPlan::Unnest(_) => &None,
             ResultPlan::Group(group) => &group.filter,
         };
         if let (Some(filter), 2..) = (filter, shapes.len()) {
@@ -272,6 +273,7 @@ impl Carried {
 fn for_each_expr(branch: &mut Branch, see: &mut dyn FnMut(&mut Expr<Operand>)) {
     match &mut branch.plan {
         ResultPlan::Each(filter) => filter.iter_mut().chain(&mut branch.items.exprs).for_each(see),
+        ResultPlan::Unnest(_) => branch.items.exprs.iter_mut().for_each(see),
         ResultPlan::Group(group) => {
             group.filter.iter_mut().chain(&mut group.keys).for_each(&mut *see);
             group.aggregates.arguments().for_each(see);

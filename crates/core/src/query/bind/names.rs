@@ -7,11 +7,11 @@ use alloc::vec::Vec;
 
 use crate::Value;
 use crate::cell::Dictionary;
-use crate::query::Operand;
 use crate::query::aggregate::Aggregates;
+use crate::query::{Operand, Term};
 use crate::sql::{
-    Aggregation, Expr, Function, HIDDEN, Leaf, MAX_COLUMNS, Name, PathStep, Select, SelectItem,
-    SqlError, SqlProblem, too_many_columns,
+    Aggregation, Expr, Function, HIDDEN, Leaf, MAX_COLUMNS, Name, Nesting, OF_EACH, PathStep,
+    Select, SelectItem, SqlError, SqlProblem, too_many_columns,
 };
 
 /// A source of the SELECT.
@@ -47,6 +47,10 @@ pub(super) struct SelectNames<'a> {
     pub(super) aggregates: Aggregates,
     /// The pairs of columns that USING merged in a RIGHT or FULL JOIN, in which the first may be missing.
     pub(super) stand_ins: Vec<[usize; 2]>,
+    /// The extent to which each column of the sources is JSON.
+    pub(super) nesting: Vec<Nesting>,
+    /// The order of the first source.
+    pub(super) order: Option<&'a [Term]>,
 }
 
 impl<'a> SelectNames<'a> {
@@ -56,7 +60,17 @@ impl<'a> SelectNames<'a> {
         offset: usize,
     ) -> Self {
         let (aliases, group, aggregates) = (None, None, Aggregates::default());
-        Self { inputs, dictionary, offset, aliases, group, aggregates, stand_ins: Vec::new() }
+        Self {
+            inputs,
+            dictionary,
+            offset,
+            aliases,
+            group,
+            aggregates,
+            stand_ins: Vec::new(),
+            nesting: Vec::new(),
+            order: None,
+        }
     }
 
     /// Returns the names and expressions of the result's columns, with `*` expanded. `is_named` is
@@ -101,7 +115,10 @@ impl<'a> SelectNames<'a> {
                     }
                     for input in self.inputs.iter().filter(is_meant) {
                         for (column, name) in input.columns.iter().enumerate() {
-                            if of.is_none() && input.merged.contains(&column) || name == HIDDEN {
+                            if of.is_none() && input.merged.contains(&column)
+                                || (name == HIDDEN || name.starts_with(OF_EACH))
+                                    && !select.is_numbering()
+                            {
                                 continue;
                             }
                             let mut steps = vec![PathStep::Field(name.clone())];
@@ -185,7 +202,8 @@ impl<'a> SelectNames<'a> {
             (None, _) => {
                 let own = self.inputs.iter().filter(|input| !input.is_helper);
                 let known = own.flat_map(|input| &input.columns[..shown(input.columns)]);
-                let known: Vec<String> = known.cloned().collect();
+                let known: Vec<String> =
+                    known.filter(|name| !name.starts_with(OF_EACH)).cloned().collect();
                 if let (Some(view), Some(field)) = (view, field)
                     && !self.inputs.iter().any(|input| is_meant(&input))
                     && find(&known, view).is_none()
@@ -269,7 +287,7 @@ impl<'a> SelectNames<'a> {
             Expr::Call(Function::Hop { .. }, _) => {
                 Err(SqlError::unsupported("hop outside of GROUP BY", self.place(node)))
             }
-            _ => Ok(None),
+            _ => self.json(node, false),
         })
     }
 
@@ -330,17 +348,20 @@ impl<'a> SelectNames<'a> {
                 Expr::Call(Function::Hop { .. }, _) => {
                     Err(SqlError::unsupported("hop outside of GROUP BY", self.place(node)))
                 }
-                _ => Ok(None),
+                _ => self.json(node, true),
             }
         })
     }
 
     fn aggregate(
         &mut self,
-        aggregate: Aggregation,
+        mut aggregate: Aggregation,
         argument: Option<&Expr<Leaf>>,
     ) -> Result<Expr<Operand>, SqlError> {
-        let argument = argument.map(|argument| self.scalar(argument)).transpose()?;
+        let mut argument = argument.map(|argument| self.scalar(argument)).transpose()?;
+        if let (Aggregation::List(list), Some(entry)) = (&mut aggregate, &mut argument) {
+            self.sort_as_source(list, entry, self.offset)?;
+        }
         let keys = self.group.as_ref().map_or(0, Vec::len);
         Ok(Expr::Leaf(Operand::Column(keys + self.aggregates.add_measure(aggregate, argument))))
     }

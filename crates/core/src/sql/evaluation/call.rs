@@ -39,6 +39,9 @@ impl Function {
             let is_equal = || compare(&dictionary.value(a), &dictionary.value(b)).is_eq();
             return Ok((a == b || !a.is_null() && !b.is_null() && is_equal()).into());
         }
+        if let Self::Json(function, json) = self {
+            return function.call(json, arguments, dictionary);
+        }
         if self == Self::Common {
             return Ok(dictionary.common(arguments[0]));
         }
@@ -56,7 +59,12 @@ impl Function {
             return Ok(cell);
         }
         let result = self.of_values(dictionary.values(arguments))?;
-        Ok(dictionary.cell(&result))
+        Ok(match (self, &result) {
+            (Self::Member | Self::Part, Value::Text(part)) if arguments[0].is_list() => {
+                dictionary.version(part)
+            }
+            _ => dictionary.cell(&result),
+        })
     }
 
     /// Calls a function that only correlated subqueries are rewritten to.

@@ -66,7 +66,7 @@ const LONGEST_TEXT: usize = 1 << 20;
 
 /// Returns an error if a text of this length would be too long. The check comes before the text is
 /// made.
-pub(super) fn fits(operation: &'static str, length: usize) -> Result<(), EvaluateError> {
+pub(crate) fn fits(operation: &'static str, length: usize) -> Result<(), EvaluateError> {
     if length > LONGEST_TEXT {
         return Err(EvaluateError::TooLong { operation, limit: LONGEST_TEXT });
     }

@@ -13,6 +13,7 @@ use crate::Value;
 use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
 use crate::sql::tree::expr::{Aggregation, Expr, Leaf};
 use crate::sql::tree::function::Function;
+use crate::sql::tree::json::{JsonFunction, Nesting};
 use crate::sql::tree::modifier::Modifier;
 use crate::sql::tree::time::{DatePart, TimeSpan, unknown_format};
 use crate::sql::tree::zone::ZoneStep;
@@ -60,7 +61,10 @@ impl Parser<'_> {
             "tumble" | "hop" => self.window(word, offset),
             _ => match self.over_only(word, offset)? {
                 Some(expr) => return Ok(expr),
-                None => self.function(word, offset),
+                None => self
+                    .collection(word, offset)
+                    .transpose()
+                    .unwrap_or_else(|| self.function(word, offset)),
             },
         }?;
         let expr = of_local(expr);
@@ -99,6 +103,12 @@ impl Parser<'_> {
         }
         if function.takes_modifiers() {
             check_moment(function, &arguments, place)?;
+        }
+        if let Function::Json(json, _) = function {
+            if json == JsonFunction::Object && arguments.len() % 2 == 1 {
+                return Err(miscounted(json.name(), expected, arguments.len(), offset));
+            }
+            return Ok(Expr::Call(json.over(&arguments, &|_| Nesting::Plain), arguments));
         }
         Ok(Expr::Call(function, arguments))
     }

@@ -10,6 +10,7 @@ use crate::Value;
 use crate::sql::error::SqlError;
 use crate::sql::tree::expr::{Expr, Leaf};
 use crate::sql::tree::function::{CastType, Function};
+use crate::sql::tree::json::JsonFunction;
 
 impl Parser<'_> {
     /// Parses `CAST(expression AS type)`. The opening parenthesis is already taken.
@@ -29,6 +30,9 @@ impl Parser<'_> {
             let construct = "CAST AS INTERVAL; write moment + INTERVAL '1 day', or date(moment, days \
                              || ' days')";
             return Err(SqlError::unsupported(construct, offset));
+        }
+        if name.eq_ignore_ascii_case("JSON") || name.eq_ignore_ascii_case("JSONB") {
+            return Ok(Expr::Call(Function::Json(JsonFunction::Parse, 0), vec![expr]));
         }
         let Some(mut kind) = CastType::find(&name) else {
             let known = "INTEGER, DECIMAL, REAL, TEXT, BOOLEAN, DATE and TIMESTAMP";

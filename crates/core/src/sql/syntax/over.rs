@@ -76,6 +76,13 @@ impl Parser<'_> {
         let Expr::Leaf(Leaf::Aggregate(aggregate, argument, _)) = expr else {
             return Err(SqlError::unsupported("OVER after this function", offset));
         };
+        if let Aggregation::List(_) | Aggregation::Percentile(_) | Aggregation::Spread(_) =
+            aggregate
+        {
+            let construct =
+                "OVER after this aggregate; write it with GROUP BY, and join that SELECT";
+            return Err(SqlError::unsupported(construct, offset));
+        }
         if aggregate.of_distinct() == aggregate
             && !matches!(aggregate, Aggregation::Min | Aggregation::Max)
         {

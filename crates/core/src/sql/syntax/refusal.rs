@@ -31,7 +31,7 @@ XOR: write (a) <> (b)
 RLIKE: write LIKE with % and _
 SYMMETRIC: write BETWEEN least(a, b) AND greatest(a, b)
 OVERLAPS: write a_start < b_end AND b_start < a_end
-ARRAY: write IN (…), or a text with JSON
+ARRAY: write IN (…), json_array(…) or json_group_array(…)
 COLLATE: write lower(…)
 MATCH_RECOGNIZE: write a table view with a clause for each step
 EMIT: a view is always up to date, so leave it out";
@@ -50,6 +50,9 @@ time_bucket date_bin tumble_start tumble_end: write tumble(moment, '5 minutes')
 hop_start hop_end: write hop(moment, '1 minute', '5 minutes')
 total: write coalesce(SUM(…), 0)
 arg_max arg_min max_by min_by first last: write QUALIFY ROW_NUMBER() OVER (PARTITION BY … ORDER BY …) = 1
+approx_quantile approx_percentile: write quantile_cont(x, 0.95), which is exact
+row_to_json struct_pack: write json_object('name', column, …)
+json_each json_array_elements jsonb_array_elements unnest: write FROM orders, json_each(orders.items)
 approx_count_distinct: write COUNT(DISTINCT …)
 ntile percent_rank cume_dist: compute it from RANK() OVER (…) and COUNT(*) OVER ()
 rollup cube grouping: write a SELECT for each grouping, with UNION ALL between them
@@ -74,7 +77,7 @@ const SIGNS: &str = "\
 ? $: a view has no parameters, so write the value
 :: write the value of a parameter, or substr for a slice
 #: write -- before a comment, and ->> '$.a.b' for a path
-{: write a text with JSON";
+{: write json_object('name', value, …)";
 
 /// Returns the error for a word of [`FORMS`].
 #[cold]

@@ -25,6 +25,8 @@ pub(super) struct Nested {
     pub(super) one_row: Option<usize>,
     /// The views that the text reads with their columns, as far as they are known.
     pub(super) views: Vec<(String, Vec<String>)>,
+    /// The calls of `json_each` whose views are not known yet.
+    pub(super) unnestings: Vec<Unnesting>,
     /// The number of names that the parser made.
     count: usize,
 }
@@ -55,6 +57,17 @@ impl Nested {
         self.made.push(Inner { name, statement });
         self.made.len() - 1
     }
+}
+
+/// A call of `json_each`.
+#[derive(Debug)]
+pub(super) struct Unnesting {
+    pub(super) list: Expr<Leaf>,
+    /// The index of the SELECT with the numbered rows. That of the elements comes next.
+    pub(super) numbered: usize,
+    pub(super) offset: usize,
+    /// True if its own SELECT has the condition for it.
+    pub(super) is_joined: bool,
 }
 
 /// A subquery that was parsed but not yet joined.

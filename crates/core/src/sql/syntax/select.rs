@@ -47,6 +47,9 @@ pub(crate) fn parse_select_over(
                          an outer SELECT";
         return Err(SqlError::unsupported(construct, over.offset));
     }
+    if let Some(unnesting) = parser.nested.unnestings.first() {
+        return Err(unnesting.unnamed());
+    }
     let mut all = parser.nested.made;
     all.push(Inner { name: String::new(), statement });
     Ok(all)
@@ -212,6 +215,7 @@ fn select(parser: &mut Parser<'_>) -> Result<Select, SqlError> {
         return Ok(parser.all_of(rows, offset));
     }
     let (subqueries, overs) = (parser.nested.subqueries.len(), parser.nested.overs.len());
+    let unnestings = parser.nested.unnestings.len();
     parser.expect_word("SELECT")?;
     let mut is_distinct = parser.take_word("DISTINCT");
     let mut qualified = None;
@@ -258,7 +262,7 @@ fn select(parser: &mut Parser<'_>) -> Result<Select, SqlError> {
             "a window function beside QUALIFY or DISTINCT ON; write that in an outer SELECT";
         return Err(SqlError::unsupported(construct, over.offset));
     }
-    let select = Select {
+    let mut select = Select {
         is_distinct,
         joins,
         filter,
@@ -268,6 +272,7 @@ fn select(parser: &mut Parser<'_>) -> Result<Select, SqlError> {
         overs,
         ..Select::new(items, from, offset)
     };
+    parser.join_elements(&mut select, unnestings)?;
     parser.join_subqueries(select, subqueries)
 }
 
@@ -312,9 +317,10 @@ fn source(parser: &mut Parser<'_>) -> Result<FromItem, SqlError> {
         parser.expect_symbol(")", "`)`")?;
         (inner, alias(parser)?)
     } else {
-        let view = view(parser)?;
+        let elements = parser.elements(offset)?;
+        let view = if elements.is_some() { "json_each".into() } else { view(parser)? };
         let qualifier = alias(parser)?.unwrap_or_else(|| view.clone());
-        let reads = match parser.nested.named(&view) {
+        let reads = match elements.or_else(|| parser.nested.named(&view)) {
             Some(inner) => Reads::Inner(inner),
             None => Reads::View(view),
         };
@@ -365,7 +371,9 @@ fn joins(parser: &mut Parser<'_>) -> Result<Vec<JoinClause>, SqlError> {
             return Ok(joins);
         }
         let source = source(parser)?;
-        let on = if is_cross && !parser.is_word("ON") && !parser.is_word("USING") {
+        let is_elements =
+            parser.nested.unnestings.last().is_some_and(|it| it.offset == source.offset);
+        let on = if (is_cross || is_elements) && !parser.is_word("ON") && !parser.is_word("USING") {
             JoinConstraint::Every
         } else if is_natural {
             JoinConstraint::Natural
@@ -496,7 +504,10 @@ pub(crate) fn parse_order(text: &str) -> Result<Vec<SortTerm>, SqlError> {
     Parser::new(text)?.all(|parser| order_terms(parser, false))
 }
 
-fn order_terms(parser: &mut Parser<'_>, has_numbers: bool) -> Result<Vec<SortTerm>, SqlError> {
+pub(super) fn order_terms(
+    parser: &mut Parser<'_>,
+    has_numbers: bool,
+) -> Result<Vec<SortTerm>, SqlError> {
     let mut terms = Vec::new();
     loop {
         let offset = parser.offset();

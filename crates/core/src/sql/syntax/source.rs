@@ -34,8 +34,8 @@ pub(super) fn view(parser: &mut Parser<'_>) -> Result<String, SqlError> {
     let construct = match parser.peek() {
         TokenKind::Symbol("(") if is_lateral => return Err(parser.unexpected("the end")),
         TokenKind::Symbol("(") => {
-            "this function in FROM; write a view, VALUES or a SELECT, and windows as GROUP BY \
-             tumble(moment, '1 minute')"
+            "this function in FROM; write a view, json_each, VALUES or a SELECT, and windows as \
+             GROUP BY tumble(moment, '1 minute')"
         }
         TokenKind::Symbol(".") => "a schema; write the name of the view alone",
         _ if parser.is_word("FOR") && parser.is_word_at(1, "SYSTEM_TIME") => {

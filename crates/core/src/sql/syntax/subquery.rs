@@ -86,6 +86,7 @@ impl Parser<'_> {
                     ..,
                 )) => Some(Expr::Literal(Value::Int(0))),
                 Expr::Leaf(Leaf::Name(name)) if outer.contains(name) => Some(node.clone()),
+                Expr::Leaf(Leaf::Aggregate(Aggregation::List(list), ..)) => Some(list.of_nothing()),
                 Expr::Leaf(_) => Some(Expr::Literal(Value::Null)),
                 _ => None,
             })

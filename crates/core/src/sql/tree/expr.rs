@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::fmt;
 
+use super::aggregate::{List, Percentile, Spread};
 use super::function::Function;
 use crate::Value;
 use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
@@ -110,8 +111,11 @@ pub(crate) enum Aggregation {
     AverageDistinct,
     Count,
     CountDistinct,
+    List(List),
     Max,
     Min,
+    Percentile(Percentile),
+    Spread(Spread),
     Sum,
     SumDistinct,
 }
@@ -121,8 +125,12 @@ impl Aggregation {
         match self {
             Self::Average | Self::AverageDistinct => "AVG",
             Self::Count | Self::CountDistinct => "COUNT",
+            Self::List(list) => list.name(),
             Self::Max => "MAX",
             Self::Min => "MIN",
+            Self::Percentile(_) => "percentile",
+            Self::Spread(Spread { is_root: true, .. }) => "stddev",
+            Self::Spread(_) => "variance",
             Self::Sum | Self::SumDistinct => "SUM",
         }
     }

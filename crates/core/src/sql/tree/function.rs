@@ -1,5 +1,6 @@
 //! The scalar functions: their names and their arguments.
 
+use super::json::JsonFunction;
 use super::time::{DatePart, TimeSpan};
 use super::zone::ZoneStep;
 use crate::time::zone::Zone;
@@ -36,6 +37,8 @@ pub(crate) enum Function {
     Instr,
     /// Equality in which NULL equals NULL.
     Is,
+    /// A function that makes JSON, with a bit for each of its values that is JSON itself.
+    Json(JsonFunction, u64),
     Least,
     Left,
     Length,
@@ -149,6 +152,7 @@ impl Function {
             "trunc" => Self::Truncate,
             "unixepoch" => Self::UnixEpoch,
             "ucase" | "upper" => Self::Upper,
+            name if name.contains("json") => Self::Json(JsonFunction::find(name)?, 0),
             name => Self::DatePart(DatePart::find(name).filter(|unit| unit.is_function())?),
         })
     }
@@ -173,6 +177,7 @@ impl Function {
             Self::Hop { .. } => "hop",
             Self::Instr => "instr",
             Self::Is => "IS",
+            Self::Json(function, _) => function.name(),
             Self::Least => "least",
             Self::Left => "left",
             Self::Length => "length",
@@ -231,6 +236,7 @@ impl Function {
             Self::Round | Self::Trim | Self::TrimEnd | Self::TrimStart | Self::Truncate => {
                 (1, 2, "1 or 2 arguments")
             }
+            Self::Json(function, _) => function.arguments(),
             Self::PadEnd | Self::PadStart | Self::Substr => (2, 3, "2 or 3 arguments"),
             Self::Replace | Self::SplitPart => (3, 3, "3 arguments"),
             Self::Coalesce | Self::ConcatWith | Self::Greatest | Self::Least => {

@@ -25,7 +25,7 @@ fn a_table_is_quoted_and_has_no_formulas() {
 fn json_keeps_every_type() {
     let (columns, rows) = rows();
     assert_eq!(
-        json(&columns, &rows),
+        json(&columns, &[], &rows),
         "[\n  {\"name\": \"lamp, \\\"big\\\"\", \"price\": -3, \"note\": null},\n  {\"name\": \"=1+1\", \"price\": 7, \"note\": \"two\\nlines\"}\n]\n"
     );
 }

@@ -4,10 +4,9 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use everview_core::{Answer, Value};
-use everview_protocol::number::{exact_float, is_safe};
 use serde_json::json;
 
-use crate::command_line::output::json::push_value;
+use crate::command_line::output::json::push_exact;
 
 /// The rows that a client has, as JSON. None before its first event.
 #[derive(Debug, Default)]
@@ -22,8 +21,8 @@ enum Part<'r> {
 
 impl List {
     /// Returns the event that gives the client these rows, unless it has them.
-    pub(super) fn event(&mut self, answer: &Answer) -> Option<String> {
-        let rows: Vec<String> = answer.rows.iter().map(|row| written(row)).collect();
+    pub(super) fn event(&mut self, answer: &Answer, nested: &[usize]) -> Option<String> {
+        let rows: Vec<String> = answer.rows.iter().map(|row| written(row, nested)).collect();
         let (reset, before) = match &self.0 {
             Some(before) if *before == rows => return None,
             Some(before) => (String::new(), &before[..]),
@@ -57,18 +56,11 @@ fn parts<'r>(before: &[String], rows: &'r [String]) -> Vec<Part<'r>> {
 }
 
 /// Returns a row as JSON in which no reader rounds a number.
-fn written(row: &[Value]) -> String {
+fn written(row: &[Value], nested: &[usize]) -> String {
     let mut out = String::from("[");
     for (index, value) in row.iter().enumerate() {
-        let (before, after) = match value {
-            Value::Int(number) if !is_safe(*number) => ("{\"integer\":\"", "\"}"),
-            Value::Decimal(number) if exact_float(*number).is_none() => ("\"", "\""),
-            _ => ("", ""),
-        };
         out.push_str(if index == 0 { "" } else { "," });
-        out.push_str(before);
-        push_value(value, &mut out);
-        out.push_str(after);
+        push_exact(value, nested.contains(&index), &mut out);
     }
     out + "]"
 }

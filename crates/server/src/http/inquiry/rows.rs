@@ -39,7 +39,7 @@ impl Inquired {
         match plan.await?? {
             PagePlan::Done(page) => Ok(page),
             PagePlan::Scan(read) => {
-                let answer = self.node.views.query(read).await??;
+                let (answer, _) = self.node.views.query(read).await??;
                 self.run(move |engine| scanned(engine, &query, answer)).await
             }
         }

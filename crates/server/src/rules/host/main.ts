@@ -1,5 +1,6 @@
 // Runs the deciders of an application inside QuickJS. `../quickjs.rs` calls it, from the bundle `../host.bundle`.
 
+import { cellFromJson, type JsonCell } from "../../../../wasm/npm/src/cell.js";
 import { checker } from "../../../../wasm/npm/src/schema.js";
 import { Decider } from "../../../../wasm/src/decider.js";
 import { describe } from "./describe.js";
@@ -81,8 +82,8 @@ export function start(natives: Natives) {
     if (rows > MOST_ROWS) throw new RangeError(`expected a command to read at most ${MOST_ROWS} rows`);
     const found = natives.row(view, key);
     if (found === undefined) return undefined;
-    const cells: [string, unknown][] = JSON.parse(found);
-    return Object.fromEntries(cells.map(([name, cell]) => [name, Array.isArray(cell) ? BigInt(cell[0]) : cell]));
+    const cells: [string, JsonCell][] = JSON.parse(found);
+    return Object.fromEntries(cells.map(([name, cell]) => [name, cellFromJson(cell)]));
   }
 
   /** Takes the state out, so that a failure leaves none that is half done. */

@@ -8,7 +8,7 @@ use super::{Compiler, assignments, bind};
 use crate::cell::Cell;
 use crate::order;
 use crate::projection::declared::column::{InferredType, admit};
-use crate::sql::{Expr, Leaf, MAX_COLUMNS, Name, PathStep};
+use crate::sql::{Expr, Leaf, MAX_COLUMNS, Name, Nesting, PathStep};
 use crate::{ColumnDefinition, ColumnType, DefineError, DefineProblem, TableDefinition};
 
 pub(super) struct TableColumns {
@@ -21,6 +21,8 @@ pub(super) struct TableColumns {
     pub(super) declared: Vec<Option<ColumnType>>,
     /// The types that the clauses so far imply.
     pub(super) kinds: Vec<InferredType>,
+    /// The extent to which the clauses so far make the columns JSON.
+    pub(super) nesting: Vec<Nesting>,
     pub(super) defaults: Vec<Cell>,
 }
 
@@ -78,6 +80,7 @@ impl TableColumns {
             key,
             declared: alloc::vec![None; width],
             kinds: alloc::vec![InferredType::Null; width],
+            nesting: alloc::vec![Nesting::Plain; width],
             defaults: alloc::vec![Cell::NULL; width],
         };
         Ok(columns)

@@ -1,0 +1,71 @@
+//! Makes JSON from values.
+
+use alloc::string::{String, ToString as _};
+
+use super::argument::text;
+use super::error::{EvaluateError, fits};
+use crate::Value;
+use crate::cell::{Cell, Dictionary};
+use crate::json::{Json, quote};
+use crate::sql::tree::function::Function;
+use crate::sql::tree::json::JsonFunction;
+
+impl JsonFunction {
+    /// Calls the function. `json` has the bits of the arguments that are JSON.
+    #[inline(never)]
+    pub(super) fn call(
+        self,
+        json: u64,
+        arguments: &[Cell],
+        dictionary: &mut Dictionary,
+    ) -> Result<Cell, EvaluateError> {
+        let (function, mut out) = (Function::Json(self, json), String::new());
+        if matches!(self, Self::Length | Self::Parse) {
+            if arguments[0].is_null() {
+                return Ok(Cell::NULL);
+            }
+            let value = dictionary.value(arguments[0]);
+            let whole = text(&value);
+            let whole = Json::parse(&whole).map_err(|_| function.misread("JSON", &whole))?;
+            if self == Self::Length {
+                return Ok(Cell::of_count(whole.elements().count()));
+            }
+            whole.write_compact(&mut out);
+            return Ok(dictionary.version(&out));
+        }
+        let (open, close) = match self {
+            Self::Array => ("[", "]"),
+            Self::Object => ("{", "}"),
+            _ => ("", ""),
+        };
+        out.push_str(open);
+        for (index, argument) in arguments.iter().enumerate() {
+            let (value, is_name) = (dictionary.value(*argument), self.bit(index) == 0);
+            if index > 0 {
+                out.push(if self == Self::Object && !is_name { ':' } else { ',' });
+            }
+            if !is_name {
+                write_json(&value, json & self.bit(index) != 0, &mut out);
+            } else if value.is_null() {
+                return Err(function.wrong("a name", &value));
+            } else {
+                quote(&text(&value), &mut out);
+            }
+            fits(self.name(), out.len() + close.len())?;
+        }
+        out.push_str(close);
+        Ok(dictionary.version(&out))
+    }
+}
+
+/// Appends a value as JSON. With `is_json`, a text that is JSON is appended as that, not as a string.
+pub(crate) fn write_json(value: &Value, is_json: bool, out: &mut String) {
+    match value {
+        Value::Null => out.push_str("null"),
+        Value::Text(text) => match is_json.then(|| value.as_json()).flatten() {
+            Some(json) => json.write_compact(out),
+            None => quote(text, out),
+        },
+        other => out.push_str(&other.to_string()),
+    }
+}
