@@ -19,15 +19,15 @@ impl Writer {
     /// Returns a comparison of two sources. Each is given as the prefix of its columns.
     fn comparison(&mut self, a: &str, b: &str) -> String {
         let kind = self.pick(&KINDS);
-        let [x, y, z] = [(); 3].map(|()| self.pick(kind));
+        let [own, low, high] = [(); 3].map(|()| self.pick(kind));
         let operator = self.pick(&["=", "=", "=", "<", "<=", ">", ">=", "<>", "IS"]);
         match self.0.below(12) {
-            0 => format!("{a}{x} BETWEEN {b}{y} AND {b}{z}"),
-            1 => format!("{a}{x} IN ({b}{y}, {b}{z})"),
+            0 => format!("{a}{own} BETWEEN {b}{low} AND {b}{high}"),
+            1 => format!("{a}{own} IN ({b}{low}, {b}{high})"),
             2 => format!("{a}g + {b}g {operator} 2"),
             3 => format!("{a}g {operator} 1"),
-            4 => format!("{b}{x} IS NULL"),
-            _ => format!("{a}{x} {operator} {b}{y}"),
+            4 => format!("{b}{own} IS NULL"),
+            _ => format!("{a}{own} {operator} {b}{low}"),
         }
     }
 

@@ -16,7 +16,7 @@ const MAX_COMPARED: usize = 64;
 const MAX_BRANCHES: usize = 8;
 
 /// An operand of the ANDs in WHERE or ON, or something that follows from one.
-pub(super) struct Condition {
+pub(super) struct Conjunct {
     pub(super) expr: Expr<Operand>,
     /// The sources whose columns it reads.
     pub(super) sources: Vec<usize>,
@@ -31,10 +31,10 @@ pub(super) struct Condition {
 pub(super) struct Starts<'a>(pub(super) &'a [usize]);
 
 /// An expression over the sources before a join and one over the joined source.
-pub(super) type Operands<'e> = [&'e Expr<Operand>; 2];
+pub(super) type ComparedPair<'e> = [&'e Expr<Operand>; 2];
 
 /// A comparison across a join.
-pub(super) type Comparison<'e> = (Operator, Operands<'e>);
+pub(super) type Comparison<'e> = (Operator, ComparedPair<'e>);
 
 impl Starts<'_> {
     pub(super) fn source(self, column: usize) -> usize {
@@ -53,9 +53,9 @@ impl Starts<'_> {
     }
 
     /// Adds the operands of the ANDs in a condition, and what follows from those that are ORs.
-    pub(super) fn add(self, expr: &Expr<Operand>, clause: Option<usize>, all: &mut Vec<Condition>) {
+    pub(super) fn add(self, expr: &Expr<Operand>, clause: Option<usize>, all: &mut Vec<Conjunct>) {
         let mut add = |expr: Expr<Operand>, is_written| {
-            all.push(Condition { sources: self.sources(&expr), expr, clause, is_written });
+            all.push(Conjunct { sources: self.sources(&expr), expr, clause, is_written });
         };
         for part in expr.operands(Operator::And) {
             add(part.clone(), true);
@@ -153,7 +153,7 @@ impl Starts<'_> {
         }
     }
 
-    fn are_apart(self, [left, right]: Operands<'_>, source: usize) -> bool {
+    fn are_apart(self, [left, right]: ComparedPair<'_>, source: usize) -> bool {
         let others = self.sources(left);
         !others.is_empty() && !others.contains(&source) && self.sources(right) == [source]
     }
@@ -164,7 +164,7 @@ impl Starts<'_> {
         self,
         expr: &Expr<Operand>,
         source: usize,
-        known: &[Operands<'_>],
+        known: &[ComparedPair<'_>],
     ) -> Option<Vec<[Bounds; 2]>> {
         let mut all = Vec::new();
         for branch in expr.operands(Operator::Or) {
@@ -207,7 +207,8 @@ pub(super) fn bounds(comparisons: &[Comparison<'_>]) -> Option<[Bounds; 2]> {
         }
     }
     let (less, greater) = chosen;
-    let bound = |sides: Option<&Operands<'_>>, side: usize| sides.map(|sides| sides[side].clone());
+    let bound =
+        |sides: Option<&ComparedPair<'_>>, side: usize| sides.map(|sides| sides[side].clone());
     less.or(greater)?;
     Some([[bound(less, 0), bound(greater, 0)], [bound(greater, 1), bound(less, 1)]])
 }

@@ -6,7 +6,7 @@ use alloc::string::ToString as _;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::conditions::{Condition, Starts, bounds, for_each_column};
+use super::conditions::{Conjunct, Starts, bounds, for_each_column};
 use super::sequence::JoinGraph;
 use super::{Branch, SelectNames, SourceShape, names};
 use crate::query::join::{Join, JoinParts, SideParts};
@@ -26,10 +26,10 @@ pub(super) struct Joins {
 /// The conditions that a join may use to find fewer pairs, and those that it has to check.
 #[derive(Clone, Default)]
 struct Assigned<'a> {
-    usable: Vec<&'a Condition>,
+    usable: Vec<&'a Conjunct>,
     /// For each side, the conditions on its rows alone.
-    filters: [Vec<&'a Condition>; 2],
-    checked: Vec<&'a Condition>,
+    filters: [Vec<&'a Conjunct>; 2],
+    checked: Vec<&'a Conjunct>,
 }
 
 /// The columns that joins carry.
@@ -167,7 +167,7 @@ impl Joins {
 fn assign<'a>(graph: &'a JoinGraph<'_>, order: &[usize], places: &[usize]) -> Vec<Assigned<'a>> {
     let mut all = vec![Assigned::default(); order.len() + 1];
     for condition in &graph.conditions {
-        let Condition { sources, clause, is_written, .. } = condition;
+        let Conjunct { sources, clause, is_written, .. } = condition;
         let last = sources.iter().map(|source| places[*source]).max().unwrap_or(0);
         let source = order[last];
         // A row that is dropped before a right join would leave its partners there alone.

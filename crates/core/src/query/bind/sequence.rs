@@ -6,7 +6,7 @@
 use alloc::vec::Vec;
 
 use super::SourceShape;
-use super::conditions::{Condition, Operands, Starts, bounds};
+use super::conditions::{ComparedPair, Conjunct, Starts, bounds};
 use crate::query::Operand;
 use crate::sql::{Expr, Operator};
 
@@ -17,7 +17,7 @@ const MAX_ORDERED: usize = 64;
 pub(super) struct JoinGraph<'a> {
     pub(super) shapes: &'a [SourceShape<'a>],
     pub(super) starts: Starts<'a>,
-    pub(super) conditions: Vec<Condition>,
+    pub(super) conditions: Vec<Conjunct>,
     /// For each source, true if rows without a partner in it stay.
     pub(super) is_left: Vec<bool>,
     /// The sources whose own rows stay without a partner, each with true for a FULL JOIN. They count
@@ -27,7 +27,7 @@ pub(super) struct JoinGraph<'a> {
 
 /// The way in which a source finds its partners among those before it, from the worst to the best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Link {
+enum Linkage {
     AllPairs,
     Range,
     Equality,
@@ -49,7 +49,7 @@ impl JoinGraph<'_> {
             let link = |next| self.link(next, &[*first], None);
             !self.is_left[*first]
                 && self.is_ready(*first, &[])
-                && (0..count).any(|next| link(next) > Some(Link::Range))
+                && (0..count).any(|next| link(next) > Some(Linkage::Range))
         };
         let mut order = self.single_rows();
         if order.is_empty() {
@@ -63,8 +63,8 @@ impl JoinGraph<'_> {
             .max_by_key(|(link, _)| *link)
         {
             order.push(next);
-            if link != Link::ToItsKey {
-                grain = (link == Link::ToTheirKey).then_some(next);
+            if link != Linkage::ToItsKey {
+                grain = (link == Linkage::ToTheirKey).then_some(next);
             }
         }
         order
@@ -73,7 +73,7 @@ impl JoinGraph<'_> {
     /// Returns the sources of one row that a condition compares with another together, as in `v >
     /// (SELECT …) + (SELECT …)`. They are joined first, so that they make one bound.
     fn single_rows(&self) -> Vec<usize> {
-        for Condition { sources, .. } in &self.conditions {
+        for Conjunct { sources, .. } in &self.conditions {
             let mut single = sources.clone();
             single.retain(|it| {
                 self.shapes[*it].key_width == 0 && !self.is_left[*it] && self.is_ready(*it, &[])
@@ -96,12 +96,12 @@ impl JoinGraph<'_> {
     }
 
     /// Returns none if the source cannot be the next one.
-    fn link(&self, source: usize, joined: &[usize], grain: Option<usize>) -> Option<Link> {
+    fn link(&self, source: usize, joined: &[usize], grain: Option<usize>) -> Option<Linkage> {
         if joined.contains(&source) || !self.is_ready(source, joined) {
             return None;
         }
-        let (mut equal, mut link) = (Vec::new(), Link::AllPairs);
-        for Condition { expr, sources, clause, .. } in &self.conditions {
+        let (mut equal, mut link) = (Vec::new(), Linkage::AllPairs);
+        for Conjunct { expr, sources, clause, .. } in &self.conditions {
             if !self.serves(*clause, source)
                 || !sources.contains(&source)
                 || !sources.iter().all(|other| *other == source || joined.contains(other))
@@ -110,19 +110,19 @@ impl JoinGraph<'_> {
             }
             match self.starts.comparison(expr, source) {
                 Some((Operator::Equal, sides)) => equal.push(sides),
-                Some(other) if bounds(&[other]).is_some() => link = Link::Range,
-                None if self.starts.branches(expr, source, &[]).is_some() => link = Link::Range,
+                Some(other) if bounds(&[other]).is_some() => link = Linkage::Range,
+                None if self.starts.branches(expr, source, &[]).is_some() => link = Linkage::Range,
                 _ => {}
             }
         }
         Some(if self.has_key(&equal, source) {
-            Link::ToItsKey
+            Linkage::ToItsKey
         } else if grain.is_some_and(|grain| self.has_key(&equal, grain)) {
-            Link::ToTheirKey
+            Linkage::ToTheirKey
         } else if equal.is_empty() {
             link
         } else {
-            Link::Equality
+            Linkage::Equality
         })
     }
 
@@ -133,7 +133,7 @@ impl JoinGraph<'_> {
     }
 
     /// Returns true if each column in the key of a source is one side of an equality.
-    pub(super) fn has_key(&self, equal: &[Operands<'_>], source: usize) -> bool {
+    pub(super) fn has_key(&self, equal: &[ComparedPair<'_>], source: usize) -> bool {
         let (start, width) = (self.starts.0[source], self.shapes[source].key_columns);
         let is_equal = |column| {
             equal.iter().flatten().any(|side| **side == Expr::Leaf(Operand::Column(column)))

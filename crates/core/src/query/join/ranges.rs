@@ -35,7 +35,7 @@ pub(super) type Window = [Option<Cell>; 2];
 
 /// A row in an AVL tree that is sorted by start.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Node {
+struct RangeNode {
     range: Range,
     /// The greatest end in this subtree.
     reach: Cell,
@@ -46,7 +46,7 @@ struct Node {
 /// The trees for one pair of [`Bounds`]: one for each set of join values and each class.
 #[derive(Debug, Clone)]
 pub(super) struct Ranges {
-    nodes: Pages<Node>,
+    nodes: Pages<RangeNode>,
     roots: Pages<Option<Slot>>,
 }
 
@@ -147,7 +147,7 @@ impl Ranges {
         dictionary: &Dictionary,
         found: &mut Vec<Slot>,
     ) -> u64 {
-        let (Some(slot), Node { range, reach, children, .. }) = (at, self.node(at)) else {
+        let (Some(slot), RangeNode { range, reach, children, .. }) = (at, self.node(at)) else {
             return 0;
         };
         if !is_ordered(low, Some(reach), dictionary) {
@@ -176,7 +176,7 @@ impl Ranges {
         }
         self.toggle_in(was, slot, dictionary);
         let range = if is.is_some() { range } else { Range::default() };
-        *self.node_mut(slot) = Node { range, ..Node::default() };
+        *self.node_mut(slot) = RangeNode { range, ..RangeNode::default() };
         self.toggle_in(is, slot, dictionary);
     }
 
@@ -190,7 +190,7 @@ impl Ranges {
     /// Removes a row from a subtree that has it, or else adds it. Returns the new root.
     fn toggle(&mut self, at: Option<Slot>, slot: Slot, dictionary: &Dictionary) -> Option<Slot> {
         let Some(mut top) = at else { return Some(self.attach(slot, [None; 2], dictionary)) };
-        let Node { range, mut children, .. } = self.node(at);
+        let RangeNode { range, mut children, .. } = self.node(at);
         if top == slot {
             let [Some(_), Some(right)] = children else { return children[0].or(children[1]) };
             top = right;
@@ -253,7 +253,7 @@ impl Ranges {
                 reach = child.reach;
             }
         }
-        *self.node_mut(slot) = Node { range, reach, children, height: height + 1 };
+        *self.node_mut(slot) = RangeNode { range, reach, children, height: height + 1 };
         slot
     }
 
@@ -262,12 +262,12 @@ impl Ranges {
     }
 
     #[inline(never)]
-    fn node(&self, slot: Option<Slot>) -> Node {
+    fn node(&self, slot: Option<Slot>) -> RangeNode {
         let node = slot.and_then(|slot| self.nodes.get(slot as usize));
-        node.map_or_else(Node::default, |node| node[0])
+        node.map_or_else(RangeNode::default, |node| node[0])
     }
 
-    fn node_mut(&mut self, slot: Slot) -> &mut Node {
+    fn node_mut(&mut self, slot: Slot) -> &mut RangeNode {
         &mut self.nodes.get_mut(slot as usize)[0]
     }
 }
