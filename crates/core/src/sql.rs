@@ -17,10 +17,11 @@ pub(crate) use evaluation::nesting::write_json;
 pub(crate) use evaluation::operator::binary;
 pub(crate) use syntax::expression::parse_expr;
 pub(crate) use syntax::select::{parse_order, parse_select, parse_select_over};
-pub(crate) use tree::aggregate::{Choice, List, ListForm, Percentile, Spread};
+pub(crate) use tree::aggregate::{Choice, ListAggregate, ListForm, Percentile, Spread};
 pub(crate) use tree::expr::{Aggregation, Expr, Leaf, Name, Operator, PathStep, SortTerm};
 pub(crate) use tree::function::Function;
-pub(crate) use tree::json::{JsonFunction, Nesting, OF_EACH, VALUE_AS_JSON};
+pub(crate) use tree::json::JsonFunction;
+pub(crate) use tree::nesting::{Nesting, OF_EACH, VALUE_AS_JSON};
 pub(crate) use tree::over::{Frame, OverCall, OverFunction, first_over};
 pub(crate) use tree::select::{
     FromItem, HIDDEN, Inner, JoinConstraint, MAX_COLUMNS, Reads, Select, SelectItem, Statement,

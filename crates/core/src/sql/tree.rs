@@ -5,6 +5,7 @@ pub(super) mod expr;
 pub(super) mod function;
 pub(super) mod json;
 pub(super) mod modifier;
+pub(super) mod nesting;
 pub(super) mod over;
 pub(super) mod select;
 pub(super) mod time;

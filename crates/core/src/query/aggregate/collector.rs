@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::bag::{Bag, CountedValue};
-use super::list::Entries;
+use super::list::ListEntries;
 use super::{part, percentile, spread};
 use crate::cell::{Cell, Dictionary};
 use crate::pages::Pages;
@@ -17,7 +17,7 @@ pub(super) struct Collector {
     pub(super) argument: Expr<Operand>,
     /// The contribution of the row that was computed last. It is empty if there is none.
     cells: Vec<Cell>,
-    entries: Entries,
+    entries: ListEntries,
 }
 
 /// The state of a collector for all groups.
@@ -47,7 +47,7 @@ impl Collected {
 
 impl Collector {
     pub(super) fn new(aggregate: Aggregation, argument: Expr<Operand>) -> Self {
-        Self { aggregate, argument, cells: Vec::new(), entries: Entries::default() }
+        Self { aggregate, argument, cells: Vec::new(), entries: ListEntries::default() }
     }
 
     pub(super) fn bytes(&self, held: &Collected) -> usize {

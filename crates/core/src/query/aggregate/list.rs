@@ -7,19 +7,19 @@ use core::cmp::Ordering;
 use super::bag::Bag;
 use crate::cell::{Cell, Dictionary};
 use crate::json::quote;
-use crate::sql::{EvaluateError, List, ListForm, fits, write_json};
+use crate::sql::{EvaluateError, ListAggregate, ListForm, fits, write_json};
 use crate::table::{Slot, Table};
 
 /// A number for each entry that a list ever had. Its bag has these numbers.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Entries {
+pub(super) struct ListEntries {
     /// An entry is a key here: the value, the name or separator, the terms to sort by, and the key of
     /// the row.
     numbers: Option<Table>,
     entry: Vec<Cell>,
 }
 
-impl Entries {
+impl ListEntries {
     pub(super) fn bytes(&self) -> usize {
         self.numbers.as_ref().map_or(0, Table::memory)
     }
@@ -27,7 +27,7 @@ impl Entries {
     /// Adds the entry of a row with a key to a group. With a sign of -1, removes it.
     pub(super) fn add(
         &mut self,
-        (list, bag): (List, &mut Bag),
+        (list, bag): (ListAggregate, &mut Bag),
         (group, sign): (Slot, i64),
         [cells, key]: [&[Cell]; 2],
         dictionary: &Dictionary,
@@ -43,10 +43,12 @@ impl Entries {
         let number = Cell::of_count(numbers.slot(entry) as usize);
         let by_cells = |held: &[Cell]| {
             // The terms and the key come first, then the name and the value.
-            let columns = (List::VALUES..entry.len()).chain((0..List::VALUES).rev());
+            let columns =
+                (ListAggregate::VALUES..entry.len()).chain((0..ListAggregate::VALUES).rev());
             let mut orders = columns.enumerate().map(|(term, column)| {
                 let order = dictionary.compare(held[column], entry[column]);
-                let is_downwards = term < List::MOST_TERMS && list.downwards >> term & 1 == 1;
+                let is_downwards =
+                    term < ListAggregate::MOST_TERMS && list.downwards >> term & 1 == 1;
                 if is_downwards { order.reverse() } else { order }
             });
             orders.find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
@@ -59,7 +61,7 @@ impl Entries {
     /// Returns the list of a group. `is_json` is true if its values are JSON.
     pub(super) fn result(
         &self,
-        (list, is_json): (List, bool),
+        (list, is_json): (ListAggregate, bool),
         bag: &Bag,
         group: Slot,
         dictionary: &mut Dictionary,
@@ -75,9 +77,9 @@ impl Entries {
             ListForm::Joined => ("", ""),
         };
         let (mut out, mut is_first) = (String::from(open), true);
-        let mut seen = list.is_distinct.then(|| Table::new(Vec::new(), List::VALUES));
+        let mut seen = list.is_distinct.then(|| Table::new(Vec::new(), ListAggregate::VALUES));
         for held in held {
-            let cells = &of(numbers, held.cell)[..List::VALUES];
+            let cells = &of(numbers, held.cell)[..ListAggregate::VALUES];
             if seen.as_mut().is_some_and(|seen| seen.slots() != seen.slot(cells)) {
                 continue;
             }

@@ -14,7 +14,7 @@ use crate::table::Slot;
 ///
 /// A value has 154 bits in units of 10^-18, and a group has at most 2^32 of them. So their number
 /// times the sum of their squares has 372 bits, which leaves room for a factor of 100.
-type Wide = [u32; PARTS];
+type LongNumber = [u32; PARTS];
 
 const PARTS: usize = 12;
 
@@ -74,12 +74,12 @@ impl Collected {
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "it takes 32 bits at a time")]
-fn wide(number: u128) -> Wide {
+fn wide(number: u128) -> LongNumber {
     core::array::from_fn(|part| if part < 4 { (number >> (32 * part)) as u32 } else { 0 })
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "the high half is the carry")]
-fn add(sum: &mut [u32], other: &Wide, subtracts: bool) {
+fn add(sum: &mut [u32], other: &LongNumber, subtracts: bool) {
     let mut carry = u64::from(subtracts);
     for (part, other) in sum.iter_mut().zip(other) {
         carry += u64::from(*part) + u64::from(if subtracts { !*other } else { *other });
@@ -90,7 +90,7 @@ fn add(sum: &mut [u32], other: &Wide, subtracts: bool) {
 
 #[inline(never)]
 #[expect(clippy::cast_possible_truncation, reason = "the high half is the carry")]
-fn product(a: &[u32], b: &[u32]) -> Wide {
+fn product(a: &[u32], b: &[u32]) -> LongNumber {
     let mut product = [0; PARTS];
     for (at, a) in a.iter().enumerate().filter(|(_, a)| **a != 0) {
         let mut carry = 0;
@@ -106,7 +106,7 @@ fn product(a: &[u32], b: &[u32]) -> Wide {
 /// Divides a number, and returns the remainder.
 #[inline(never)]
 #[expect(clippy::cast_possible_truncation, reason = "the rest is less than the divisor")]
-fn divide(number: &mut Wide, divisor: u32) -> u64 {
+fn divide(number: &mut LongNumber, divisor: u32) -> u64 {
     let mut rest = 0;
     for part in number.iter_mut().rev() {
         rest = rest << 32 | u64::from(*part);
@@ -117,7 +117,7 @@ fn divide(number: &mut Wide, divisor: u32) -> u64 {
 }
 
 /// Returns the square root, rounded down.
-fn root(number: &Wide) -> Wide {
+fn root(number: &LongNumber) -> LongNumber {
     let parts = number.iter().rposition(|part| *part != 0).map_or(0, |last| last + 1);
     let mut root = [0; PARTS];
     for bit in (0..16 * parts).rev() {

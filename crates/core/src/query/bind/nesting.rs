@@ -7,7 +7,8 @@ use super::{SelectNames, SourceShape};
 use crate::query::Operand;
 use crate::query::unnest::Unnest;
 use crate::sql::{
-    Expr, Function, Leaf, List, Name, Nesting, OverFunction, Select, SqlError, VALUE_AS_JSON,
+    Expr, Function, Leaf, ListAggregate, Name, Nesting, OverFunction, Select, SqlError,
+    VALUE_AS_JSON,
 };
 
 impl<'a> SelectNames<'a> {
@@ -101,16 +102,19 @@ impl<'a> SelectNames<'a> {
     /// Gives a list without ORDER BY the order of the first source, if that has one.
     pub(super) fn sort_as_source(
         &self,
-        list: &mut List,
+        list: &mut ListAggregate,
         argument: &mut Expr<Operand>,
         offset: usize,
     ) -> Result<(), SqlError> {
         let entry = match argument {
             Expr::Case(filter, _) => return self.sort_as_source(list, &mut filter[0].1, offset),
-            Expr::Call(_, entry) if entry.len() == List::VALUES && !list.is_distinct => entry,
+            Expr::Call(_, entry) if entry.len() == ListAggregate::VALUES && !list.is_distinct => {
+                entry
+            }
             _ => return Ok(()),
         };
-        let Some(terms) = self.order.filter(|terms| terms.len() <= List::MOST_TERMS) else {
+        let Some(terms) = self.order.filter(|terms| terms.len() <= ListAggregate::MOST_TERMS)
+        else {
             let construct = "a list without ORDER BY over rows that are not sorted by their columns \
                              alone; write ORDER BY inside the aggregate";
             return Err(SqlError::unsupported(construct, offset));

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use super::error::EvaluateError;
 use super::operator::binary;
-use super::zone::{cell_of, time_of};
+use super::zone::{StepTime, cell_of};
 use crate::cell::{Cell, Dictionary};
 use crate::sql::tree::expr::{Expr, Operator};
 use crate::sql::tree::function::Function;
@@ -162,4 +162,20 @@ fn one_of<L>(
         }
     }
     Ok(if unknown { Cell::NULL } else { Cell::FALSE })
+}
+
+/// Returns the time that an expression stands for, or `None` for NULL. Errors name `caller`.
+#[inline(never)]
+fn time_of<L>(
+    expr: &Expr<L>,
+    caller: Function,
+    scope: &mut impl Scope<L>,
+) -> Result<Option<StepTime>, EvaluateError> {
+    let Expr::Call(function @ Function::Zoned(..), arguments) = expr else {
+        let cell = expr.evaluate(scope)?;
+        return caller.step_time(cell, scope.dictionary());
+    };
+    let Some(time) = time_of(&arguments[0], *function, scope)? else { return Ok(None) };
+    let name = arguments.get(1).map(|name| name.evaluate(scope)).transpose()?;
+    function.step(time, name, scope.dictionary())
 }

@@ -1,10 +1,8 @@
 //! Evaluates the functions that know time zones and local times.
 
 use super::error::EvaluateError;
-use super::expr::Scope;
 use crate::Timestamp;
 use crate::cell::{Cell, Dictionary};
-use crate::sql::tree::expr::Expr;
 use crate::sql::tree::function::Function;
 use crate::sql::tree::time::{DatePart, SECOND};
 use crate::sql::tree::zone::ZoneStep;
@@ -19,22 +17,6 @@ const HOUR: i64 = 3_600 * SECOND;
 pub(super) struct StepTime {
     micros: i64,
     is_local: bool,
-}
-
-/// Returns the time that an expression stands for, or `None` for NULL. Errors name `caller`.
-#[inline(never)]
-pub(super) fn time_of<L>(
-    expr: &Expr<L>,
-    caller: Function,
-    scope: &mut impl Scope<L>,
-) -> Result<Option<StepTime>, EvaluateError> {
-    let Expr::Call(function @ Function::Zoned(..), arguments) = expr else {
-        let cell = expr.evaluate(scope)?;
-        return caller.step_time(cell, scope.dictionary());
-    };
-    let Some(time) = time_of(&arguments[0], *function, scope)? else { return Ok(None) };
-    let name = arguments.get(1).map(|name| name.evaluate(scope)).transpose()?;
-    function.step(time, name, scope.dictionary())
 }
 
 /// Returns the cell of a time. A local time is written without an offset.
@@ -52,7 +34,7 @@ pub(super) fn cell_of(time: Option<StepTime>, dictionary: &mut Dictionary) -> Ce
 
 impl Function {
     #[inline(never)]
-    fn step_time(
+    pub(super) fn step_time(
         self,
         cell: Cell,
         dictionary: &Dictionary,
@@ -67,7 +49,7 @@ impl Function {
 
     /// Applies the step of this function. `name` is its zone, unless that is part of the function.
     #[inline(never)]
-    fn step(
+    pub(super) fn step(
         self,
         StepTime { micros, is_local }: StepTime,
         name: Option<Cell>,

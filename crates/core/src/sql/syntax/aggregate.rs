@@ -8,9 +8,10 @@ use alloc::vec::Vec;
 use super::parser::Parser;
 use super::select::order_terms;
 use crate::sql::error::{SqlError, SqlProblem};
-use crate::sql::tree::aggregate::{Choice, List, ListForm, Percentile, Spread};
+use crate::sql::tree::aggregate::{Choice, ListAggregate, ListForm, Percentile, Spread};
 use crate::sql::tree::expr::{Aggregation, Expr, Leaf, SortTerm};
-use crate::sql::tree::json::{JsonFunction, Nesting};
+use crate::sql::tree::json::JsonFunction;
+use crate::sql::tree::nesting::Nesting;
 use crate::{Decimal, Value};
 
 /// The parts of a call: `(DISTINCT arguments ORDER BY order)` or `(arguments) WITHIN GROUP (ORDER BY
@@ -33,7 +34,7 @@ impl Parser<'_> {
     ) -> Result<Option<Expr<Leaf>>, SqlError> {
         let name = &*word.to_ascii_lowercase();
         let list = |form, is_nullable| {
-            Aggregation::List(List { form, is_nullable, is_distinct: false, downwards: 0 })
+            Aggregation::List(ListAggregate { form, is_nullable, is_distinct: false, downwards: 0 })
         };
         let spread = |is_root, is_sample| Aggregation::Spread(Spread { is_root, is_sample });
         let percentile = |choice| {
@@ -107,11 +108,11 @@ impl Parser<'_> {
     /// Returns a list with its one argument, which holds all expressions of the call.
     fn entry(
         &mut self,
-        list: List,
+        list: ListAggregate,
         call: AggregateCall,
     ) -> Result<(Aggregation, Expr<Leaf>), SqlError> {
         let AggregateCall { is_distinct, mut arguments, order, offset } = call;
-        let mut list = List { is_distinct, ..list };
+        let mut list = ListAggregate { is_distinct, ..list };
         match (list.form, arguments.len()) {
             (ListForm::Array | ListForm::Joined, 1) => arguments.push(Expr::Literal(",".into())),
             (ListForm::Object, 2) => arguments.swap(0, 1),
@@ -127,7 +128,7 @@ impl Parser<'_> {
             }
         }
         // A term with NULLS becomes two.
-        let limit = List::MOST_TERMS / 2;
+        let limit = ListAggregate::MOST_TERMS / 2;
         if order.len() > limit {
             let problem =
                 SqlProblem::TooMany { limit, parts: "terms in the order of an aggregate" };
@@ -136,7 +137,8 @@ impl Parser<'_> {
         for SortTerm { expr, is_downwards, nulls, .. } in order {
             let is_null = nulls.map(|_| self.copy(&expr)).transpose()?;
             for term in is_null.map(|expr| Expr::IsNull(Box::new(expr))).into_iter().chain([expr]) {
-                list.downwards |= u64::from(is_downwards) << (arguments.len() - List::VALUES);
+                list.downwards |=
+                    u64::from(is_downwards) << (arguments.len() - ListAggregate::VALUES);
                 arguments.push(term);
             }
         }

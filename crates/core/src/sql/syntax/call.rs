@@ -13,8 +13,9 @@ use crate::Value;
 use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
 use crate::sql::tree::expr::{Aggregation, Expr, Leaf};
 use crate::sql::tree::function::Function;
-use crate::sql::tree::json::{JsonFunction, Nesting};
+use crate::sql::tree::json::JsonFunction;
 use crate::sql::tree::modifier::Modifier;
+use crate::sql::tree::nesting::Nesting;
 use crate::sql::tree::time::{DatePart, TimeSpan, unknown_format};
 use crate::sql::tree::zone::ZoneStep;
 

@@ -17,7 +17,8 @@ use crate::Value;
 use crate::sql::error::{SqlError, SqlProblem};
 use crate::sql::tree::expr::{Expr, Leaf, Name, Operator};
 use crate::sql::tree::function::Function;
-use crate::sql::tree::json::{JsonFunction, OF_EACH};
+use crate::sql::tree::json::JsonFunction;
+use crate::sql::tree::nesting::OF_EACH;
 use crate::sql::tree::select::{FromItem, JoinConstraint, Reads, Select, SelectItem, Statement};
 
 impl Parser<'_> {

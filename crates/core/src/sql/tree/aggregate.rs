@@ -3,7 +3,7 @@
 /// An aggregate that lists values in an order. Its argument is a call of
 /// [`JsonFunction::Entry`](super::json::JsonFunction::Entry).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct List {
+pub(crate) struct ListAggregate {
     pub(crate) form: ListForm,
     /// True if the result for no rows is NULL, not empty JSON.
     pub(crate) is_nullable: bool,
@@ -20,7 +20,7 @@ pub(crate) enum ListForm {
     Joined,
 }
 
-impl List {
+impl ListAggregate {
     /// The number of arguments of an entry before the terms to sort by.
     pub(crate) const VALUES: usize = 2;
 

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::fmt;
 
-use super::aggregate::{List, Percentile, Spread};
+use super::aggregate::{ListAggregate, Percentile, Spread};
 use super::function::Function;
 use crate::Value;
 use crate::sql::error::{NO_CLOCK, SqlError, SqlProblem};
@@ -111,7 +111,7 @@ pub(crate) enum Aggregation {
     AverageDistinct,
     Count,
     CountDistinct,
-    List(List),
+    List(ListAggregate),
     Max,
     Min,
     Percentile(Percentile),

@@ -1,15 +1,4 @@
-//! The functions that make JSON, and how to tell which values are JSON.
-//!
-//! JSON is held as text. The expression decides if a text is JSON, never its content: a customer
-//! who is called `[1]` stays a string.
-
-use alloc::vec;
-
-use super::aggregate::List;
-use super::expr::{Aggregation, Expr, Leaf, Name};
-use super::function::Function;
-use super::select::{Select, SelectItem};
-use crate::Value;
+//! The functions that make JSON.
 
 /// A function that makes or measures JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,25 +21,6 @@ pub(crate) enum JsonFunction {
 
 /// The most values of one `json_array` or `json_object`. Each has a bit in [`Function::Json`].
 const MOST_VALUES: usize = 64;
-
-/// Begins the names of columns that only the parser reads. `*` leaves them out.
-pub(crate) const OF_EACH: &str = "(json_each ";
-
-/// The place of a column with JSON in a `json_each`, counted from that of `value`.
-pub(crate) const VALUE_AS_JSON: usize = 3;
-
-/// The extent to which the texts of a column or an expression are JSON.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Nesting {
-    #[default]
-    Plain,
-    /// The `value` of `json_each`, which is JSON only if it is an object or an array.
-    Element,
-    /// JSON within other JSON, but a text for programs: the results of `->` and `append`.
-    Text,
-    /// JSON everywhere.
-    Nested,
-}
 
 impl JsonFunction {
     pub(super) fn find(name: &str) -> Option<Self> {
@@ -91,64 +61,6 @@ impl JsonFunction {
             Self::Object if argument % 2 == 1 => 1 << (argument / 2),
             Self::Entry | Self::Quote if argument == 0 => 1,
             _ => 0,
-        }
-    }
-
-    /// Returns the function for these arguments, with the bits of those that are JSON.
-    pub(crate) fn over(self, arguments: &[Expr<Leaf>], of: &dyn Fn(&Name) -> Nesting) -> Function {
-        let is_json = |index: &usize| arguments[*index].nesting(of) >= Nesting::Text;
-        let json = (0..arguments.len()).filter(is_json);
-        Function::Json(self, json.fold(0, |bits, index| bits | self.bit(index)))
-    }
-}
-
-impl Select {
-    /// Returns true if it numbers rows for a `json_each`. Only then `*` has the hidden columns.
-    pub(crate) fn is_numbering(&self) -> bool {
-        let last = self.items.last().and_then(SelectItem::expr);
-        matches!(last, Some(Expr::Call(Function::Json(JsonFunction::RowNumber, _), _)))
-    }
-}
-
-impl List {
-    /// Returns the list of no rows.
-    pub(crate) fn of_nothing(self) -> Expr<Leaf> {
-        let empty = Expr::Literal(self.empty().map_or(Value::Null, Value::text));
-        if self.is_json() {
-            Expr::Call(Function::Json(JsonFunction::Parse, 0), vec![empty])
-        } else {
-            empty
-        }
-    }
-}
-
-impl Expr<Leaf> {
-    /// Returns the extent to which the values are JSON. `of` tells that for names.
-    pub(crate) fn nesting(&self, of: &dyn Fn(&Name) -> Nesting) -> Nesting {
-        let most = |exprs: &mut dyn Iterator<Item = &Self>| {
-            exprs.map(|expr| expr.nesting(of)).max().unwrap_or_default()
-        };
-        match self {
-            Self::Leaf(Leaf::Name(name)) => of(name),
-            Self::Leaf(Leaf::Aggregate(Aggregation::Min | Aggregation::Max, Some(value), _)) => {
-                value.nesting(of)
-            }
-            Self::Leaf(Leaf::Aggregate(Aggregation::List(list), ..)) if list.is_json() => {
-                Nesting::Nested
-            }
-            Self::Case(arms, otherwise) => {
-                most(&mut arms.iter().map(|(_, then)| then).chain([&**otherwise]))
-            }
-            Self::Call(Function::Coalesce, values) => most(&mut values.iter()),
-            Self::Call(Function::Common | Function::NullIf, values) => values[0].nesting(of),
-            Self::Call(Function::Part, values) => values[0].nesting(of).max(Nesting::Text),
-            Self::Call(Function::Json(function, _), _) => match function {
-                JsonFunction::Each | JsonFunction::Length | JsonFunction::RowNumber => {
-                    Nesting::Plain
-                }
-                _ => Nesting::Nested,
-            },
-            _ => Nesting::Plain,
         }
     }
 }
