@@ -217,7 +217,10 @@ async fn files_are_encrypted_and_do_not_outlive_an_erasure_or_another_history() 
 #[tokio::test]
 async fn the_events_after_a_cursor_come_back_from_a_snapshot_and_stay() {
     let (mut rig, mut rng) = (Rig::new(SMALL, 64 << 10, false).without_code(), Rng::new(5));
-    rig.append(&mut rng, 12_000).await;
+    // Views that have fallen far behind write fewer snapshots.
+    for _ in 0..24 {
+        rig.append(&mut rng, 500).await;
+    }
     rig.restart();
     let cursor = Position::new(9_000);
     let base = |past: &mut Past<'_>| past.engine().log().base();
