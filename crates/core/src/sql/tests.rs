@@ -260,8 +260,8 @@ fn an_unsupported_expression_is_refused_by_name_and_place() {
              there are %Y %m %d %H %M %S %f %j %w %s %F %T or %%",
         ),
         (
-            "date(t, 'localtime')",
-            "the modifier 'localtime' is not supported at byte 5; there are '+1 day' and the like, \
+            "date(t, 'tomorrow')",
+            "the modifier 'tomorrow' is not supported at byte 5; there are '+1 day' and the like, \
              'start of month', 'weekday 1' and 'unixepoch', all in UTC",
         ),
         (

@@ -361,7 +361,11 @@ fn check_moment(
     for (number, argument) in rest.iter().enumerate() {
         let Some(text) = written(argument) else { continue };
         if number > 0 && Modifier::parse(&text).is_none() {
-            let construct = format!("the modifier '{text}'; there are {}", Modifier::KNOWN);
+            let construct = if text.eq_ignore_ascii_case("localtime") {
+                format!("the modifier '{text}'; write moment AT TIME ZONE 'Europe/Berlin'")
+            } else {
+                format!("the modifier '{text}'; there are {}", Modifier::KNOWN)
+            };
             return Err(SqlError::unsupported(construct, offset));
         }
         if number == 0 && text.eq_ignore_ascii_case("now") {

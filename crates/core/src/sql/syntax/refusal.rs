@@ -52,6 +52,8 @@ total: write coalesce(SUM(…), 0)
 arg_max arg_min max_by min_by first last: write QUALIFY ROW_NUMBER() OVER (PARTITION BY … ORDER BY …) = 1
 approx_quantile approx_percentile: write quantile_cont(x, 0.95), which is exact
 row_to_json struct_pack: write json_object('name', column, …)
+json_arrayagg json_objectagg list collect_list: write json_group_array or json_group_object
+mode: write GROUP BY the value, ORDER BY COUNT(*) DESC and LIMIT 1
 json_each json_array_elements jsonb_array_elements unnest: write FROM orders, json_each(orders.items)
 approx_count_distinct: write COUNT(DISTINCT …)
 ntile percent_rank cume_dist: compute it from RANK() OVER (…) and COUNT(*) OVER ()
@@ -75,7 +77,7 @@ const SIGNS: &str = "\
 !: write NOT
 @: write the value of a parameter, or ->> for a part of JSON
 ? $: a view has no parameters, so write the value
-:: write the value of a parameter, or substr for a slice
+:: write the value of a parameter, substr for a slice, or a comma in json_object
 #: write -- before a comment, and ->> '$.a.b' for a path
 {: write json_object('name', value, …)";
 
@@ -144,6 +146,9 @@ pub(super) fn explained(error: SqlError, tokens: &[Token]) -> SqlError {
         }
         Some(TokenKind::Word(word)) if word.eq_ignore_ascii_case("UNION") => {
             "UNION here; write its SELECTs without parentheses, or SELECT * FROM before them".into()
+        }
+        Some(TokenKind::Word(word)) if word.eq_ignore_ascii_case("VALUE") && matches!(before, Some(TokenKind::Text(_))) => {
+            "VALUE; write json_object('name', value, …)".into()
         }
         Some(TokenKind::Word(_)) if is_after("INTERVAL") => {
             "an INTERVAL that is computed; write datetime(moment, days || ' days')".into()
