@@ -58,6 +58,10 @@ fn fuzz(target: &str, seconds: u64) -> Result<()> {
     fs::create_dir_all(&found)?;
     let mut run = cargo_fuzz("run", target);
     run.arg(found).arg(kept(target)).args(["--", "-max_len=1024", "-timeout=10"]);
+    if ["definitions", "expression", "select"].contains(&target) {
+        // SQL ignores case, so the fuzzer cannot learn its words from comparisons.
+        run.arg(format!("-dict={}", project::path(FOLDER).join("sql.dict").display()));
+    }
     shell::run(run.args(["-print_final_stats=1", &format!("-max_total_time={seconds}")]))
 }
 
