@@ -21,6 +21,12 @@ const letters = Array.from({ length: 95 }, (_, at) => String.fromCharCode(32 + a
   .join("")
   .replace(/["$<\\`]/g, "");
 
+/** For each instruction, the lanes of the numbers after it: locals, labels, constants, and alignment and offset. */
+const operands = Array.from({ length: 256 }, () => []);
+for (const [first, last, lanes] of [[0x20, 0x22, [1]], [0x0c, 0x0d, [2]], [0x41, 0x41, [3]], [0x42, 0x42, [4]], [0x28, 0x3e, [0, 5]]]) {
+  operands.fill(lanes, first, last + 1);
+}
+
 split(readFileSync(join(folder, "everview_bg.wasm")));
 writeFileSync(join(folder, "exports.d.ts"), declared(readFileSync(join(folder, "exports.d.ts"), "utf8")));
 compile(entries);
@@ -39,15 +45,43 @@ function split(module) {
     writeFileSync(join(folder, "zonedata.js"), `export const text = ${JSON.stringify(zones.toString())};\n`);
   }
   const between = [...gaps, [module.length]].map(([start], at) => [gaps[at - 1]?.[1] ?? 0, start]);
-  const part = (ranges) => packed(Buffer.concat(ranges.map(([start, end]) => module.subarray(start, end))));
+  const joined = (bytes, ranges) => Buffer.concat(ranges.map(([start, end]) => bytes.subarray(start, end)));
+  const part = (ranges) => packed(joined(module, ranges), joined(module.subarray(0, endOfCode(module)), ranges).length);
   for (const name of ["inquired", "seldom"]) {
     writeFileSync(join(folder, `${name}.js`), part(gaps.filter((gap) => gap[2] === name)));
   }
   writeFileSync(join(folder, "wasm.js"), `${part(between)}export const gaps = ${JSON.stringify(gaps)};\n`);
 }
 
-/** Returns code with bytes as text, which `unpack.ts` reads. */
-function packed(module) {
+/** Returns the end of the section with the functions. Data follows it. */
+function endOfCode(module) {
+  for (let at = 8; at < module.length; ) {
+    const section = module[at++];
+    let size = 0;
+    for (let shift = 0, byte = 128; byte > 127; shift += 7) {
+      byte = module[at++];
+      size |= (byte & 127) << shift;
+    }
+    at += size;
+    if (section === 10) return at;
+  }
+  throw new Error("expected a section of code in the module");
+}
+
+/** Returns a script with bytes as text, which `unpack.ts` reads. The first `code` bytes are dealt into lanes. */
+function packed(module, code) {
+  const lanes = [[], [], [], [], [], []];
+  for (let at = 0; at < code; ) {
+    lanes[0].push(module[at]);
+    for (const lane of operands[module[at++]]) {
+      for (let hasMore = true; hasMore && at < code; hasMore = module[at++] > 127) lanes[lane].push(module[at]);
+    }
+  }
+  const part = { letters, operands, lanes: lanes.map(written), rest: written(module.subarray(code)) };
+  return `export const part = ${JSON.stringify(part)};\n`;
+}
+
+function written(module) {
   const counts = new Array(256).fill(0);
   for (const byte of module) counts[byte] += 1;
   const bytes = [...counts.keys()].sort((one, other) => counts[other] - counts[one]);
@@ -58,7 +92,7 @@ function packed(module) {
     codes[byte] = begins[Math.floor(rank / singles.length)] + singles[rank % singles.length];
   });
   const text = Array.from(module, (byte) => codes[byte]).join("");
-  return `export const part = ${JSON.stringify({ size: module.length, bytes, letters, text })};\n`;
+  return { size: module.length, bytes, text };
 }
 
 /** Returns declarations that every setting of TypeScript accepts. */

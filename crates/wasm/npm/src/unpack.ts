@@ -1,15 +1,26 @@
 // Returns the WebAssembly that `wasm.js`, `inquired.js` and `seldom.js` carry as text. `build.mjs` writes these files.
 //
 // Each frequent byte is one letter, and each other byte is two. Unlike base64, this leaves a text that
-// gzip and Brotli make as small as the module itself.
+// gzip and Brotli make as small as the bytes themselves. The numbers after instructions are kept apart from
+// them, in a lane for each kind. So instructions repeat more often, and gzip saves another sixth.
 
 /** Bytes as text. */
-export interface Part {
+interface Written {
   size: number;
   /** The values of bytes, the most frequent one first. */
   bytes: readonly number[];
-  letters: string;
   text: string;
+}
+
+/** A part of the module. */
+export interface Part {
+  letters: string;
+  /** The code. The first lane has the instructions. */
+  lanes: readonly Written[];
+  /** For each instruction, the lanes of the numbers after it. */
+  operands: readonly (readonly number[])[];
+  /** The bytes after the code. */
+  rest: Written;
 }
 
 /** The last instruction of a function. After zeros, it ends one that traps. */
@@ -37,7 +48,24 @@ export function unpack({ gaps, part }: typeof import("./wasm.js"), parts: { inqu
   return module;
 }
 
-function bytesOf({ size, bytes, letters, text }: Part): Uint8Array {
+function bytesOf({ letters, lanes, operands, rest }: Part): Uint8Array {
+  const code = lanes.reduce((sum, { size }) => sum + size, 0);
+  const [dealt, taken] = [lanes.map((lane) => read(lane, letters)), new Uint32Array(lanes.length)];
+  const module = new Uint8Array(code + rest.size);
+  for (let to = 0; to < code; ) {
+    module[to] = dealt[0][taken[0]++];
+    for (const lane of operands[module[to++]]) {
+      // All bytes of a number but its last have the highest bit.
+      for (let hasMore = true; hasMore && to < code; hasMore = module[to++] > 127) {
+        module[to] = dealt[lane][taken[lane]++];
+      }
+    }
+  }
+  module.set(read(rest, letters), code);
+  return module;
+}
+
+function read({ size, bytes, text }: Written, letters: string): Uint8Array {
   const numbers = new Uint8Array(128);
   Array.from(letters, (letter, number) => (numbers[letter.charCodeAt(0)] = number));
   // The last two letters begin pairs.
