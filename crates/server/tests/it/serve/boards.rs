@@ -66,16 +66,17 @@ fn the_node_computes_tiles_at_the_head_and_in_the_past() {
 #[test]
 fn the_example_begins_with_days_of_orders_that_are_fewer_by_night() {
     let mut node = Node::without_definitions();
-    let by_hour = "[views.hours]\nkey = 'hour(time)'\non.'*'.add = { events = '1' }";
+    let by_hour = "[views.hours]\nkey = \"tumble(time, '1 hour')\"\non.'*'.add = { events = '1' }";
     assert_eq!(node.put("/definitions", &format!("{VIEWS}\n{by_hour}")).0, 202);
     node.restart_with(|server| server.example(0.05).example_days(2));
 
     let start = Instant::now();
+    // Only the first day is looked at, since today has some hours and lacks others.
     let events = |hour: usize| {
         let rows = node.get("/views/hours").1["rows"].clone();
-        rows.as_array().filter(|rows| rows.len() == 24)?[hour]["events"].as_u64()
+        rows.as_array().filter(|rows| rows.len() > 24)?[hour]["events"].as_u64()
     };
-    while events(11).zip(events(2)).is_none_or(|(day, night)| day < 200 || day < 3 * night) {
+    while events(11).zip(events(2)).is_none_or(|(day, night)| day < 100 || day < 3 * night) {
         assert!(start.elapsed() < Duration::from_secs(30), "{:?}", node.get("/views/hours"));
         std::thread::sleep(Duration::from_millis(50));
     }
