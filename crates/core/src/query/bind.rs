@@ -227,8 +227,8 @@ fn bind_select(
         None => (None, qualified_from),
     };
     let Wide { exprs, names } = wide;
-    // Views joined for subqueries come last and match each row at most once. So the keys of the
-    // other sources identify a row.
+    // Views joined for subqueries are last in a key, and match each row at most once. So the keys
+    // of the other sources identify a row.
     let own = select.sources().zip(shapes).filter(|(source, _)| !source.is_helper);
     let marks = select.joins.iter().filter(|join| join.is_right).count();
     let source_key = own.map(|(_, shape)| shape.key_width).sum::<usize>() + marks;

@@ -226,6 +226,13 @@ fn subqueries_compare_values_of_all_kinds_as_their_conditions_do() {
 }
 
 #[test]
+fn a_row_stays_when_it_moves_from_one_result_of_a_subquery_to_another() {
+    let value = "a.g = (SELECT MAX(s.g) FROM t s WHERE s.w > a.v OR s.v = b.w)";
+    let fast = format!("SELECT a.subject AS x, b.subject FROM t a, t b WHERE {value}");
+    require_same(&fast, &fast.replace(value, &format!("({value}) IS TRUE")), 5, answer);
+}
+
+#[test]
 fn outer_values_that_are_equal_but_compute_differently_stay_apart() {
     let mut engine =
         engine(&["SELECT (SELECT COUNT(*) + 3 / a.v FROM t b WHERE b.g > a.g) FROM t a \

@@ -21,6 +21,7 @@ pub(super) struct Joins {
     is_left: Vec<bool>,
     /// The sources whose rows stay without a partner, each with true for a FULL JOIN.
     kept_right: Vec<(usize, bool)>,
+    written: usize,
 }
 
 /// The conditions that a join may use to find fewer pairs, and those that it has to check.
@@ -73,7 +74,8 @@ impl Joins {
                 kept_right.push((source, clause.is_left));
             }
         }
-        Ok(Self { on, is_left, kept_right })
+        let written = select.sources().filter(|source| !source.is_helper).count();
+        Ok(Self { on, is_left, kept_right, written })
     }
 
     /// Adds the joins to the branch and renumbers the columns, so that joins carry only the columns
@@ -138,7 +140,7 @@ impl Joins {
         shapes: &'a [SourceShape<'a>],
         starts: Starts<'a>,
     ) -> JoinGraph<'a> {
-        let (Self { on, mut is_left, kept_right }, mut conditions) = (self, Vec::new());
+        let (Self { on, mut is_left, kept_right, written }, mut conditions) = (self, Vec::new());
         for (source, on) in &on {
             starts.add(on, Some(*source), &mut conditions);
         }
@@ -159,7 +161,7 @@ impl Joins {
         for (source, _) in &kept_right {
             is_left[*source] = true;
         }
-        JoinGraph { shapes, starts, conditions, is_left, kept_right }
+        JoinGraph { shapes, starts, conditions, is_left, written, kept_right }
     }
 }
 

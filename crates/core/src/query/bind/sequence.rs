@@ -20,6 +20,8 @@ pub(super) struct JoinGraph<'a> {
     pub(super) conditions: Vec<Conjunct>,
     /// For each source, true if rows without a partner in it stay.
     pub(super) is_left: Vec<bool>,
+    /// The number of sources that are written in FROM. Those after them are the views of subqueries.
+    pub(super) written: usize,
     /// The sources whose own rows stay without a partner, each with true for a FULL JOIN. They count
     /// as left joins, and keep all sources in their written order.
     pub(super) kept_right: Vec<(usize, bool)>,
@@ -87,11 +89,11 @@ impl JoinGraph<'_> {
 
     /// Returns true if the sources that the ON of `source` has to wait for are among `joined`.
     fn is_ready(&self, source: usize, joined: &[usize]) -> bool {
+        // The result's key lacks that of a subquery, so a row must never meet two of its rows.
+        let is_free = !self.is_left[source] && source < self.written;
         let own = self.conditions.iter().filter(|condition| condition.clause == Some(source));
         own.flat_map(|condition| &condition.sources).all(|other| {
-            *other == source
-                || joined.contains(other)
-                || !self.is_left[source] && !self.is_left[*other]
+            *other == source || joined.contains(other) || is_free && !self.is_left[*other]
         })
     }
 
