@@ -100,11 +100,12 @@ test("PostgreSQL: more followers than fit a notice are counted, and only operato
     });
   const open = await Promise.all(names.map((name) => follow(b, name)));
 
-  const { followers } = await once(a, "/status/followers", ({ total }) => total === 80);
+  // The list may come after the number.
+  const { followers } = await once(a, "/status/followers", (it) => it.total === 80 && 10 < it.followers.length);
 
-  assert.ok(
-    10 < followers.length &&
-      followers.every(({ name, node, groups }) => names.includes(name) && node === "B" && groups[0] === "north"),
+  assert.deepEqual(
+    followers.filter(({ name, node, groups }) => !names.includes(name) || node !== "B" || groups[0] !== "north"),
+    [],
   );
   const viewed = await a.ask("/status/followers", { headers: as("vic", { role: "viewer" }) });
   assert.deepEqual([viewed.total, /ü|north/.test(viewed.text)], [80, false]);
