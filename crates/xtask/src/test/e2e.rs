@@ -13,10 +13,19 @@ use crate::{chromium, cluster, http, node, npm, packages, project, shell, tracke
 pub(super) const FOLDER: &str = "tests/e2e";
 
 pub(super) fn run(gate: &mut Gate) -> Result<()> {
+    if !gate.is_full {
+        return run_some(gate, &["--grep=@quick"]);
+    }
+    run_some(gate, &["--grep-invert=@alone"])?;
+    // These count frames, which a second browser on the same cores would take away.
+    run_some(gate, &["--grep=@alone", "--workers=1"])
+}
+
+fn run_some(gate: &mut Gate, options: &[&str]) -> Result<()> {
     let mut playwright = node::command(FOLDER, "npx")?;
     playwright
         .args(["--no-install", "playwright", "test"])
-        .args((!gate.is_full).then_some("--grep=@quick"))
+        .args(options)
         .env("CHROMIUM", chromium::require()?.browser)
         .env("NATS", cluster::nats()?)
         .env("DASHBOARD_PORT", http::free_address()?.port().to_string())
