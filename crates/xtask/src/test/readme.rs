@@ -69,6 +69,10 @@ pub(super) fn install(_: &mut Gate) -> Result<()> {
     let readme = project::read("README.md")?;
     let arguments = install_arguments(&readme).context("README.md installs from no git address")?;
     let (root, address) = (project::empty_target("installed")?, project::root().display());
+    // Cargo takes what it has built from a git address for current, even after another commit.
+    let own =
+        ["core", "cluster", "protocol", "server"].map(|it| format!("--package=everview-{it}"));
+    shell::run(shell::cargo("clean --release").args(own))?;
     let mut install = shell::command("cargo");
     install
         .args(arguments.split(' ').map(|it| it.replace("ADDRESS", &format!("file://{address}"))));
