@@ -148,7 +148,7 @@ test("bundlers leave out the second part of the module unless `init` is used", a
     const { outputFiles } = await esbuild.build({ entryPoints: [join(root, "main.js")], bundle: true, write: false });
     const { output } = await vite.build({ root, logLevel: "error", build: { write: false } });
     const built = output.map(({ code, source }) => code ?? Buffer.from(source)).join();
-    const found = [outputFiles[0].text, built].map((code) => code.includes(part.text));
+    const found = [outputFiles[0].text, built].map((code) => code.includes(part.lanes[0].text));
     assert.deepEqual(found, [name === "init", name === "init"], name);
   }
 });
@@ -189,7 +189,9 @@ for (const [name, build] of Object.entries(splitting)) {
 
     // Without the engine's files, the page still shows its first rows.
     const files = readdirSync(dist, { recursive: true }).filter((file) => file.endsWith(".js"));
-    const isLarge = (file) => gzipSync(readFileSync(join(dist, file))).length > 20_000;
+    // The limit is for minified scripts, and Rollup alone keeps even the comments.
+    const { transformSync } = await import("esbuild");
+    const isLarge = (file) => gzipSync(transformSync(readFileSync(join(dist, file)), { minify: true }).code).length > 20_000;
     files.filter(isLarge).forEach((file) => rmSync(join(dist, file)));
     assert.deepEqual(await resultOf(dist), { rows: [visited.first], code: "not-loaded", status: "closed" });
   });
