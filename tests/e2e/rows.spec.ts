@@ -1,6 +1,6 @@
 import { AxeBuilder } from "@axe-core/playwright";
 import { expect, type Page } from "@playwright/test";
-import { goToView, open, press, test, timeBar, visit } from "./dashboard.js";
+import { editor, goToView, manyEvents, open, pick, press, test, timeBar, visit } from "./dashboard.js";
 
 test.beforeEach(async ({ page }) => {
   await visit(page);
@@ -86,6 +86,21 @@ test("a sum lists its source rows, with links to their events", async ({ page })
   await expect(drawer(page).getByRole("heading", { level: 2 })).toHaveText("orders / order-1");
   await expect(page.locator("#why-value")).toHaveText("900");
   await expect(page.locator("td[aria-selected=true]")).toHaveText("900");
+});
+
+test("a long list says that only some of its rows are traced, and leaves room for them", async ({ page }) => {
+  await pick(page, "many.ndjson", manyEvents(900));
+  await expect(timeBar(page)).toHaveAttribute("aria-valuenow", "900");
+  await page.evaluate(() => location.assign(location.hash.replace(/^#[^?]*/, "#/definitions")));
+  await editor(page).fill(
+    `[views.a]\nkey = "subject"\non."*".set.kind = "type"\n[views.lists]\nsql = "SELECT kind, json_group_array(subject) AS streams FROM a GROUP BY kind"\n`,
+  );
+  await page.keyboard.press("Control+Enter");
+  await expect(page.locator(".definitions-result")).toContainText("applied to every event");
+  await goToView(page, "lists");
+  await cell(page, "T1", 1).click();
+  await expect(drawer(page)).toContainText("300 rows made it. The events below are those of the 20 that are listed.");
+  await expect(page.locator("#why-contributions li").first()).toBeInViewport();
 });
 
 test("a row has a history, also in a derived view", async ({ page }) => {

@@ -17,6 +17,9 @@ use crate::zone::Zone;
 /// The events that are listed at first.
 const LISTED: usize = 100;
 
+/// A value with more bytes, such as a list, is no headline.
+const LONG_VALUE: usize = 60;
+
 /// The actions of the drawer.
 #[derive(Clone, Copy)]
 pub(crate) struct WhyCalls {
@@ -62,6 +65,7 @@ pub(crate) fn Why(
         "The events behind these rows"
     };
     let value = figure(&why.value, 0);
+    let is_long = LONG_VALUE < value.len();
     let why = StoredValue::new(why);
     // These have times, which follow the choice of the time zone.
     let said = move || why.with_value(|why| summary(why, zone));
@@ -90,7 +94,7 @@ pub(crate) fn Why(
             <select aria-label="Cell" on:change:target=move |event| calls.choose.run(event.target().value())>
                 {options}
             </select>
-            <strong class="why-value" id="why-value">{value}</strong>
+            <strong class="why-value" class:long=is_long tabindex=is_long.then_some("0") id="why-value">{value}</strong>
             <p class="says">{part(said)}</p>
         </div>
         {part(curve)}
@@ -124,6 +128,12 @@ fn summary(why: &WhyPage, zone: Zone) -> impl IntoView + use<> {
             format!("{} wrote to it after event {}.", counted(events, "event"), grouped(why.since));
         let rest = " The node has not looked at earlier ones: move the playhead back to see them.";
         return view! { <b>{made}</b>{rest.to_owned()} }.into_any();
+    }
+    if 0 < why.rest {
+        let listed = why.contributions.len() as u64;
+        let made = format!("{} made it.", counted(listed + why.rest, "row"));
+        let rest = format!(" The events below are those of the {listed} that are listed.");
+        return view! { <b>{made}</b>{rest} }.into_any();
     }
     let Some(last) = why.causes.first() else {
         return view! { "No event has written to it: it shows the key, or follows from the definition." }
