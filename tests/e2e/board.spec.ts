@@ -204,7 +204,9 @@ test.describe("on a server", () => {
   });
 });
 
-test("nine tiles keep 60 frames a second while the time bar is dragged over a million events @alone", async ({ page }) => {
+test("nine tiles keep 60 frames a second while the time bar is dragged over a million events @alone", async ({
+  page,
+}) => {
   test.skip(!process.env.EVERVIEW_FULL, "it takes a minute, and needs a release build");
   test.setTimeout(300_000);
   await page.setViewportSize({ width: 1440, height: 1100 });
