@@ -2,7 +2,8 @@
 //!
 //! The links with `data-trunk` in `index.html` name the parts. The files are those of trunk's
 //! release build, except that the script that starts the page is a file too. So a server can forbid
-//! scripts inside pages. Their addresses are relative, so the page works under any path.
+//! scripts inside pages. Their addresses are relative, so the page works under any path. The styles
+//! become one file, since the first paint waits for each.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -29,30 +30,31 @@ pub(crate) fn bundle(build: Build) -> Result<PathBuf> {
     shell::run(node::command(EDITOR, "npm")?.args(["--silent", "run", "build"]))?;
     let page = project::read("index.html")?;
     let (first, links) = page.split_once(MARK).context("index.html names nothing to build")?;
-    let mut finished = first.to_owned();
+    let (mut finished, mut styles) = (String::new(), Vec::new());
     for link in links.split(MARK) {
         let (link, rest) = link.split_once("/>").context("a link of index.html has no end")?;
-        finished
-            .push_str(&replace(link, build, folder).with_context(|| format!("{MARK}{link}/>"))?);
+        let replaced = replace(link, build, folder, &mut styles);
+        finished.push_str(&replaced.with_context(|| format!("{MARK}{link}/>"))?);
         finished.push_str(rest);
     }
-    fs::write(folder.join("index.html"), finished)?;
+    let name = format!("styles-{:016x}.css", xxh3_64(&styles));
+    fs::write(folder.join(&name), styles)?;
+    let page = format!(r#"{first}<link rel="stylesheet" href="./{name}" />{finished}"#);
+    fs::write(folder.join("index.html"), page)?;
     let mut name_worker = shell::command("node");
     shell::run(name_worker.arg("web/name-worker.mjs").env("TRUNK_STAGING_DIR", folder))?;
     Ok(folder.clone())
 }
 
-/// Builds the part that a link names, and returns the HTML that replaces the link.
-fn replace(link: &str, build: Build, folder: &Path) -> Result<String> {
+/// Builds the part that a link names, and returns the HTML that replaces the link. Styles are added
+/// to `styles`.
+fn replace(link: &str, build: Build, folder: &Path, styles: &mut Vec<u8>) -> Result<String> {
     let href = attribute(link, "href").context("it has no href")?;
     let source = project::path(href);
     match attribute(link, "rel") {
         Some("css") => {
-            let text = fs::read(&source)?;
-            let stem = source.file_stem().unwrap_or_default().to_string_lossy();
-            let name = format!("{stem}-{:016x}.css", xxh3_64(&text));
-            fs::write(folder.join(&name), text)?;
-            Ok(format!(r#"<link rel="stylesheet" href="./{name}" />"#))
+            styles.extend(fs::read(&source)?);
+            Ok(String::new())
         }
         Some("copy-file") => {
             fs::copy(&source, folder.join(source.file_name().unwrap_or_default()))?;
