@@ -2,9 +2,8 @@
 //!
 //! Each large piece is compressed by itself. The server then keeps only a checksum for a
 //! connection, and no earlier text, which matters with thousands of followers. Small pieces, such
-//! as a single new event, are not compressed.
+//! as a single new event, are not compressed, nor are those that would not get smaller.
 
-use std::io::Write as _;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
@@ -14,8 +13,7 @@ use axum::http::{HeaderMap, HeaderValue, header};
 use axum::middleware::Next;
 use axum::response::Response;
 use bytes::Bytes;
-use flate2::write::DeflateEncoder;
-use flate2::{Compression, Crc};
+use flate2::{Compress, Compression, Crc, FlushCompress};
 use hyper::body::Frame;
 
 /// Smaller pieces are not compressed, in bytes.
@@ -86,21 +84,11 @@ impl GzipBody {
         if !std::mem::replace(&mut self.has_header, true) {
             piece.extend_from_slice(&HEADER);
         }
-        match u16::try_from(data.len()) {
-            Ok(length) if data.len() < MIN_PACKED_BYTES => {
-                piece.push(0);
-                piece.extend_from_slice(&length.to_le_bytes());
-                piece.extend_from_slice(&(!length).to_le_bytes());
-                piece.extend_from_slice(data);
-                piece
-            }
-            _ => {
-                let mut packed = DeflateEncoder::new(piece, self.level);
-                // Writing to memory cannot fail. The flush ends the block at a whole byte.
-                let _ = packed.write_all(data).and_then(|()| packed.flush());
-                std::mem::take(packed.get_mut())
-            }
+        match deflated(data, self.level) {
+            Some(blocks) => piece.extend_from_slice(&blocks),
+            None => write_stored(data, &mut piece),
         }
+        piece
     }
 
     fn end(&mut self) -> Vec<u8> {
@@ -109,6 +97,29 @@ impl GzipBody {
         end.extend_from_slice(&self.sum.sum().to_le_bytes());
         end.extend_from_slice(&self.sum.amount().to_le_bytes());
         end
+    }
+}
+
+/// Returns compressed blocks that end at a whole byte, if they are worth it.
+fn deflated(data: &[u8], level: Compression) -> Option<Vec<u8>> {
+    if data.len() < MIN_PACKED_BYTES {
+        return None;
+    }
+    let mut blocks = Vec::with_capacity(data.len());
+    let mut compressor = Compress::new(level, false);
+    compressor.compress_vec(data, &mut blocks, FlushCompress::Sync).ok()?;
+    // A flush is complete only if it leaves room in the output.
+    (compressor.total_in() == data.len() as u64 && blocks.len() < data.len()).then_some(blocks)
+}
+
+/// Appends data as blocks without compression.
+fn write_stored(data: &[u8], out: &mut Vec<u8>) {
+    for block in data.chunks(u16::MAX.into()) {
+        let length = u16::try_from(block.len()).unwrap_or(u16::MAX);
+        out.push(0);
+        out.extend_from_slice(&length.to_le_bytes());
+        out.extend_from_slice(&(!length).to_le_bytes());
+        out.extend_from_slice(block);
     }
 }
 
@@ -134,5 +145,49 @@ impl HttpBody for GzipBody {
             }
         };
         Poll::Ready(Some(Ok(Frame::data(bytes.into()))))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read as _;
+
+    use flate2::read::GzDecoder;
+
+    use super::*;
+
+    /// Returns random bytes, of which only the bits of a mask vary.
+    fn noise(length: usize, mask: u8) -> Vec<u8> {
+        let mut bytes = vec![0; length];
+        blake3::Hasher::new().update(&length.to_le_bytes()).finalize_xof().fill(&mut bytes);
+        bytes.iter().map(|byte| byte & mask).collect()
+    }
+
+    #[test]
+    fn any_pieces_of_any_content_unpack_to_themselves() {
+        let step = if std::env::var_os("EVERVIEW_FULL").is_some() { 211 } else { 9_973 };
+        let edges = [0, 1, 1_023, 1_024, 32_768, 65_535, 65_536, 131_070];
+        for length in edges.into_iter().chain((20_000..140_000).step_by(step)) {
+            for level in [Compression::fast(), Compression::default()] {
+                let pieces = [0x3f, 0xff, 0, 0x7f].map(|mask| noise(length, mask));
+                let mut body = GzipBody {
+                    body: Body::empty(),
+                    level,
+                    sum: Crc::new(),
+                    has_header: false,
+                    is_ended: false,
+                };
+                let packed = pieces.each_ref().map(|piece| body.piece(piece));
+                let whole = [packed.concat(), body.end()].concat();
+
+                let mut unpacked = Vec::new();
+                let read = GzDecoder::new(&*whole).read_to_end(&mut unpacked);
+                assert!(
+                    read.is_ok() && unpacked == pieces.concat(),
+                    "{length}, {level:?}: {read:?}"
+                );
+                assert!(packed[0].len() < length * 9 / 10 + MIN_PACKED_BYTES, "{length}");
+            }
+        }
     }
 }

@@ -1,5 +1,6 @@
 //! Sends HTTP requests to a node with a log on disk.
 
+mod attachments;
 mod bad_input;
 mod binding;
 mod boards;
