@@ -88,7 +88,9 @@ impl Unpacker {
                 if !rest.is_empty() {
                     // One call unpacks at most 32 KiB, the size of the decoder's own buffer.
                     self.taken += decoder.write(rest)?;
-                } else if self.is_ended {
+                }
+                // The decoder holds back what it has unpacked last.
+                if self.is_ended && self.taken == self.packed.len() {
                     decoder.try_finish()?;
                 }
                 let piece = std::mem::take(decoder.get_mut());

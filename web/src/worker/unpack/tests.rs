@@ -48,6 +48,24 @@ fn gzip_is_unpacked_however_it_is_cut() {
 }
 
 #[test]
+fn nothing_is_lost_if_the_end_is_known_before_the_last_bytes_are_unpacked() {
+    let at_once = |packed: &[u8]| {
+        let mut unpacker = Unpacker::default();
+        unpacker.feed(packed);
+        unpacker.end();
+        std::iter::from_fn(|| unpacker.piece().transpose()).collect::<Result<Vec<_>, _>>()
+    };
+    for count in [1_u32, 2_048, 2_750, 4_096, 9_000] {
+        let digests = (0..count).map(|number| everview_core::Digest::of(&number.to_le_bytes()));
+        let noise: Vec<u8> = digests.flat_map(|digest| digest.to_u128().to_le_bytes()).collect();
+        let packed = gzip(&noise);
+
+        assert!(at_once(&packed).unwrap().concat() == noise, "{count}");
+        assert!(at_once(&packed[..packed.len() - 1]).is_err(), "{count}");
+    }
+}
+
+#[test]
 fn files_that_were_packed_one_after_the_other_are_read_to_the_end() {
     let packed = [gzip(b"one\n"), gzip(b"two\n")].concat();
     assert_eq!(unpacked(&[&packed]).unwrap().0, b"one\ntwo\n");
