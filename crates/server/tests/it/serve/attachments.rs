@@ -32,7 +32,8 @@ fn attachments_arrive_whole_in_every_form() {
             ("/streams/o-1/events".into(), "application/x-ndjson"),
             (format!("/views/files?after={}", after + 1), "application/json"),
             ("/views/files?format=csv".into(), "text/csv"),
-            ("/views/files/changes".into(), "text/event-stream"),
+            // The decoder keeps its last output until more bytes come.
+            ("/views/files/changes?heartbeat=100".into(), "text/event-stream"),
         ] {
             let request = node.agent.get(node.address(&path)).header("accept", kind);
             let body = request.header("accept-encoding", "gzip").call().unwrap().into_body();
