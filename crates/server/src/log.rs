@@ -279,6 +279,16 @@ pub trait EventLog: Send + fmt::Debug {
         Err(LogError::NotEncrypted)
     }
 
+    /// Erases several streams as [`EventLog::erase`] does, and returns a result for each: none if
+    /// there is no such stream. [`SqliteLog`] erases all or nothing, also across a crash.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`EventLog::erase`].
+    fn erase_all(&mut self, streams: &[String]) -> Result<Vec<Option<Erasure>>, LogError> {
+        streams.iter().map(|stream| self.erase(stream)).collect()
+    }
+
     /// Returns the position of the event with this source and id.
     ///
     /// # Errors
