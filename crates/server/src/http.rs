@@ -44,6 +44,7 @@ use crate::metrics::{Answered, Requests};
 use crate::node::Node;
 use crate::traces;
 use crate::views::Stopped;
+pub(crate) use boards::name_of as boards_memo;
 pub(crate) use forward::Forwarder;
 pub(crate) use guard::Guard;
 pub(crate) use listener::Listener;

@@ -19,6 +19,7 @@ pub(crate) use private::{close_to_others, create_folder_for_owner, for_owner, wr
 pub(crate) use sqlite::definitions::{CHOSEN, LAST_READ, PROPOSED, REPLACED, StoredDefinitions};
 pub(crate) use sqlite::{Arrival, MovedAnswer, MovedEvent, MovedRows, SourceLog};
 pub(crate) use sqlite::{ERASED_SECRET, ErasedStreams, GroupRows, SLOT_BYTES};
+pub(crate) use sqlite::{Locations, Moment, Salvage, Tombstones, restore};
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
 
 /// The most JSON that is read at once, in bytes. Only a single event may have more.
@@ -203,6 +204,19 @@ pub enum LogError {
     /// The stream is erased. It takes no more events, so that no retry brings its data back.
     #[error("the stream is erased, and takes no more events: give a new one another name")]
     Erased,
+    /// The log is a copy, and an erasure would destroy a secret of its original.
+    #[error(
+        "this log cannot erase, since it is a copy and {secrets} belongs to the log in {folder}. \
+         If it has replaced that log, delete that folder. To try an erasure out, copy the file of \
+         secrets and name the copy with --log-subjects"
+    )]
+    #[non_exhaustive]
+    NotOwner {
+        /// The file of secrets.
+        secrets: String,
+        /// The data folder of the original.
+        folder: String,
+    },
     /// The log has no key to destroy.
     #[error("only an encrypted log can erase: back it up, and restore it with --log-keys")]
     NotEncrypted,

@@ -134,7 +134,10 @@ impl Replica {
             }
             result => result.map(|()| true)?,
         };
-        let copy = open_copy(folder, keys)?;
+        let mut copy = open_copy(folder, keys)?;
+        if !is_set_up {
+            kept::forget_erased(&mut copy)?;
+        }
         let mut replica = Self {
             highest: copy.history().epoch(),
             definitions: cluster.definitions.subscribe(),

@@ -3,12 +3,11 @@
 use std::fs;
 use std::path::PathBuf;
 
-use everview_core::Position;
-
 use super::serve::usual_folder;
 use super::{eprint_line, source};
 use crate::cluster::check_not_in_cluster;
-use crate::log::{CHOSEN, LogError, LogKeys, REPLACED, RestoreOptions, SqliteLog};
+use crate::log::{CHOSEN, LogError, LogKeys, Moment, REPLACED, restore};
+use crate::views::PointInTime;
 
 /// The options of `everview backup`.
 #[derive(Debug, clap::Args)]
@@ -26,12 +25,19 @@ impl Backup {
     /// Runs `everview backup`.
     pub(crate) fn run(self) -> Result<(), LogError> {
         let folder = self.data.unwrap_or_else(usual_folder);
-        source::open(&folder)?.back_up(&self.file)?;
+        let log = source::open(&folder)?;
+        log.back_up(&self.file)?;
         eprint_line(&format!(
             "everview: copied the log in {} to {}",
             folder.display(),
             self.file.display()
         ));
+        source::tell_needed_files(&log);
+        eprint_line(if log.is_encrypted {
+            "everview: copy both now, to another place. Keep the node's settings, access file and certificates too"
+        } else {
+            "everview: it can be read by itself. Keep the node's settings, access file and certificates too"
+        });
         Ok(())
     }
 }
@@ -51,7 +57,7 @@ pub(crate) struct Restore {
     #[arg(long)]
     replace: bool,
 
-    /// Encrypt the log with the keys in this file, if the backup is not encrypted
+    /// The keys of the backup; one that is not encrypted yet is encrypted with them
     #[arg(long, value_name = "FILE")]
     log_keys: Option<PathBuf>,
 
@@ -59,32 +65,41 @@ pub(crate) struct Restore {
     #[arg(long, value_name = "FILE", requires = "log_keys")]
     log_subjects: Option<PathBuf>,
 
-    /// Restore only the events up to this position
+    /// Restore events, definitions, module and boards as they were at this position, or at a time
+    /// such as 2026-01-31T12:00:00Z
     #[arg(long, value_name = "POSITION")]
-    until: Option<u64>,
+    until: Option<PointInTime>,
 }
 
 impl Restore {
+    fn keys(&self) -> Result<Option<LogKeys>, LogError> {
+        let read = |file| LogKeys::read_apart(file, self.log_subjects.as_deref());
+        self.log_keys.as_deref().map(read).transpose()
+    }
+
+    fn moment(&self) -> Result<Option<Moment>, LogError> {
+        let Some(until) = self.until else { return Ok(None) };
+        let mut backup = source::open(&self.file)?;
+        if let Some(keys) = self.keys()?.filter(|_| backup.is_encrypted) {
+            backup.unlock(keys)?;
+        }
+        source::moment(&backup, until)
+    }
+
     /// Runs `everview restore`.
     pub(crate) fn run(self) -> Result<(), LogError> {
-        let folder = self.data.unwrap_or_else(usual_folder);
+        let folder = self.data.clone().unwrap_or_else(usual_folder);
         check_not_in_cluster(&folder)?;
-        let options =
-            RestoreOptions { replace: self.replace, until: self.until.map(Position::new) };
         let definitions = || fs::read(folder.join(CHOSEN)).ok();
         let before = definitions();
-        let restored = match &self.log_keys {
-            Some(keys) => {
-                let keys = LogKeys::read_apart(keys, self.log_subjects.as_deref())?;
-                SqliteLog::restore_with(&self.file, &folder, &options, &keys)?
-            }
-            None => SqliteLog::restore(&self.file, &folder, &options)?,
-        };
+        let restored =
+            restore(&self.file, &folder, self.moment()?, self.replace, self.keys()?.as_ref())?;
         let head = restored.head;
         eprint_line(&format!(
             "everview: restored the log in {} up to event {head}",
             folder.display()
         ));
+        source::tell_needed_files(&source::open(&folder)?);
         if let Some(kept) = restored.replaced {
             eprint_line(&format!("everview: the old log is in {}", kept.display()));
         }

@@ -11,8 +11,6 @@ mod target;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use everview_core::Position;
-
 use self::node::RunningNode;
 use self::tally::ImportTally;
 use self::target::LogTarget;
@@ -23,6 +21,7 @@ use super::source::{self, SecretsOption};
 use super::store::StoreOptions;
 use crate::log::{Arrival, LogError, LogKeys, MovedEvent, SourceLog};
 use crate::tls::CertificateError;
+use crate::views::PointInTime;
 
 /// The most bytes that are written at once, unless one event has more. Stores and proxies often
 /// take 1 MiB.
@@ -75,9 +74,9 @@ pub(crate) struct ImportOptions {
     #[arg(long)]
     append: bool,
 
-    /// Import a log only up to this position
+    /// Import a log only up to this position, or time such as 2026-01-31T12:00:00Z
     #[arg(long, value_name = "POSITION")]
-    until: Option<u64>,
+    until: Option<PointInTime>,
 
     #[command(flatten)]
     reading: FileOptions,
@@ -103,6 +102,11 @@ pub(crate) enum ImportError {
     Arguments(String),
     #[error("the node in {0} is running: stop it, or send events to its address with --node")]
     Running(String),
+    #[error(
+        "an answer or a memo of the source is damaged, or several, and the target may lack them. \
+         All else is imported. Look at its definitions, boards and reactions"
+    )]
+    DamagedAnswers,
     #[error("{node} {problem}")]
     Node { node: String, problem: String },
     #[error(
@@ -174,8 +178,9 @@ impl ImportOptions {
             );
         }
         let mut source = source::open(path)?;
-        source.head = self.until.map_or(source.head, |until| source.head.min(Position::new(until)));
         self.unlock(&mut source)?;
+        let moment = self.until.map(|until| source::moment(&source, until)).transpose()?;
+        source.rewind(moment.flatten())?;
         if let Some(address) = &self.node {
             return log::append_events(&source, &mut self.open_node(address)?, tally);
         }

@@ -2,8 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use super::eprint_line;
+use super::output::printable;
+use super::progress::counted;
 use crate::cluster::{COPY, SECRETS};
-use crate::log::{LogError, LogKeys, SourceLog, SqliteLog};
+use crate::log::{Locations, LogError, LogKeys, Moment, SourceLog, SqliteLog};
+use crate::views::PointInTime;
 
 /// The option that names the secrets of an encrypted log.
 #[derive(Debug, clap::Args)]
@@ -20,6 +24,37 @@ pub(super) fn open(path: &Path) -> Result<SourceLog, LogError> {
     SourceLog::open(if is_copy { &copy } else { path })
 }
 
+/// Returns the moment of a log at a position or time, or none for a time after all that it has.
+pub(super) fn moment(log: &SourceLog, point: PointInTime) -> Result<Option<Moment>, LogError> {
+    match point {
+        PointInTime::Position(position) => Ok(Some(Moment::of_event(position))),
+        PointInTime::Time(time) => {
+            log.moment_at(time, |note| eprint_line(&format!("everview: note: {note}")))
+        }
+    }
+}
+
+/// Prints the files without which a log cannot be read.
+pub(super) fn tell_needed_files(log: &SourceLog) {
+    let needed = match log.locations() {
+        _ if !log.is_encrypted => return,
+        Some(Locations { keys: Some(keys), secrets, .. }) => {
+            format!("the keys in {keys}, and the secrets in {secrets}")
+        }
+        Some(Locations { secrets, .. }) => format!(
+            "the cluster's --log-keys, and the secrets in {secrets}. Name those with \
+             --log-subjects, or with --secrets for `import` and `verify`"
+        ),
+        None => "the node's --log-keys, and its secrets: KEYFILE.subjects, the file of \
+                 --log-subjects, or copy/subjects in a cluster"
+            .into(),
+    };
+    eprint_line(&format!(
+        "everview: it can be read only with two other files: {}",
+        printable(&needed)
+    ));
+}
+
 impl SecretsOption {
     /// Gives a log the keys in a file, if it is encrypted.
     pub(super) fn unlock(&self, log: &mut SourceLog, keys: &Path) -> Result<(), LogError> {
@@ -32,9 +67,17 @@ impl SecretsOption {
         }
         let keys = LogKeys::read(keys)?;
         match self.secrets.clone().or_else(|| secrets_of_cluster(&log.file)) {
-            Some(secrets) => log.unlock(keys.with_secrets(secrets)?),
-            None => log.unlock(keys),
+            Some(secrets) => log.unlock(keys.with_secrets(secrets)?)?,
+            None => log.unlock(keys)?,
         }
+        if 0 < log.undestroyed {
+            eprint_line(&format!(
+                "everview: note: the file of secrets is an older copy, which still has {}. The log \
+                 does not show them, and its node destroys them at its next start",
+                counted(log.undestroyed, "erased subject", "erased subjects")
+            ));
+        }
+        Ok(())
     }
 }
 

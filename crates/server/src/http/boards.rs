@@ -35,7 +35,7 @@ const SAVES_A_MINUTE: u64 = 60;
 const ROWS: u64 = 100_000;
 const CURVES_TIME: Duration = Duration::from_millis(150);
 
-fn name_of(version: u64) -> String {
+pub(crate) fn name_of(version: u64) -> String {
     format!("boards/{version}")
 }
 

@@ -160,6 +160,10 @@ impl From<&LogError> for Problem {
         let (status, code) = match error {
             LogError::Erased => (StatusCode::GONE, "stream-erased"),
             LogError::NotEncrypted => (StatusCode::CONFLICT, "log-not-encrypted"),
+            LogError::NotOwner { .. } => {
+                return Self::new(StatusCode::CONFLICT, "log-is-copy", error.to_string())
+                    .for_limited(Some("this log cannot erase, since it is a copy"));
+            }
             LogError::Unavailable(_) | LogError::Unsuitable(_) => {
                 (StatusCode::SERVICE_UNAVAILABLE, "log-unavailable")
             }

@@ -16,6 +16,7 @@ mod checkpointer;
 mod copy;
 pub(super) mod definitions;
 mod erased;
+mod erasing;
 mod event;
 mod file;
 mod filter;
@@ -24,14 +25,19 @@ mod index;
 mod indexer;
 mod insert;
 mod keys;
+mod locations;
 mod lookups;
+mod moment;
 mod moved;
+mod owner;
 mod reader;
 mod rows;
+mod salvage;
 mod source;
 mod start;
 mod subjects;
 mod terms;
+mod tombstones;
 mod torn;
 mod wear;
 
@@ -45,22 +51,28 @@ use everview_core::Position;
 use rusqlite::{Connection, TransactionBehavior};
 
 use self::checkpointer::Checkpointer;
+use self::erasing::Erasing;
 use self::fingerprint::Fingerprint;
 use self::index::Column;
 use self::indexer::Indexer;
 use self::lookups::Lookups;
+use self::moment::Memos;
 use self::reader::{Shared, SqliteReader};
 use self::terms::End;
 use self::wear::KeyWear;
 use super::private::create_folder_for_owner;
-use super::{Draft, ERASED_STREAM, Erasure, EventLog, LogError, LogReader, Remembered, new_term};
+use super::{Draft, Erasure, EventLog, LogError, LogReader, Remembered, new_term};
+pub(crate) use backup::restore;
 pub use backup::{RestoreOptions, Restored};
 pub(crate) use erased::ErasedStreams;
 pub use keys::LogKeys;
+pub(crate) use locations::Locations;
+pub(crate) use moment::Moment;
 pub(crate) use moved::{Arrival, MovedAnswer, MovedEvent, MovedRows};
 pub(crate) use rows::GroupRows;
-pub(crate) use source::SourceLog;
+pub(crate) use source::{Salvage, SourceLog};
 pub(crate) use subjects::{ERASED_SECRET, SLOT_BYTES};
+pub(crate) use tombstones::Tombstones;
 
 /// A log in a folder. Only one process can open it for writing.
 #[derive(Debug)]
@@ -81,6 +93,7 @@ pub struct SqliteLog {
     indexer: Indexer,
     lookups: RefCell<Lookups>,
     wear: KeyWear,
+    erasing: Erasing,
     most_bytes: Option<u64>,
     cut: Option<u64>,
     /// Locks the folder while the log is open.
@@ -116,6 +129,18 @@ impl SqliteLog {
     ///
     /// As those of [`SqliteLog::open`], and when these are not the keys of the log.
     pub fn open_with(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<Self, LogError> {
+        let mut log = Self::open_file(folder, keys)?;
+        if let Some(keys) = log.keys() {
+            log.resume_erasures(&keys)?;
+            log.with_connection(|_, log| {
+                moment::complete_restore(Memos { log, keys: Some(&keys) }, folder)
+            })?;
+        }
+        Ok(log)
+    }
+
+    /// Opens a node's own log, or its copy of a shared one.
+    fn open_file(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<Self, LogError> {
         let lock = file::lock(folder)?;
         let log = file::place(folder)?;
         if !log.exists() {
@@ -141,6 +166,7 @@ impl SqliteLog {
             indexer: Indexer::new(indexed),
             lookups: RefCell::default(),
             wear: KeyWear::default(),
+            erasing: Erasing::default(),
             most_bytes: None,
             cut,
             _lock: lock,
@@ -187,7 +213,7 @@ impl SqliteLog {
         folder: &Path,
         options: &RestoreOptions,
     ) -> Result<Restored, LogError> {
-        backup::restore(backup, folder, options, None)
+        restore(backup, folder, options.until.map(Moment::of_event), options.replace, None)
     }
 
     /// Restores a log like [`SqliteLog::restore`], and encrypts it if it is not encrypted yet.
@@ -201,7 +227,8 @@ impl SqliteLog {
         options: &RestoreOptions,
         keys: &LogKeys,
     ) -> Result<Restored, LogError> {
-        backup::restore(backup, folder, options, Some(keys))
+        let moment = options.until.map(Moment::of_event);
+        restore(backup, folder, moment, options.replace, Some(keys))
     }
 
     /// Returns how many bytes of an unfinished write were removed from the end when the log was
@@ -297,6 +324,9 @@ impl SqliteLog {
         connection: &Connection,
         stream: Fingerprint,
     ) -> Result<StreamEnd, LogError> {
+        if self.erasing.without_events.contains(&stream) {
+            return Err(LogError::Erased);
+        }
         let last = self.last(connection, Column::Stream, stream)?;
         let Some((position, end)) = last else { return Ok(StreamEnd::default()) };
         if let Some(keys) = &self.shared.keys {
@@ -364,11 +394,11 @@ impl EventLog for SqliteLog {
     }
 
     fn erase(&mut self, stream: &str) -> Result<Option<Erasure>, LogError> {
-        let keys = self.shared.keys.clone().ok_or(LogError::NotEncrypted)?;
-        let StreamEnd { version, slot: Some(slot) } = self.end_of(stream)? else { return Ok(None) };
-        keys.subjects.erase(slot)?;
-        self.history = self.shared.shown(&self.stored);
-        Ok(Some(Erasure { events: version, stream: format!("{ERASED_STREAM}{slot}") }))
+        Ok(self.erase_streams(&[stream.into()])?.pop().flatten())
+    }
+
+    fn erase_all(&mut self, streams: &[String]) -> Result<Vec<Option<Erasure>>, LogError> {
+        self.erase_streams(streams)
     }
 
     fn find(&mut self, source: &str, id: &str) -> Result<Option<Position>, LogError> {

@@ -65,11 +65,11 @@ impl InUse {
     }
 }
 
-fn version_memo(version: u64) -> String {
+pub(crate) fn version_memo(version: u64) -> String {
     format!("definitions/{version}")
 }
 
-fn text_memo(hash: &str) -> String {
+pub(crate) fn text_memo(hash: &str) -> String {
     format!("definitions/text/{hash}")
 }
 

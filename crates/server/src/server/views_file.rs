@@ -17,9 +17,9 @@ use super::app_file::AppFile;
 use crate::command_line::output::printable;
 use crate::log::{CHOSEN, LAST_READ, LogError, LogKeys, write_for_owner};
 use crate::logging;
-use crate::node::{Action, DefinitionsText, Node, Publication, module_of};
+use crate::node::{Action, DefinitionsText, Node, Publication, module_of, text_memo};
 use crate::rules::AppModule;
-use crate::writer::{ClusterJob, NodeLog, WriteError};
+use crate::writer::{ClusterJob, NodeLog, WriteError, memo_key};
 
 /// How long the start of a node waits for its module.
 const MODULE_PATIENCE: Duration = Duration::from_secs(15);
@@ -69,7 +69,10 @@ impl ViewsFile {
             }
             // A new node often comes with the file that the cluster began with.
             (Err(_), NodeLog::Shared(replica)) => replica.has_had_definitions(&file.text)?,
-            (Err(_), NodeLog::Own(_)) => false,
+            // So does a node whose log was restored.
+            (Err(_), NodeLog::Own(log)) => {
+                log.answer(&memo_key(&text_memo(&digest(&file.text))))?.is_some()
+            }
         };
         if !is_outdated {
             check_keeps_rules(file.replaced.as_deref().unwrap_or_default(), &file.text).map_err(

@@ -11,7 +11,7 @@ use crate::log::{EventLog, LogError};
 type MemoReader<'a> = dyn FnMut(&str) -> Result<Option<String>, LogError> + 'a;
 
 /// Returns the key under which a memo is stored. No header can hold it.
-fn key_of(name: &str) -> String {
+pub(crate) fn key_of(name: &str) -> String {
     format!("\nmemo\n{name}")
 }
 

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use super::Replica;
 use crate::cluster::{COPY, SECRETS};
-use crate::log::{LogError, LogKeys, SLOT_BYTES, for_owner};
+use crate::log::{ERASED_SECRET, LogError, LogKeys, SLOT_BYTES, SqliteLog, for_owner};
 
 impl Replica {
     /// Writes the secrets in these slots to the file, as far as there are any. The copy has to be a
@@ -38,6 +38,20 @@ impl Replica {
 pub(super) fn load_secrets(folder: &Path, keys: &LogKeys) -> Result<(), LogError> {
     let bytes = std::fs::read(folder.join(COPY).join(SECRETS))?;
     keys.subjects.change(|slots| *slots = bytes.as_chunks().0.to_vec());
+    Ok(())
+}
+
+/// Drops the secrets of the streams that the copy has seen erased, since the file may be an older one.
+pub(super) fn forget_erased(copy: &mut SqliteLog) -> Result<(), LogError> {
+    let Some(keys) = copy.keys() else { return Ok(()) };
+    for slot in copy.erasures()?.0 {
+        keys.subjects.change(|secrets| {
+            if let Some(secret) = secrets.get_mut(slot as usize) {
+                *secret = *ERASED_SECRET;
+            }
+        });
+    }
+    copy.notice_erasures();
     Ok(())
 }
 

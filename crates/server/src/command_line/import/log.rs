@@ -14,7 +14,8 @@ use super::target::LogTarget;
 use super::{BATCH_BYTES, EventTarget, ImportError, batches};
 use crate::command_line::progress::counted;
 use crate::log::{
-    Arrival, EventLog as _, LogError, MovedAnswer, MovedEvent, SourceLog, epoch_of_clock,
+    Arrival, EventLog as _, LogError, MovedAnswer, MovedEvent, Salvage, SourceLog, Tombstones,
+    epoch_of_clock,
 };
 
 /// The new position and version of each event that has left its own position.
@@ -103,17 +104,27 @@ fn for_each_page(
 }
 
 /// Returns the position up to which both logs have the same events. Streams among them that are
-/// erased in the source are erased in the target.
+/// erased in the source are erased in the target. The source may be damaged there.
 fn compare(
     source: &SourceLog,
     target: &mut LogTarget,
     tally: &mut ImportTally,
 ) -> Result<Position, ImportError> {
-    let (mut shared, mut slots) = (Position::START, Vec::new());
+    let mut shared = Position::START;
+    let mut tombstones = Tombstones::default();
+    let mut skipped = 0;
     while shared < source.head.min(target.log().head()) {
-        let page = source.events(shared)?;
+        let page = match source.events(shared) {
+            Ok(page) => page,
+            Err(error) => {
+                shared = shared.next();
+                tombstones.extend(source.skip(shared, target.log())?.ok_or(error)?);
+                skipped += 1;
+                continue;
+            }
+        };
         let (count, erased) = target.log().compare(&page)?;
-        slots.extend(erased);
+        tombstones.extend(erased);
         shared = Position::new(shared.get() + count as u64);
         tally.bar.show(shared.get());
         if count < page.len() {
@@ -121,7 +132,11 @@ fn compare(
         }
     }
     tally.known += shared.get();
-    let erased = target.erase(slots)?;
+    if 0 < skipped {
+        let skipped = counted(skipped, "event", "events");
+        tally.say(&format!("skipped {skipped} that the source has damaged, and the target whole"));
+    }
+    let erased = target.erase(&tombstones)?;
     if 0 < erased {
         tally.say(&format!("erased {}, as in the source", counted(erased, "stream", "streams")));
     }
@@ -196,7 +211,7 @@ fn move_answers(
     parted: Option<(Position, &NewPlaces)>,
     tally: &mut ImportTally,
 ) -> Result<u64, LogError> {
-    tally.bar.begin("answers and memos", Some(source.answer_count()?));
+    tally.bar.begin("answers and memos", source.answer_count().ok());
     let (mut batch, mut bytes, mut seen, mut left_out) = (Vec::new(), 0, 0, 0);
     let mut flush = |batch: Vec<MovedAnswer>| {
         seen += batch.len() as u64;
@@ -211,7 +226,7 @@ fn move_answers(
         tally.bar.show(seen);
         Ok::<_, LogError>(())
     };
-    source.answers(|answer| {
+    let Salvage { damaged, has_gaps } = source.answers(|answer| {
         bytes += answer.text.len() + 64;
         batch.push(answer);
         if BATCH_BYTES < bytes {
@@ -221,6 +236,7 @@ fn move_answers(
         Ok(())
     })?;
     flush(batch)?;
+    tally.lacks_answers = has_gaps || !target.log().lacking(damaged)?.0.is_empty();
     Ok(left_out)
 }
 

@@ -22,6 +22,8 @@ pub(super) struct ImportTally {
     /// The number of events that only their node may write, such as its audit.
     pub(super) own: u64,
     pub(super) refused: u64,
+    /// True if the source has damaged answers or memos that the target may lack.
+    pub(super) lacks_answers: bool,
     erased: u64,
     is_quiet: bool,
 }
@@ -29,7 +31,17 @@ pub(super) struct ImportTally {
 impl ImportTally {
     pub(super) fn new(is_quiet: bool) -> Self {
         let bar = Bar::new(is_quiet);
-        Self { bar, new: 0, known: 0, answers: 0, own: 0, refused: 0, erased: 0, is_quiet }
+        Self {
+            bar,
+            new: 0,
+            known: 0,
+            answers: 0,
+            own: 0,
+            refused: 0,
+            lacks_answers: false,
+            erased: 0,
+            is_quiet,
+        }
     }
 
     /// Counts the outcomes for some events.
@@ -84,6 +96,9 @@ impl ImportTally {
             }
             Ok(()) if !self.is_quiet || 0 < self.refused + self.erased => self.say(&totals),
             _ => {}
+        }
+        if done.is_ok() && self.lacks_answers {
+            return Err(ImportError::DamagedAnswers);
         }
         done.map(
             |()| if 0 < self.refused { ReplayOutcome::SomeRefused } else { ReplayOutcome::Clean },

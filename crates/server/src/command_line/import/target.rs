@@ -11,7 +11,7 @@ use crate::cluster::check_not_in_cluster;
 use crate::command_line::store::OpenStore;
 use crate::log::{
     Arrival, EventLog as _, LogError, LogKeys, MovedAnswer, MovedEvent, MovedRows, SourceLog,
-    SqliteLog, StoredDefinitions, new_term,
+    SqliteLog, StoredDefinitions, Tombstones, new_term,
 };
 
 pub(super) enum LogTarget {
@@ -111,7 +111,7 @@ impl LogTarget {
             }
             (made, _) => {
                 let MovedRows { arrivals, erasures, .. } = made?;
-                self.erase(erasures)?;
+                self.erase(&erasures)?;
                 Ok(arrivals)
             }
         }
@@ -139,17 +139,20 @@ impl LogTarget {
         }
     }
 
-    /// Destroys the secrets in these slots. Returns the number of those that were still there.
-    pub(super) fn erase(&mut self, slots: Vec<u32>) -> Result<u64, LogError> {
-        let (Some(keys), mut count) = (self.log().keys(), 0) else { return Ok(0) };
-        for slot in slots {
+    /// Erases streams. Returns the number of those that could still be read.
+    pub(super) fn erase(&mut self, tombstones: &Tombstones) -> Result<u64, LogError> {
+        let Some(keys) = self.log().keys() else { return Ok(0) };
+        let mut count = 0;
+        for slot in tombstones.slots() {
             if !keys.subjects.is_erased(slot)? {
-                match self {
-                    Self::Folder { .. } => keys.subjects.erase(slot)?,
-                    Self::Store(store) => store.replica.import_erasure(slot)?,
+                if let Self::Store(store) = self {
+                    store.replica.import_erasure(slot)?;
                 }
                 count += 1;
             }
+        }
+        if let Self::Folder { log, .. } = self {
+            log.import_tombstones(tombstones)?;
         }
         Ok(count)
     }

@@ -112,13 +112,13 @@ impl StoredAnswer {
         Ok(())
     }
 
-    fn checksum(&self) -> Fingerprint {
+    pub(super) fn checksum(&self) -> Fingerprint {
         let position = self.position.get().to_le_bytes();
         Fingerprint::of(Kind::Answer, &[self.key.bytes(), &position, self.bytes()])
     }
 
     /// Reads a row and its checksum.
-    fn from_row(row: &Row<'_>) -> rusqlite::Result<(Self, Fingerprint)> {
+    pub(super) fn from_row(row: &Row<'_>) -> rusqlite::Result<(Self, Fingerprint)> {
         let position = Position::new(row.get(1).map(i64::cast_unsigned)?);
         Ok((Self { key: row.get(0)?, position, answer: row.get(3)? }, row.get(2)?))
     }
@@ -132,7 +132,8 @@ impl StoredAnswer {
     }
 }
 
-fn name_of(key: &str, keys: Option<&LogKeys>) -> Fingerprint {
+/// Returns the fingerprint that a log has for a key.
+pub(super) fn name_of(key: &str, keys: Option<&LogKeys>) -> Fingerprint {
     let name = Fingerprint::of(Kind::Key, &[key.as_bytes()]);
     keys.map_or(name, |keys| keys.hide(name))
 }
@@ -152,10 +153,18 @@ pub(super) fn find_hidden(
     name: Fingerprint,
     keys: Option<&LogKeys>,
 ) -> Result<Option<String>, LogError> {
+    find_row(connection, name)?.map(|found| found.text(keys)).transpose()
+}
+
+/// Returns the row with this fingerprint.
+pub(super) fn find_row(
+    connection: &Connection,
+    name: Fingerprint,
+) -> Result<Option<StoredAnswer>, LogError> {
     let select = "SELECT key, position, checksum, answer FROM answers WHERE key = ?1";
     let mut statement = connection.prepare_cached(select)?;
     let found = statement.query_row([name], StoredAnswer::from_row).optional()?;
-    found.map(|found| StoredAnswer::checked(found)?.text(keys)).transpose()
+    found.map(StoredAnswer::checked).transpose()
 }
 
 /// Checks the answers that were given up to `head`, and passes each to `take`.

@@ -11,15 +11,19 @@ use std::path::{Path, PathBuf};
 use everview_cluster::History;
 use everview_core::Position;
 
+use super::answer::{self, StoredAnswer};
 use super::definitions::StoredDefinitions;
 use super::event::{self, StoredEvent};
+use super::file;
 use super::fingerprint::Fingerprint;
 use super::index::RecentEntries;
 use super::indexer::{Indexer, LONGEST_PERIOD};
 use super::keys::LogKeys;
+use super::locations::Locations;
+use super::moment::{self, Memos, Moment, Rewind};
 use super::reader::{PAGE, SqliteReader};
 use super::terms::{self, End};
-use super::{answer, file};
+use super::tombstones::Tombstones;
 use crate::log::{LogError, create_folder_for_owner, epoch_of_clock, for_owner, new_term};
 
 /// Options for [`SqliteLog::restore`](super::SqliteLog::restore).
@@ -28,7 +32,7 @@ pub struct RestoreOptions {
     /// Replace the log in the folder. The old one is kept in a folder beside it.
     pub replace: bool,
     /// The last event to restore; without it, all events. This saves the events before the first
-    /// damaged one.
+    /// damaged one. Definitions, module and boards are those from when that event was accepted.
     pub until: Option<Position>,
 }
 
@@ -41,6 +45,51 @@ pub struct Restored {
     pub replaced: Option<PathBuf>,
 }
 
+/// What a copy of a log gets.
+struct Contents {
+    head: Position,
+    rewind: Rewind,
+    /// The moment that a start with the keys has yet to look up.
+    pending: Option<Moment>,
+    tombstones: Option<Tombstones>,
+}
+
+impl Contents {
+    /// Returns all that a reader sees.
+    fn whole(from: &SqliteReader) -> Result<Self, LogError> {
+        // Before the answers are read, so that these have the module that the definitions name.
+        let definitions = StoredDefinitions::of(&from.connection)?;
+        Ok(Self {
+            head: from.shared.head(),
+            rewind: Rewind { definitions, ..Rewind::default() },
+            pending: Moment::pending(&from.connection)?,
+            tombstones: Tombstones::read(&from.connection)?,
+        })
+    }
+
+    /// Returns what a log had at a moment, and all of its erasures. `keys` are its own.
+    fn at(
+        moment: Option<Moment>,
+        from: &SqliteReader,
+        keys: Option<&LogKeys>,
+    ) -> Result<Self, LogError> {
+        let log = &from.connection;
+        let Self { head, mut rewind, mut pending, mut tombstones } = Self::whole(from)?;
+        let moment = moment.or(pending.take());
+        if keys.is_some() || file::seal_of(log)?.is_none() {
+            rewind = Rewind::to(moment, Memos { log, keys }, rewind.definitions)?;
+        } else {
+            let end = rewind.definitions.is_none().then(|| Moment::of_event(head.next()));
+            pending = moment.or(end);
+        }
+        if tombstones.is_none() {
+            tombstones = Tombstones::read_or_derive(log, &from.shared, keys)?;
+        }
+        let head = moment.map_or(head, |moment| moment.position.min(head));
+        Ok(Self { head, rewind, pending, tombstones })
+    }
+}
+
 /// Copies a log and its definitions to a new file. Until the copy is complete, its name ends with `.part`.
 pub(super) fn back_up(from: &SqliteReader, to: &Path) -> Result<(), LogError> {
     let mut part = to.as_os_str().to_owned();
@@ -49,14 +98,13 @@ pub(super) fn back_up(from: &SqliteReader, to: &Path) -> Result<(), LogError> {
     if to.exists() {
         return Err(exists(to));
     }
-    // Before the answers are read, so that these have the module that the definitions name.
-    let definitions = StoredDefinitions::of(&from.connection)?;
+    let contents = Contents::whole(from)?;
     for_owner().write(true).create_new(true).open(&part).map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => exists(&part),
         _ => error.into(),
     })?;
-    let copied = copy(from, None, &part, None).and_then(|_| {
-        if let Some(definitions) = definitions {
+    let copied = copy(from, &contents, &part, None).and_then(|_| {
+        if let Some(definitions) = &contents.rewind.definitions {
             definitions.insert(&file::make(&part, file::seal_of(&from.connection)?)?)?;
         }
         File::options().write(true).open(&part)?.sync_all()?;
@@ -70,16 +118,17 @@ pub(super) fn back_up(from: &SqliteReader, to: &Path) -> Result<(), LogError> {
     copied
 }
 
-/// Copies a backup into a folder and begins a new term in the copy.
-pub(super) fn restore(
+/// Copies a backup up to a moment into a folder, and begins a new term in the copy.
+pub(crate) fn restore(
     backup: &Path,
     folder: &Path,
-    options: &RestoreOptions,
+    moment: Option<Moment>,
+    may_replace: bool,
     keys: Option<&LogKeys>,
 ) -> Result<Restored, LogError> {
     let _lock = file::lock(folder)?;
     let log = file::place(folder)?;
-    if log.exists() && !options.replace {
+    if log.exists() && !may_replace {
         return Err(exists(&log));
     }
     let new = folder.join("restoring");
@@ -91,12 +140,27 @@ pub(super) fn restore(
     create_folder_for_owner(&new)?;
     let new_file = new.join(file::NAME);
     let from = SqliteReader::open(backup)?;
-    let mut definitions = StoredDefinitions::of(&from.connection)?;
-    if let (Some(plain), Some(_), None) = (&mut definitions, keys, file::seal_of(&from.connection)?)
-    {
-        *plain = StoredDefinitions::new(&plain.text(None)?, plain.are_chosen, keys)?;
+    let known_seal = file::seal_of(&from.connection)?;
+    let own_keys = keys.filter(|_| known_seal.is_some());
+    let new_keys = keys.filter(|_| known_seal.is_none());
+    if let Some(keys) = own_keys {
+        file::check_seal(backup, known_seal, Some(keys.seal_of_log()))?;
     }
-    let (history, end) = copy(&from, options.until, &new_file, keys)?;
+    let moment = moment.filter(|moment| moment.position <= from.shared.head());
+    let mut contents = Contents::at(moment, &from, own_keys)?;
+    if known_seal.is_some() && log.exists() {
+        match erasures_of_replaced(&log.join(file::NAME), &from, own_keys) {
+            Ok(Some(later)) => contents.tombstones.get_or_insert_default().extend(later),
+            Ok(None) => {}
+            Err(error) => crate::logging::warn!(
+                "only the latest secrets have the erasures since the backup, since the old log cannot be read: {error}"
+            ),
+        }
+    }
+    if let (Some(plain), Some(_)) = (&mut contents.rewind.definitions, new_keys) {
+        *plain = StoredDefinitions::new(&plain.text(None)?, plain.are_chosen, new_keys)?;
+    }
+    let (history, end) = copy(&from, &contents, &new_file, new_keys)?;
     // It may be the log that is replaced.
     drop(from);
     // The old log may have begun terms after the backup. Clients that saw them follow only a higher
@@ -105,8 +169,15 @@ pub(super) fn restore(
     let seal = file::seal_of(&file::open_to_read(&new_file)?)?;
     terms::begin(&file::open(&new_file, seal)?, &history, term, end)?;
     file::sync_folder_of(&new_file)?;
-    if let Some(definitions) = definitions {
-        definitions.install(folder)?;
+    match contents.rewind.definitions {
+        // The file that brought later definitions must not bring them again at the next start.
+        Some(definitions) if moment.is_some() => definitions.replace_in(folder)?,
+        Some(definitions) => definitions.install(folder)?,
+        None if known_seal.is_none() || own_keys.is_some() => {
+            let restored = file::open_to_read(&new_file)?;
+            moment::drop_foreign_module(Memos { log: &restored, keys }, folder)?;
+        }
+        None => {}
     }
     // If this stops after the old log was moved, `file::place` completes it at the next start.
     fs::rename(&new, folder.join(file::RESTORED))?;
@@ -121,23 +192,37 @@ pub(super) fn restore(
     Ok(Restored { head: end.position, replaced })
 }
 
-/// Copies the events and answers up to `until` to a new file. What is not encrypted yet is encrypted
-/// if there are keys.
+/// Returns the tombstones of the log that a backup replaces, unless it is another log.
+fn erasures_of_replaced(
+    file: &Path,
+    backup: &SqliteReader,
+    keys: Option<&LogKeys>,
+) -> Result<Option<Tombstones>, LogError> {
+    let replaced = SqliteReader::open(file)?;
+    let origin = |log: &SqliteReader| {
+        let first = terms::read(&log.connection)?.0.terms().first().copied();
+        Ok::<_, LogError>((first, file::seal_of(&log.connection)?))
+    };
+    if origin(&replaced)? != origin(backup)? {
+        return Ok(None);
+    }
+    Tombstones::read_or_derive(&replaced.connection, &replaced.shared, keys)
+}
+
+/// Copies all but the definitions to a new file. `keys` encrypt a log that is plain.
 fn copy(
     from: &SqliteReader,
-    until: Option<Position>,
+    contents: &Contents,
     to: &Path,
     keys: Option<&LogKeys>,
 ) -> Result<(History, End), LogError> {
-    let (known_seal, seal) = (file::seal_of(&from.connection)?, keys.map(LogKeys::seal_of_log));
-    if known_seal.is_some() && seal.is_some() {
-        file::check_seal(to, known_seal, seal)?;
-    }
-    let keys = keys.filter(|_| known_seal.is_none());
-    let known = from.shared.head();
-    let head = until.map_or(known, |until| until.min(known));
+    let seal = file::seal_of(&from.connection)?.or(keys.map(LogKeys::seal_of_log));
+    let head = contents.head;
+    // Each gets the slot that its stream has in the copy, if any.
+    let mut tombstones = contents.tombstones.clone().unwrap_or_default();
+    tombstones.0.values_mut().for_each(|slot| *slot = None);
     let (history, _) = terms::read(&from.connection)?;
-    let to = file::make(to, known_seal.or(seal))?;
+    let to = file::make(to, seal)?;
     // An incomplete copy is deleted, so it needs neither a journal nor a sync.
     to.pragma_update_and_check(None, "journal_mode", "off", |_| Ok(()))?;
     to.pragma_update(None, "synchronous", "off")?;
@@ -148,6 +233,11 @@ fn copy(
         let left = head.get() - end.position.get();
         let most = usize::try_from(left).map_or(PAGE, |left| left.min(PAGE));
         let mut events = from.shared.read(&from.connection, end.position, most)?;
+        for event in &events {
+            if let Some(slot) = tombstones.0.get_mut(&event.stream) {
+                *slot = event.slot();
+            }
+        }
         if let Some(keys) = keys {
             events = encrypt(events, end.checksum, keys, &mut slots)?;
         }
@@ -162,11 +252,22 @@ fn copy(
     }
     let history = terms::copy(&history, end, &to)?;
     let transaction = to.unchecked_transaction()?;
-    answer::for_each(&from.connection, head, |answer| {
-        let sealed = keys.map(|keys| answer.sealed(keys)).transpose()?;
-        sealed.as_ref().unwrap_or(answer).insert(&transaction)?;
+    let insert = |answer: &StoredAnswer| {
+        if !contents.rewind.later.contains(&answer.key) {
+            let sealed = keys.map(|keys| answer.sealed(keys)).transpose()?;
+            sealed.as_ref().unwrap_or(answer).insert(&transaction)?;
+        }
         Ok(())
-    })?;
+    };
+    answer::for_each(&from.connection, head, insert)?;
+    contents.rewind.needed.iter().try_for_each(insert)?;
+    if seal.is_some() {
+        if contents.tombstones.is_some() {
+            tombstones.insert(&transaction)?;
+        }
+        contents.pending.map(|moment| moment.defer(&transaction)).transpose()?;
+        Locations::read(&from.connection).map(|paths| paths.write(&transaction)).transpose()?;
+    }
     transaction.commit()?;
     Ok((history, end))
 }

@@ -19,7 +19,7 @@ type Note<'a> = (&'a str, &'a [u8]);
 impl SqliteLog {
     /// Opens or creates a copy. It does not wait for the disk, since a lost end is copied again.
     pub(crate) fn open_copy(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<Self, LogError> {
-        let mut copy = Self::open_with(folder, keys)?;
+        let mut copy = Self::open_file(folder, keys)?;
         copy.term = copy.stored.last();
         copy.with_connection(|_, connection| {
             Ok(connection.execute_batch(

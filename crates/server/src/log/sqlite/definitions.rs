@@ -26,7 +26,7 @@ const TABLE: &str =
     "CREATE TABLE definitions (chosen INTEGER NOT NULL, checksum BLOB NOT NULL, content NOT NULL)";
 
 /// Definitions as a node has stored them. They may be encrypted.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct StoredDefinitions {
     /// False if the node has proposed them.
     pub(crate) are_chosen: bool,
@@ -100,18 +100,31 @@ impl StoredDefinitions {
         backup.execute("INSERT INTO definitions VALUES (?1, ?2, ?3)", values).map(drop)
     }
 
-    /// Stores them in a data folder. Chosen ones that they replace are kept in [`REPLACED`].
+    /// Stores them like [`StoredDefinitions::replace_in`]. If they replace chosen ones, the node
+    /// forgets which `--views` file it has read: that would count as older, and no longer be used.
     pub(crate) fn install(&self, folder: &Path) -> Result<(), LogError> {
+        let known = Self::in_folder(folder)?;
+        if known.is_some_and(|known| known.are_chosen && known != *self)
+            && folder.join(LAST_READ).exists()
+        {
+            fs::remove_file(folder.join(LAST_READ))?;
+        }
+        self.replace_in(folder)
+    }
+
+    /// Stores them in a data folder. Chosen ones that they replace are kept in [`REPLACED`].
+    pub(super) fn replace_in(&self, folder: &Path) -> Result<(), LogError> {
         let known = Self::in_folder(folder)?;
         if known.as_ref() == Some(self) {
             return Ok(());
         }
-        if let Some(known) = known.filter(|known| known.are_chosen && self.are_chosen) {
-            write_for_owner(&folder.join(REPLACED), &known.bytes)?;
-            // The `--views` file would count as older than these, and no longer be used.
-            if folder.join(LAST_READ).exists() {
-                fs::remove_file(folder.join(LAST_READ))?;
+        match known.filter(|known| known.are_chosen) {
+            Some(known) if self.are_chosen => {
+                write_for_owner(&folder.join(REPLACED), &known.bytes)?
             }
+            // They would count before proposed ones.
+            Some(_) => fs::rename(folder.join(CHOSEN), folder.join(REPLACED))?,
+            None => {}
         }
         let file = folder.join(if self.are_chosen { CHOSEN } else { PROPOSED });
         let new = file.with_added_extension("new");

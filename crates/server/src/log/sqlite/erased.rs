@@ -5,6 +5,9 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use rusqlite::Connection;
+use rusqlite::types::FromSql;
+
 use super::fingerprint::Fingerprint;
 use super::index::Column;
 use super::{GroupRows, SqliteLog};
@@ -28,6 +31,15 @@ impl ErasedStreams {
     }
 }
 
+/// Returns the contents of the notes about each erased `slot`, or each erased `stream`.
+pub(super) fn noted<T: FromSql, C: FromIterator<T>>(
+    copy: &Connection,
+    kind: &str,
+) -> rusqlite::Result<C> {
+    let mut select = copy.prepare("SELECT content FROM notes WHERE name GLOB ?1")?;
+    select.query_map([format!("erased {kind} *")], |row| row.get(0))?.collect()
+}
+
 impl SqliteLog {
     /// Notes that a slot is erased in the history of the copy.
     pub(crate) fn note_erasure(&mut self, slot: u32) -> Result<(), LogError> {
@@ -40,15 +52,11 @@ impl SqliteLog {
     /// Returns the slots that erased streams have in the copy, and the streams of earlier histories.
     pub(crate) fn erasures(&mut self) -> Result<(BTreeSet<u32>, ErasedStreams), LogError> {
         self.with_connection(|log, connection| {
-            let mut select = connection.prepare("SELECT content FROM notes WHERE name GLOB ?1")?;
-            let slots = select.query_map(["erased slot *"], |row| row.get(0))?;
-            let mut slots: BTreeSet<u32> = slots.collect::<Result<_, _>>()?;
-            let mut streams = HashSet::new();
-            for stream in select.query_map(["erased stream *"], |row| row.get(0))? {
-                let stream = stream?;
+            let mut slots: BTreeSet<u32> = noted(connection, "slot")?;
+            let streams: HashSet<Fingerprint> = noted(connection, "stream")?;
+            for &stream in &streams {
                 let last = log.shared.recent.last(connection, Column::Stream, stream)?;
                 slots.extend(last.and_then(|(_, end)| end.slot));
-                streams.insert(stream);
             }
             Ok((slots, ErasedStreams(streams)))
         })

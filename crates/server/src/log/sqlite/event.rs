@@ -188,18 +188,42 @@ pub(super) fn read(
     most: usize,
     keys: Option<&LogKeys>,
 ) -> Result<Vec<StoredEvent>, LogError> {
-    let mut events: Vec<StoredEvent> = Vec::new();
     if head <= after || most == 0 {
-        return Ok(events);
+        return Ok(Vec::new());
     }
     let mut statement = connection.prepare_cached(SELECT)?;
     let mut rows = statement.query([after.get().cast_signed()])?;
-    let mut previous = match after {
+    let checksum = match after {
         Position::START => Fingerprint::default(),
         // The checksum of the next event includes that of the event before.
         _ => take(&mut rows, after, after.next(), |row| Ok(Some(row.get(1)?)))?,
     };
-    let (mut last, mut bytes) = (after, 0);
+    read_rows(rows, End { position: after, checksum }, head, most, keys)
+}
+
+/// Reads like [`read`] after an event whose checksum is known, so that its row may be damaged.
+pub(super) fn read_after(
+    connection: &Connection,
+    after: End,
+    head: Position,
+    most: usize,
+    keys: Option<&LogKeys>,
+) -> Result<Vec<StoredEvent>, LogError> {
+    let mut statement = connection.prepare_cached(SELECT)?;
+    let rows = statement.query([after.position.next().get().cast_signed()])?;
+    read_rows(rows, after, head, most, keys)
+}
+
+fn read_rows(
+    mut rows: Rows<'_>,
+    after: End,
+    head: Position,
+    most: usize,
+    keys: Option<&LogKeys>,
+) -> Result<Vec<StoredEvent>, LogError> {
+    let End { position: mut last, checksum: mut previous } = after;
+    let mut events: Vec<StoredEvent> = Vec::new();
+    let mut bytes = 0;
     while last < head && events.len() < most {
         let next = last.next();
         let read = |row: &Row<'_>| StoredEvent::from_row((row, next.get()), previous, keys);

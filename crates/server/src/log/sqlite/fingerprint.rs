@@ -32,6 +32,8 @@ pub(super) enum Kind {
     Erasures = 7,
     /// The definitions in a backup.
     Definitions = 8,
+    /// The record of an erased stream.
+    Tombstone = 9,
 }
 
 impl Fingerprint {

@@ -140,6 +140,10 @@ impl LogKeys {
         Ok(())
     }
 
+    pub(super) fn file(&self) -> &Path {
+        &self.file
+    }
+
     fn count(&self) -> usize {
         self.keys.read().unwrap_or_else(PoisonError::into_inner).len()
     }

@@ -15,7 +15,7 @@ use super::answer::{self, StoredAnswer};
 use super::fingerprint::Fingerprint;
 use super::index::Column;
 use super::rows::EventRow;
-use super::{GroupRows, LogKeys, SqliteLog, StreamEnd, event};
+use super::{GroupRows, LogKeys, SqliteLog, StreamEnd, Tombstones, event};
 use crate::log::LogError;
 
 /// An event on its way into a log.
@@ -65,8 +65,8 @@ pub(crate) enum Arrival {
 pub(crate) struct MovedRows {
     pub(crate) rows: GroupRows,
     pub(crate) arrivals: Vec<Arrival>,
-    /// The slots to erase once the rows are written.
-    pub(crate) erasures: Vec<u32>,
+    /// The streams to erase once the rows are written.
+    pub(crate) erasures: Tombstones,
 }
 
 /// Returns the slot for a new subject. It gets the one that the subject should keep, if any.
@@ -108,15 +108,18 @@ impl SqliteLog {
         self.term.is_some()
     }
 
-    fn name_of(&self, name: Fingerprint, hidings: usize) -> Fingerprint {
+    pub(super) fn name_of(&self, name: Fingerprint, hidings: usize) -> Fingerprint {
         self.shared.keys.as_ref().map_or(name, |keys| keys.hide_further(name, hidings))
     }
 
     /// Returns how many of the events of another log this one has at the same positions, and the
-    /// slots of those that are erased only there.
-    pub(crate) fn compare(&mut self, events: &[MovedEvent]) -> Result<(usize, Vec<u32>), LogError> {
+    /// streams of those that are erased there.
+    pub(crate) fn compare(
+        &mut self,
+        events: &[MovedEvent],
+    ) -> Result<(usize, Tombstones), LogError> {
         self.with_connection(|log, connection| {
-            let (keys, mut erasures) = (log.shared.keys.as_deref(), Vec::new());
+            let (keys, mut erasures) = (log.shared.keys.as_deref(), Tombstones::default());
             let mut page = Vec::new().into_iter();
             for (count, moved) in events.iter().enumerate() {
                 if let Some(from) = moved.from.filter(|_| page.len() == 0) {
@@ -131,7 +134,9 @@ impl SqliteLog {
                 {
                     return Ok((count, erasures));
                 }
-                erasures.extend(known.slot().filter(|_| moved.is_erased() && !is_erased));
+                if moved.is_erased() {
+                    erasures.0.insert(known.stream, known.slot());
+                }
             }
             Ok((events.len(), erasures))
         })
@@ -167,7 +172,9 @@ impl SqliteLog {
                 let is_erased = |slot: Option<u32>| {
                     keys.zip(slot).map_or(Ok(false), |(keys, slot)| keys.subjects.is_erased(slot))
                 };
-                if !is_whole && (moved.is_erased() || is_erased(slot)?) {
+                let was_erased =
+                    moved.is_erased() || log.erasing.without_events.contains(&names[0]);
+                if !is_whole && (was_erased || is_erased(slot)?) {
                     made.arrivals.push(Arrival::Erased);
                     continue;
                 }
@@ -182,8 +189,8 @@ impl SqliteLog {
                 let kept = moved.from.and_then(|from| from.slot).filter(|_| is_whole);
                 let slot =
                     keys.map(|keys| slot.map_or_else(|| choose(keys, kept), Ok)).transpose()?;
-                if moved.is_erased() && !is_erased(slot)? {
-                    made.erasures.extend(slot);
+                if was_erased {
+                    made.erasures.0.insert(names[0], slot);
                 }
                 let version = version + 1;
                 position = position.next();

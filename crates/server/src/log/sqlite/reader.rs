@@ -12,6 +12,7 @@ use super::event::{self, StoredEvent, stream_of};
 use super::fingerprint::Fingerprint;
 use super::index::RecentEntries;
 use super::keys::LogKeys;
+use super::tombstones::Tombstones;
 use super::{answer, backup, file, start, terms};
 use crate::log::{LogError, LogReader, PAGE_BYTES, Record, whole_stream};
 
@@ -129,6 +130,7 @@ impl SqliteReader {
         }
         terms::verify(connection)?;
         answer::for_each(connection, head, |_| Ok(()))?;
+        Tombstones::read(connection)?;
         let found: String = connection.pragma_query_value(None, "quick_check", |row| row.get(0))?;
         if found == "ok" { Ok(()) } else { Err(LogError::Corrupt { detail: found }) }
     }

@@ -126,6 +126,7 @@ impl SqliteLog {
         make: impl FnOnce(&Self, &Connection) -> Result<GroupRows, LogError>,
     ) -> Result<(), LogError> {
         self.check_whole()?;
+        let before = self.end.position;
         let Written { events, end, step } =
             self.with_connection(|log, connection| log.commit(connection, make))?;
         self.end = end;
@@ -135,6 +136,7 @@ impl SqliteLog {
         self.shared.recent.add(&events);
         self.shared.set_head(end.position);
         self.indexer.begin_if_due(end);
+        self.keep_up_erasures(before);
         if let Some(connection) = &self.connection {
             self.checkpointer.after_commit(connection);
             if let Some(events) = self.wear.check(connection, end.position) {

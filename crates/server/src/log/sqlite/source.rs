@@ -1,5 +1,6 @@
 //! A log that is only read, to be imported or verified: a backup, a node's log, or its copy.
 
+use std::cell::Cell;
 use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -7,12 +8,16 @@ use std::path::{Path, PathBuf};
 use everview_cluster::History;
 use everview_core::{EventParser, Position};
 
+use super::answer::{self, StoredAnswer};
 use super::definitions::StoredDefinitions;
 use super::event::{self, StoredEvent};
 use super::keys::LogKeys;
+use super::moment::{Memos, Moment, Rewind};
 use super::moved::{MovedAnswer, MovedEvent, MovedFrom};
 use super::reader::{PAGE, SqliteReader};
-use super::{answer, file, terms};
+use super::salvage::{self, Salvaged, unless_damaged};
+use super::terms::{self, End};
+use super::{Locations, SqliteLog, Tombstones, file};
 use crate::log::LogError;
 
 /// The first bytes of every SQLite file.
@@ -27,7 +32,23 @@ pub(crate) struct SourceLog {
     pub(crate) is_encrypted: bool,
     /// None until [`SourceLog::unlock`].
     pub(crate) keys: Option<LogKeys>,
+    /// The number of erased subjects whose secrets are still in their file.
+    pub(crate) undestroyed: u64,
     reader: SqliteReader,
+    tombstones: Tombstones,
+    /// None until [`SourceLog::rewind`].
+    rewind: Option<Rewind>,
+    /// The last damaged event that was skipped, as another log has it.
+    skipped: Cell<Option<End>>,
+}
+
+/// The damage that was met among the answers and memos of a log.
+#[derive(Debug, Default)]
+pub(crate) struct Salvage {
+    /// The damaged rows, without their texts.
+    pub(crate) damaged: Vec<MovedAnswer>,
+    /// True if not even the names of some rows can be read.
+    pub(crate) has_gaps: bool,
 }
 
 impl SourceLog {
@@ -47,33 +68,104 @@ impl SourceLog {
         let reader = SqliteReader::open(&file)?;
         let history = terms::read(&reader.connection)?.0;
         let is_encrypted = file::seal_of(&reader.connection)?.is_some();
-        Ok(Self { file, head: reader.shared.head(), history, is_encrypted, keys: None, reader })
+        Ok(Self {
+            file,
+            head: reader.shared.head(),
+            history,
+            is_encrypted,
+            keys: None,
+            undestroyed: 0,
+            reader,
+            tombstones: Tombstones::default(),
+            rewind: None,
+            skipped: Cell::new(None),
+        })
     }
 
-    /// Gives an encrypted log its keys.
+    /// Gives an encrypted log its keys. What it records as erased stays so, whatever the secrets are.
     pub(crate) fn unlock(&mut self, keys: LogKeys) -> Result<(), LogError> {
         let seal = file::seal_of(&self.reader.connection)?;
         file::check_seal(&self.file, seal, Some(keys.seal_of_log()))?;
+        let SqliteReader { connection, shared } = &self.reader;
+        self.tombstones = match Tombstones::read_or_derive(connection, shared, Some(&keys)) {
+            Err(LogError::Corrupt { .. }) => Tombstones::derive(connection, shared, &keys)?,
+            tombstones => tombstones?.unwrap_or_default(),
+        };
+        let destroyed = keys.subjects.erased();
+        keys.subjects.hide(self.tombstones.slots())?;
+        self.undestroyed = (keys.subjects.erased() - destroyed) as u64;
         self.keys = Some(keys);
         Ok(())
+    }
+
+    /// Leaves out all that is after a moment. An encrypted log has to be unlocked.
+    pub(crate) fn rewind(&mut self, moment: Option<Moment>) -> Result<(), LogError> {
+        let moment = moment.filter(|moment| moment.position <= self.head);
+        self.head = moment.map_or(self.head, |moment| moment.position);
+        let moment = moment.or(Moment::pending(&self.reader.connection)?);
+        let rewind = Rewind::to(moment, self.memos(), self.definitions()?);
+        // Damaged memos must not hold the events back. They are reported after those.
+        self.rewind = if moment.is_some() { Some(rewind?) } else { unless_damaged(rewind)? };
+        Ok(())
+    }
+
+    pub(super) const fn memos(&self) -> Memos<'_> {
+        Memos { log: &self.reader.connection, keys: self.keys.as_ref() }
+    }
+
+    /// Returns where its keys and secrets were, if it has noted that.
+    pub(crate) fn locations(&self) -> Option<Locations> {
+        Locations::read(&self.reader.connection)
+    }
+
+    /// Skips an event that cannot be read, if a target has it from the same term. Returns none if
+    /// it has not, and else the tombstone that the target needs for it, if any.
+    pub(crate) fn skip(
+        &self,
+        position: Position,
+        target: &mut SqliteLog,
+    ) -> Result<Option<Tombstones>, LogError> {
+        let term = |history: &History| {
+            history.terms().iter().rfind(|term| term.first <= position).copied()
+        };
+        if term(&self.history) != term(target.stored_history()) {
+            return Ok(None);
+        }
+        let read =
+            target.with_connection(|log, file| log.shared.read(file, position.previous(), 1));
+        let Some(known) = read?.pop() else { return Ok(None) };
+        self.skipped.set(Some(known.end()));
+        let hidings = self.keys.as_ref().map_or(0, LogKeys::hidings);
+        let erased = self.tombstones.0.keys().map(|stream| target.name_of(*stream, hidings));
+        let erased = erased.filter(|stream| *stream == known.stream);
+        Ok(Some(Tombstones(erased.map(|stream| (stream, known.slot())).collect())))
     }
 
     /// Returns an error unless the secrets belong to this log. Those of another log could pass for
     /// erasures.
     pub(crate) fn check_secrets(&self) -> Result<(), LogError> {
         let mut after = Position::START;
-        loop {
-            match self.events(after)?.pop().and_then(|event| event.from) {
-                Some(last) if last.is_erased => after = last.position,
-                _ => return Ok(()),
-            }
+        while unless_damaged(self.read(after, 1))?
+            .is_none_or(|events| events.iter().any(MovedEvent::is_erased))
+        {
+            after = after.next();
         }
+        Ok(())
     }
 
     /// Returns some events after a position, decrypted, and none at the head.
     pub(crate) fn events(&self, after: Position) -> Result<Vec<MovedEvent>, LogError> {
-        let (file, keys) = (&self.reader.connection, self.keys.as_ref());
-        let stored = match event::read(file, after, self.head, PAGE, keys) {
+        self.read(after, PAGE)
+    }
+
+    fn read(&self, after: Position, most: usize) -> Result<Vec<MovedEvent>, LogError> {
+        let file = &self.reader.connection;
+        let keys = self.keys.as_ref();
+        let stored = event::read(file, after, self.head, most, keys).or_else(|error| {
+            let skipped = self.skipped.get().filter(|end| end.position == after).ok_or(error)?;
+            event::read_after(file, skipped, self.head, most, keys)
+        });
+        let stored = match stored {
             Err(LogError::Damaged { position, .. })
                 if event::read(file, after, self.head, 1, None).is_ok() =>
             {
@@ -105,20 +197,44 @@ impl SourceLog {
         Ok(self.reader.connection.query_row(count, [], |row| row.get(0).map(i64::cast_unsigned))?)
     }
 
-    /// Passes each answer and memo to `take`, decrypted.
+    /// Passes each whole answer and memo to `take`, decrypted.
     pub(crate) fn answers(
         &self,
         mut take: impl FnMut(MovedAnswer) -> Result<(), LogError>,
-    ) -> Result<(), LogError> {
+    ) -> Result<Salvage, LogError> {
         let keys = self.keys.as_ref();
-        answer::for_each(&self.reader.connection, self.head, |answer| {
-            let (hidings, text) = (keys.map_or(0, LogKeys::hidings), answer.text(keys)?);
-            take(MovedAnswer { name: answer.key, hidings, position: answer.position, text })
-        })
+        let hidings = keys.map_or(0, LogKeys::hidings);
+        let moved = |answer: &StoredAnswer, text| MovedAnswer {
+            name: answer.key,
+            hidings,
+            position: answer.position,
+            text,
+        };
+        let is_later = |answer: &StoredAnswer| {
+            self.head < answer.position
+                || self.rewind.as_ref().is_some_and(|rewind| rewind.later.contains(&answer.key))
+        };
+        let mut salvage = Salvage::default();
+        salvage::for_each_answer(&self.reader.connection, |part| {
+            match part {
+                Salvaged::Whole(answer) if is_later(&answer) => {}
+                Salvaged::Whole(answer) => take(moved(&answer, answer.text(keys)?))?,
+                Salvaged::Damaged(answer) => salvage.damaged.push(moved(&answer, String::new())),
+                Salvaged::Unreadable => salvage.has_gaps = true,
+            }
+            Ok(())
+        })?;
+        for answer in self.rewind.iter().flat_map(|rewind| &rewind.needed) {
+            take(moved(answer, answer.text(keys)?))?;
+        }
+        Ok(salvage)
     }
 
     pub(crate) fn definitions(&self) -> Result<Option<StoredDefinitions>, LogError> {
-        StoredDefinitions::of(&self.reader.connection)
+        match &self.rewind {
+            Some(rewind) => Ok(rewind.definitions.clone()),
+            None => StoredDefinitions::of(&self.reader.connection),
+        }
     }
 
     /// Returns true unless the log is encrypted and has no keys.
@@ -137,11 +253,14 @@ impl SourceLog {
             tell(checked);
             Ok(())
         })?;
-        if self.keys.is_some() { self.answers(|_| Ok(())) } else { Ok(()) }
+        let Some(keys) = &self.keys else { return Ok(()) };
+        answer::for_each(&self.reader.connection, self.head, |it| it.text(Some(keys)).map(drop))
     }
 
     /// Copies the log to a new file.
     pub(crate) fn back_up(&self, file: &Path) -> Result<(), LogError> {
+        // Opening takes a while. Definitions from that time may name a module after the head.
+        self.reader.shared.set_head(terms::read(&self.reader.connection)?.1.position);
         super::backup::back_up(&self.reader, file)
     }
 }

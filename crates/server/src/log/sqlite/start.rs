@@ -9,7 +9,7 @@ use rusqlite::Connection;
 
 use super::index::{self, IndexEntry};
 use super::reader::{PAGE, Shared};
-use super::{event, file};
+use super::{event, file, salvage};
 use crate::log::LogError;
 
 /// How many of the last events are always checked, and also decrypted.
@@ -23,7 +23,10 @@ pub(super) fn read_latest(
     (file, connection): (&Path, &Connection),
     shared: &Shared,
 ) -> Result<Position, LogError> {
-    let (indexed, head) = (index::indexed(connection)?, shared.head());
+    // The event at which the index ends may be damaged. Then all entries are built anew.
+    let indexed = salvage::unless_damaged(index::indexed(connection).map_err(LogError::from))?;
+    let indexed = indexed.unwrap_or_default();
+    let head = shared.head();
     // Another process may have written since the head was read.
     let indexed = indexed.min(head);
     let checked = Position::new(head.get().saturating_sub(ALWAYS_CHECKED));

@@ -5,6 +5,7 @@
 //! A process uses only slots that it wrote itself, so none is given out twice after a restore.
 //! Only the pages that were used last are in memory.
 
+use std::collections::HashSet;
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::ops::Range;
@@ -42,6 +43,8 @@ struct Slots {
     /// The numbers of all slots in the file, and of the erased ones.
     count: usize,
     erased: usize,
+    /// The slots that the log records as erased, whatever the file has.
+    hidden: HashSet<u32>,
     /// Pages with their numbers. Each has one place, which it shares with others.
     pages: Vec<(usize, Vec<Secret>)>,
     /// The slots that no subject has yet, and the size of the next block.
@@ -107,6 +110,7 @@ impl SubjectSecrets {
             file: None,
             count: 0,
             erased: 0,
+            hidden: HashSet::new(),
             pages: vec![(0, Vec::new()); PAGES],
             free: 0..0,
             block: FIRST_BLOCK,
@@ -138,7 +142,7 @@ impl SubjectSecrets {
                 slots.len()
             ))
         })?;
-        Ok(Some(secret).filter(|secret| secret != ERASED_SECRET))
+        Ok(Some(secret).filter(|secret| secret != ERASED_SECRET && !slots.hidden.contains(&slot)))
     }
 
     /// Returns true if the secret in a slot is destroyed.
@@ -216,29 +220,22 @@ impl SubjectSecrets {
         Ok(())
     }
 
-    /// Overwrites the secret in a slot, on disk and in memory.
-    pub(crate) fn erase(&self, slot: u32) -> Result<(), LogError> {
-        let overwrite = |slots: &mut Slots, slot: usize| {
-            let mut file = self.open(slots)?;
-            file.seek(SeekFrom::Start(offset(slot)))?;
-            file.write_all(ERASED_SECRET)?;
-            file.sync_all()?;
-            file.unlock()?;
-            let (number, secrets) = &mut slots.pages[slot / PAGE_SLOTS % PAGES];
-            if *number == slot / PAGE_SLOTS
-                && let Some(secret) = secrets.get_mut(slot % PAGE_SLOTS)
-            {
-                *secret = *ERASED_SECRET;
+    /// Treats slots as erased from now on, without changing the file.
+    pub(super) fn hide(&self, erased: impl IntoIterator<Item = u32>) -> Result<(), LogError> {
+        let mut slots = self.slots();
+        for slot in erased {
+            let secret = slots.get(slot as usize).map_err(|error| self.failed(error))?;
+            if slots.hidden.insert(slot) && secret.is_some_and(|secret| secret != *ERASED_SECRET) {
+                slots.erased += 1;
             }
-            // A copy may have taken the place of the file that was read so far.
-            slots.file = Some(file);
-            slots.erased += 1;
-            Ok::<_, io::Error>(())
-        };
-        if self.get(slot)?.is_some() {
-            overwrite(&mut self.slots(), slot as usize).map_err(|error| self.failed(error))?;
         }
         Ok(())
+    }
+
+    /// Opens the file to destroy secrets.
+    pub(super) fn lock(&self) -> Result<LockedSecrets<'_>, LogError> {
+        let file = self.open(&self.slots()).map_err(|error| self.failed(error))?;
+        Ok(LockedSecrets { secrets: self, file })
     }
 
     /// Opens and locks the file for a change.
@@ -250,6 +247,48 @@ impl SubjectSecrets {
 
     fn failed(&self, problem: impl std::fmt::Display) -> LogError {
         LogError::Keys { file: self.file.display().to_string(), problem: format!("{problem}") }
+    }
+}
+
+/// The file of secrets, which no other process changes meanwhile.
+pub(super) struct LockedSecrets<'a> {
+    secrets: &'a SubjectSecrets,
+    file: File,
+}
+
+impl LockedSecrets<'_> {
+    /// Overwrites the secrets in these slots, on disk with one sync, and in memory.
+    pub(super) fn destroy(self, erased: &[u32]) -> Result<(), LogError> {
+        let Self { secrets, mut file } = self;
+        let mut live = Vec::new();
+        for &slot in erased {
+            live.extend(secrets.get(slot)?.map(|_| slot));
+        }
+        let mut overwrite = || {
+            for &slot in erased {
+                file.seek(SeekFrom::Start(offset(slot as usize)))?;
+                file.write_all(ERASED_SECRET)?;
+            }
+            file.sync_all()?;
+            file.unlock()
+        };
+        overwrite().map_err(|error| {
+            secrets.failed(format!("{error}. The next start completes the erasure"))
+        })?;
+        let mut slots = secrets.slots();
+        for slot in erased.iter().map(|slot| *slot as usize) {
+            let (number, page) = &mut slots.pages[slot / PAGE_SLOTS % PAGES];
+            if *number == slot / PAGE_SLOTS
+                && let Some(secret) = page.get_mut(slot % PAGE_SLOTS)
+            {
+                *secret = *ERASED_SECRET;
+            }
+        }
+        // A copy may have taken the place of the file that was read so far.
+        slots.file = Some(file);
+        slots.erased += live.len();
+        slots.hidden.extend(erased);
+        Ok(())
     }
 }
 
@@ -296,7 +335,7 @@ mod tests {
         let mut expected: Vec<_> = (0..5 * PAGE_SLOTS).map(allot).collect();
 
         for slot in [0, 130, 130, 639] {
-            secrets.erase(slot).unwrap();
+            secrets.lock().unwrap().destroy(&[slot]).unwrap();
             assert_eq!(secrets.get(slot).unwrap(), None);
             expected[slot as usize] = None;
         }
@@ -316,7 +355,7 @@ mod tests {
         let file = folder.path().join("keys.subjects");
         fs::write(&file, [7; SLOT_BYTES]).unwrap();
 
-        for error in [secrets.erase(last).unwrap_err(), secrets.get(5).unwrap_err()] {
+        for error in [secrets.lock().err().unwrap(), secrets.get(5).unwrap_err()] {
             assert!(error.to_string().contains("has become shorter"), "{error}");
         }
         assert_eq!(fs::read(&file).unwrap(), [7; SLOT_BYTES]);

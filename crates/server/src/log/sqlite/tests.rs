@@ -1,6 +1,7 @@
 //! Tests of the log on disk.
 
 mod damage;
+mod erasure;
 mod growth;
 mod model;
 

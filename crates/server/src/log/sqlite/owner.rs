@@ -1,0 +1,80 @@
+//! Which of the copies of a log may destroy its secrets.
+//!
+//! Copies share their slots, and other logs have other ones. So the slot of the first event names a
+//! log with all its copies. A file of that name beside the secrets says where the owner is, and is
+//! locked while it runs: in containers, two folders may have one path. Once the owner is gone, as
+//! after the loss of a disk, the next copy takes its place.
+
+use std::fs::{self, File, TryLockError};
+use std::io::{self, Write as _};
+use std::path::Path;
+
+use rusqlite::{Connection, OptionalExtension as _};
+
+use super::file;
+use super::locations::Locations;
+use crate::log::{LogError, for_owner};
+
+/// The right to destroy the secrets of a log.
+#[derive(Debug)]
+pub(super) struct Ownership {
+    /// None if the folder of the secrets takes no other file.
+    _lock: Option<File>,
+}
+
+impl Ownership {
+    /// Makes a log that has events the owner, or returns [`LogError::NotOwner`].
+    pub(super) fn claim(log: &Connection, own: &Locations) -> Result<Self, LogError> {
+        let slot = first_slot(log)?;
+        let path = format!("{}.owner-{}", own.secrets, slot.unwrap_or_default());
+        let lock = for_owner().create(true).append(true).open(&path).ok();
+        let is_running =
+            matches!(lock.as_ref().map(File::try_lock), Some(Err(TryLockError::WouldBlock)));
+        let named: Option<Locations> =
+            fs::read(&path).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
+        let noted = Locations::read(log);
+        // A file that was copied along with the secrets is about the original ones.
+        let mut others = named.iter().chain(&noted).filter(|other| other.secrets == own.secrets);
+        let owner = others.next().filter(|other| other.log != own.log && is_there(other, slot));
+        if is_running || owner.is_some() {
+            let folder = owner.and_then(|owner| Path::new(&owner.log).ancestors().nth(2));
+            let folder = folder.map_or_else(
+                || "the data folder of another running node".into(),
+                |folder| folder.display().to_string(),
+            );
+            return Err(LogError::NotOwner { secrets: own.secrets.clone(), folder });
+        }
+        let naming = lock.as_ref().filter(|_| named.as_ref() != Some(own));
+        let naming = naming.map_or(Ok(()), |lock| write(lock, Path::new(&path), own));
+        let noting = if noted.as_ref() == Some(own) { Ok(()) } else { own.write(log) };
+        // A full disk must keep neither a start nor an erasure from happening.
+        if let Err(error) = naming.map_err(LogError::from).and(noting.map_err(LogError::from)) {
+            crate::logging::warn!("the owner of {} is not noted: {error}", own.secrets);
+        }
+        Ok(Self { _lock: lock })
+    }
+}
+
+fn write(mut lock: &File, path: &Path, own: &Locations) -> io::Result<()> {
+    lock.set_len(0)?;
+    lock.write_all(own.to_json().as_bytes())?;
+    lock.sync_all()?;
+    file::sync_folder_of(path)
+}
+
+fn first_slot(log: &Connection) -> Result<Option<u32>, LogError> {
+    let slot = log.query_row("SELECT slot FROM events WHERE position = 1", [], |row| row.get(0));
+    Ok(slot.optional()?.flatten())
+}
+
+/// Returns true if the owner still needs the secrets. One that cannot be read may be repaired.
+fn is_there(owner: &Locations, slot: Option<u32>) -> bool {
+    let path = Path::new(&owner.log);
+    let needs_them = || {
+        let log = file::open_to_read(path)?;
+        let has_others = Locations::read(&log)
+            .is_some_and(|noted| noted.log == owner.log && noted.secrets != owner.secrets);
+        Ok::<_, LogError>(first_slot(&log)? == slot && !has_others)
+    };
+    path.try_exists().unwrap_or(true) && needs_them().unwrap_or(true)
+}
