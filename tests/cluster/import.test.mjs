@@ -105,6 +105,32 @@ describe("an import", { concurrency: true }, () => {
     await check(await after.add("--log-keys", fresh));
   });
 
+  test("leaves a cluster whose backup names its secrets, and has each moment and erasure", async (context) => {
+    const [single, cluster] = await Promise.all([new Disk(), stores.JetStream()].map((it) => empty(context, it)));
+    const [file, backup, older] = ["keys", "backup", "older"].map((name) => join(single.folder, name));
+    const keys = ["--log-keys", file];
+    await run(0, "log-key", file);
+    const first = await single.add(...keys);
+    await first.ask("/definitions", { method: "PUT", body: VIEWS });
+    const { positions } = await place(first, "gone", "first");
+    await first.ask("/definitions", { method: "PUT", body: VIEWS.replaceAll("regions", "later") });
+    await first.kill("SIGTERM");
+    await run(0, "import", join(single.folder, "A"), ...cluster.log, ...keys);
+    const node = await cluster.add(...keys);
+    writeFileSync(older, readFileSync(join(cluster.folder, "A/copy/subjects")));
+    assert.equal((await node.ask("/streams/gone", { method: "DELETE" })).status, 200);
+
+    assert.match(await run(0, "backup", backup, "--data", join(cluster.folder, "A")), /A\/copy\/subjects/);
+    assert.match(await run(0, "verify", backup), /A\/copy\/subjects/);
+    keys.push("--log-subjects", older);
+    await run(0, "restore", backup, "--data", join(single.folder, "B"), "--until", `${positions[0]}`, ...keys);
+
+    const restored = await single.add(...keys);
+    assert.equal((await restored.ask("/definitions")).text, VIEWS.trim());
+    assert.doesNotMatch((await restored.ask("/events")).text, /gone/);
+    assert.match(readFileSync(older, "latin1"), /this subject is erased/);
+  });
+
   test("brings back the lost end of an encrypted log while its nodes run", async (context) => {
     const cluster = await empty(context, new Postgres());
     const keys = ["--log-keys", join(cluster.folder, "keys")];

@@ -83,9 +83,12 @@ describe("an operator", { concurrency: true }, () => {
     everview("log-key", keys);
     const [node] = (await cluster.start(store, { count: 1, options: ["--log-keys", keys] })).nodes;
     for (const name of ["kept", "gone"]) await node.append(name, name, { customer: name });
+    const secrets = join(cluster.folder, "A/copy/subjects");
+    copyFileSync(secrets, join(cluster.folder, "older"));
     assert.equal((await node.ask("/streams/gone", { method: "DELETE" })).status, 200);
     const before = (await node.ask("/events")).text;
     await node.kill();
+    copyFileSync(join(cluster.folder, "older"), secrets);
     await store.end();
 
     const starting = node.start();

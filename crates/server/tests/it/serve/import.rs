@@ -3,6 +3,9 @@
 mod files;
 mod keys;
 mod logs;
+mod moment;
+mod repair;
+mod secrets;
 mod verify;
 
 use std::fs;

@@ -4,13 +4,13 @@ use std::fs;
 
 use super::{Node, Site, add, assert_filled, fill, item};
 
-fn erase(node: &Node, stream: &str) {
+pub(super) fn erase(node: &Node, stream: &str) {
     let request = node.agent.delete(node.address(&format!("/streams/{stream}")));
     assert_eq!(request.call().unwrap().status(), 200);
 }
 
 #[track_caller]
-fn assert_erased(node: &Node, stream: &str) {
+pub(super) fn assert_erased(node: &Node, stream: &str) {
     assert_eq!(node.post("/events", &item(stream, "again", "{}")).1["code"], "stream-erased");
     assert!(!node.text("/events").contains(stream));
 }
