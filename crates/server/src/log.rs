@@ -168,6 +168,17 @@ pub enum LogError {
         /// The damage.
         detail: String,
     },
+    /// A file of a data folder has less than the node had stored in it.
+    #[error("{file} {problem}. {remedy}")]
+    #[non_exhaustive]
+    Incomplete {
+        /// The file.
+        file: String,
+        /// What it lacks.
+        problem: String,
+        /// How to get that back, or to go on without it.
+        remedy: String,
+    },
     /// The log already has an event with this source and id.
     #[error("the log already has the event `{id}` of `{source_name}`")]
     Duplicate {

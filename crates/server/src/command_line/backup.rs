@@ -26,6 +26,7 @@ impl Backup {
     /// Runs `everview backup`.
     pub(crate) fn run(self) -> Result<(), LogError> {
         let folder = self.data.unwrap_or_else(usual_folder);
+        SqliteLog::check_complete(&folder)?;
         source::open(&folder)?.back_up(&self.file)?;
         eprint_line(&format!(
             "everview: copied the log in {} to {}",

@@ -10,7 +10,7 @@ use super::progress::{Bar, counted};
 use super::serve::usual_folder;
 use super::source::{self, SecretsOption};
 use super::store::StoreOptions;
-use crate::log::{LogError, LogKeys, SourceLog};
+use crate::log::{LogError, LogKeys, SourceLog, SqliteLog};
 
 /// The options of `everview verify`.
 #[derive(Debug, clap::Args)]
@@ -53,6 +53,7 @@ impl VerifyOptions {
             let path = given.unwrap_or_else(usual_folder);
             (path.clone(), path.display().to_string())
         };
+        SqliteLog::check_complete(&path)?;
         let mut log = source::open(&path)?;
         if let Some(keys) = &self.log_keys {
             if !log.is_encrypted {

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! FOLDER/lock            taken by the process that writes
+//! FOLDER/watermark       how far the log had come
 //! FOLDER/log/log.sqlite  the log; the latest writes may be in log.sqlite-wal
 //! FOLDER/log.1           a log that was replaced by a restored one
 //! ```
@@ -33,6 +34,7 @@ mod start;
 mod subjects;
 mod terms;
 mod torn;
+mod watermark;
 mod wear;
 
 use std::cell::RefCell;
@@ -51,6 +53,7 @@ use self::indexer::Indexer;
 use self::lookups::Lookups;
 use self::reader::{Shared, SqliteReader};
 use self::terms::End;
+use self::watermark::Watermark;
 use self::wear::KeyWear;
 use super::private::create_folder_for_owner;
 use super::{Draft, ERASED_STREAM, Erasure, EventLog, LogError, LogReader, Remembered, new_term};
@@ -66,7 +69,6 @@ pub(crate) use subjects::{ERASED_SECRET, SLOT_BYTES};
 #[derive(Debug)]
 pub struct SqliteLog {
     file: PathBuf,
-    /// Dropped before the connection, which empties the write-ahead log if it is the last one.
     checkpointer: Checkpointer,
     /// None after the disk failed. The next use opens the file again.
     connection: Option<Connection>,
@@ -83,6 +85,8 @@ pub struct SqliteLog {
     wear: KeyWear,
     most_bytes: Option<u64>,
     cut: Option<u64>,
+    /// None for the copy of a shared log, which gets a lost end from the store.
+    watermark: Option<Watermark>,
     /// Locks the folder while the log is open.
     _lock: File,
 }
@@ -105,7 +109,7 @@ impl SqliteLog {
     ///
     /// # Errors
     ///
-    /// When another process writes to the log, or the log cannot be opened.
+    /// When another process writes to the log, the log has lost data, or it cannot be opened.
     pub fn open(folder: &Path) -> Result<Self, LogError> {
         Self::open_with(folder, None)
     }
@@ -117,6 +121,15 @@ impl SqliteLog {
     /// As those of [`SqliteLog::open`], and when these are not the keys of the log.
     pub fn open_with(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<Self, LogError> {
         let lock = file::lock(folder)?;
+        Self::open_locked(folder, lock, keys, Some(Watermark::open(folder)?))
+    }
+
+    fn open_locked(
+        folder: &Path,
+        lock: File,
+        keys: Option<Arc<LogKeys>>,
+        watermark: Option<Watermark>,
+    ) -> Result<Self, LogError> {
         let log = file::place(folder)?;
         if !log.exists() {
             create_folder_for_owner(&log)?;
@@ -125,7 +138,11 @@ impl SqliteLog {
         }
         let file = log.join(file::NAME);
         let cut = torn::unfinished_bytes(&file)?;
-        let connection = file::open(&file, keys.as_deref().map(LogKeys::seal_of_log))?;
+        let seal = keys.as_deref().map(LogKeys::seal_of_log);
+        if !file.try_exists()? {
+            file::create(&file, seal)?;
+        }
+        let connection = file::open(&file, seal)?;
         let (history, end) = terms::read(&connection)?;
         let shared = Shared::new(end.position, keys);
         let indexed = start::read_latest((&file, &connection), &shared)?;
@@ -143,6 +160,7 @@ impl SqliteLog {
             wear: KeyWear::default(),
             most_bytes: None,
             cut,
+            watermark,
             _lock: lock,
         })
     }
@@ -152,10 +170,17 @@ impl SqliteLog {
     ///
     /// # Errors
     ///
-    /// When there is no log, or it cannot be opened.
+    /// When there is no log, it has lost data, or it cannot be opened.
     pub fn read(folder: &Path) -> Result<Box<dyn LogReader>, LogError> {
+        Self::check_complete(folder)?;
         let file = folder.join(file::FOLDER).join(file::NAME);
         Ok(Box::new(SqliteReader::open(&file)?))
+    }
+
+    /// Returns an error if a node's own log has less than it had. `path` is its data folder or its
+    /// file; any other path passes. Another process may be writing to the log.
+    pub(crate) fn check_complete(path: &Path) -> Result<(), LogError> {
+        file::data_folder(path).map_or(Ok(()), |folder| watermark::check(folder).map(drop))
     }
 
     /// Returns an error unless the log in a folder has these keys, and its last event can be read
@@ -322,7 +347,23 @@ impl SqliteLog {
         })?;
         self.term = Some(term);
         self.history = self.shared.shown(&self.stored);
+        self.advance_watermark(None);
         Ok(())
+    }
+
+    /// Records a write that is on disk, with the key of one of its answers.
+    fn advance_watermark(&mut self, answer: Option<Fingerprint>) {
+        if let Some(watermark) = &mut self.watermark {
+            watermark.advance(self.stored.epoch(), self.end, answer);
+        }
+    }
+}
+
+impl Drop for SqliteLog {
+    fn drop(&mut self) {
+        if let Some(connection) = &self.connection {
+            self.checkpointer.finish(connection);
+        }
     }
 }
 
@@ -336,7 +377,8 @@ impl EventLog for SqliteLog {
     }
 
     fn lead(&mut self) -> Result<Term, LogError> {
-        let term = new_term(self.stored.epoch(), self.end.position)?;
+        let marked = self.watermark.as_ref().map(Watermark::epoch).unwrap_or_default();
+        let term = new_term(self.stored.epoch().max(marked), self.end.position)?;
         self.begin(term)?;
         Ok(self.history.last().unwrap_or(term))
     }

@@ -136,7 +136,8 @@ impl Server {
     }
 
     fn check_log(&self, keys: Option<&LogKeys>, report: &mut CheckReport) {
-        if report.unless_failed(check_not_in_cluster(&self.folder)).is_none() {
+        let own = check_not_in_cluster(&self.folder);
+        if report.unless_failed(own.and_then(|()| SqliteLog::check_complete(&self.folder))).is_none() {
             return;
         }
         if !SqliteLog::is_in(&self.folder) {

@@ -9,6 +9,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use rusqlite::Connection;
+use rusqlite::config::DbConfig;
 
 use super::file;
 
@@ -20,6 +21,9 @@ const FEWEST_PAGES: i64 = 1_000;
 
 /// The pause between two counts of the pages. Counting after each single write would slow it down.
 const PAUSE: Duration = Duration::from_millis(10);
+
+/// How long a log that is closed waits for those who read its write-ahead log.
+const READER_PATIENCE: Duration = Duration::from_secs(1);
 
 /// The thread. It starts when it is first needed, and ends when this is dropped.
 #[derive(Debug)]
@@ -62,13 +66,29 @@ impl Checkpointer {
         let thread = thread::Builder::new().name("checkpointer".into()).spawn(run);
         self.thread = thread.ok().map(|thread| (wake, thread));
     }
-}
 
-impl Drop for Checkpointer {
-    fn drop(&mut self) {
+    /// Copies all pages when the log is closed. In the file, a damaged page costs only its own
+    /// events; in the write-ahead log, all later ones too. If this fails, the pages stay there.
+    pub(super) fn finish(&mut self, connection: &Connection) {
+        self.stop();
+        // Lookups may have left a transaction open.
+        let _ = connection.execute_batch("ROLLBACK");
+        let _ = connection.busy_timeout(READER_PATIENCE);
+        let _ = connection.query_row("PRAGMA wal_checkpoint(truncate)", [], |_| Ok(()));
+        // This keeps SQLite's other files, which a start on a full disk might fail to create.
+        let _ = connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true);
+    }
+
+    fn stop(&mut self) {
         if let Some((wake, thread)) = self.thread.take() {
             drop(wake);
             let _ = thread.join();
         }
+    }
+}
+
+impl Drop for Checkpointer {
+    fn drop(&mut self) {
+        self.stop();
     }
 }

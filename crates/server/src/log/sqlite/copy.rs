@@ -10,7 +10,7 @@ use everview_core::Position;
 use rusqlite::{Connection, OptionalExtension as _, params};
 
 use super::rows::Allot;
-use super::{End, GroupRows, Indexer, LogKeys, SqliteLog, erased};
+use super::{End, GroupRows, Indexer, LogKeys, SqliteLog, erased, file};
 use crate::log::{Draft, LogError, Remembered};
 
 /// The name of a note, and its content.
@@ -19,7 +19,7 @@ type Note<'a> = (&'a str, &'a [u8]);
 impl SqliteLog {
     /// Opens or creates a copy. It does not wait for the disk, since a lost end is copied again.
     pub(crate) fn open_copy(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<Self, LogError> {
-        let mut copy = Self::open_with(folder, keys)?;
+        let mut copy = Self::open_locked(folder, file::lock(folder)?, keys, None)?;
         copy.term = copy.stored.last();
         copy.with_connection(|_, connection| {
             Ok(connection.execute_batch(

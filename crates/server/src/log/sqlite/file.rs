@@ -9,7 +9,8 @@ use rusqlite::{Connection, Error, ErrorCode, OpenFlags};
 
 use super::checkpointer::MOST_PAGES;
 use super::fingerprint::Fingerprint;
-use crate::log::{LogError, create_folder_for_owner, for_owner};
+use super::watermark;
+use crate::log::{LogError, create_folder_for_owner, for_owner, write_for_owner};
 
 /// The folder of the log in the data folder, and the name of its file.
 pub(super) const FOLDER: &str = "log";
@@ -75,6 +76,20 @@ const WAL_BYTES: i32 = 48 << 20;
 
 /// The prepared statements that the writer keeps, which are all that it uses.
 const STATEMENTS: usize = 32;
+
+/// Creates a log. It gets its name when it has its tables, so an empty file is always damage.
+pub(super) fn create(file: &Path, seal: Option<Fingerprint>) -> Result<(), LogError> {
+    let new = file.with_added_extension("new");
+    write_for_owner(&new, &[])?;
+    drop(make(&new, seal)?);
+    fs::rename(new, file)?;
+    Ok(sync_folder_of(file)?)
+}
+
+/// Returns true if SQLite would take a file for a new database, and delete its write-ahead log.
+pub(super) fn is_empty(file: &Path) -> bool {
+    fs::metadata(file).is_ok_and(|about| about.len() <= 1)
+}
 
 /// Opens a log for writing, and creates it if there is none. `seal` is that of its keys
 /// ([`LogKeys::seal_of_log`](super::LogKeys)), if it is encrypted.
@@ -160,6 +175,9 @@ pub(super) fn check_seal(
 ///
 /// When there is no log, it has a newer format, or it cannot be opened.
 pub(super) fn open_to_read(file: &Path) -> Result<Connection, LogError> {
+    if is_empty(file) {
+        return Err(foreign(file));
+    }
     let connection = connect(file, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
     if is_log(&connection, file)? { Ok(connection) } else { Err(foreign(file)) }
 }
@@ -257,10 +275,24 @@ pub(super) fn lock(folder: &Path) -> Result<File, LogError> {
 pub(super) fn place(folder: &Path) -> io::Result<PathBuf> {
     let (log, restored) = (folder.join(FOLDER), folder.join(RESTORED));
     if !log.exists() && restored.exists() {
+        watermark::reset(folder)?;
         fs::rename(restored, &log)?;
         sync_folder_of(&log)?;
     }
     Ok(log)
+}
+
+/// Returns the data folder that a path means: itself, or the one whose own log it is.
+pub(super) fn data_folder(path: &Path) -> Option<&Path> {
+    let folder = if path.ends_with(Path::new(FOLDER).join(NAME)) {
+        path.ancestors().nth(2)
+    } else if path.ends_with(FOLDER) && path.join(NAME).exists() {
+        path.parent()
+    } else {
+        path.is_dir().then_some(path)
+    };
+    // The log may have been moved away when the node joined a cluster.
+    folder.filter(|it| it.join(FOLDER).exists() || !it.join(crate::cluster::COPY).exists())
 }
 
 /// Waits until the directory entry of a file is on disk. Only Unix needs this.

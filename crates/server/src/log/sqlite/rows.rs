@@ -42,6 +42,8 @@ pub(super) struct Written {
     events: Vec<StoredEvent>,
     end: End,
     step: Step,
+    /// The key of its last answer.
+    answer: Option<Fingerprint>,
 }
 
 /// Returns the slot for the secret of a new subject.
@@ -126,9 +128,10 @@ impl SqliteLog {
         make: impl FnOnce(&Self, &Connection) -> Result<GroupRows, LogError>,
     ) -> Result<(), LogError> {
         self.check_whole()?;
-        let Written { events, end, step } =
+        let Written { events, end, step, answer } =
             self.with_connection(|log, connection| log.commit(connection, make))?;
         self.end = end;
+        self.advance_watermark(answer);
         self.lookups.get_mut().wrote(&events, &step.entries);
         self.indexer.wrote(&step, &self.shared.recent);
         // The entries come first: readers expect them for every event up to the head.
@@ -166,8 +169,11 @@ impl SqliteLog {
             event::insert(&transaction, &events)?;
             terms::write(&transaction, term, end)?;
         }
+        let mut last_answer = None;
         for answer in rows.answers {
-            answer.at(end.position).insert(&transaction)?;
+            let answer = answer.at(end.position);
+            answer.insert(&transaction)?;
+            last_answer = Some(answer.key);
         }
         for (count, answer) in rows.appended {
             answer.at(Position::new(self.end.position.get() + count)).insert(&transaction)?;
@@ -175,7 +181,7 @@ impl SqliteLog {
         let most = self.indexer.pace(events.len(), end);
         let step = self.indexer.write(&transaction, &self.shared.recent, most)?;
         transaction.commit()?;
-        Ok(Written { events, end, step })
+        Ok(Written { events, end, step, answer: last_answer })
     }
 
     /// Returns the events of rows that follow the head, decrypted.

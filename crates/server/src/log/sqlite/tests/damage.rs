@@ -58,7 +58,7 @@ fn a_damaged_event_is_reported_with_its_position_and_the_log_is_read_only() {
         assert_eq!(damaged(reader.verify()), place, "{damage}");
         let copy = folder.path().join("copy");
         assert_eq!(damaged(reader.back_up(&copy)), place, "{damage}");
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 2, "{damage}: only log and lock");
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 3, "{damage}: no backup");
     }
 }
 
