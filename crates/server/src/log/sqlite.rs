@@ -21,6 +21,7 @@ mod event;
 mod file;
 mod filter;
 mod fingerprint;
+mod full;
 mod index;
 mod indexer;
 mod insert;
@@ -48,6 +49,7 @@ use rusqlite::{Connection, TransactionBehavior};
 
 use self::checkpointer::Checkpointer;
 use self::fingerprint::Fingerprint;
+use self::full::FullDisk;
 use self::index::Column;
 use self::indexer::Indexer;
 use self::lookups::Lookups;
@@ -87,6 +89,8 @@ pub struct SqliteLog {
     cut: Option<u64>,
     /// None for the copy of a shared log, which gets a lost end from the store.
     watermark: Option<Watermark>,
+    /// Some from a start on a full disk until there is room.
+    full_disk: Option<FullDisk>,
     /// Locks the folder while the log is open.
     _lock: File,
 }
@@ -105,7 +109,8 @@ struct StreamEnd {
 impl SqliteLog {
     /// Opens the log in a folder, and creates it if there is none.
     ///
-    /// If one of the last events is damaged, the log opens read-only.
+    /// If one of the last events is damaged, the log opens read-only. On a full disk, it is
+    /// read-only until there is room.
     ///
     /// # Errors
     ///
@@ -142,7 +147,14 @@ impl SqliteLog {
         if !file.try_exists()? {
             file::create(&file, seal)?;
         }
-        let connection = file::open(&file, seal)?;
+        let full_disk = full::is_full(&file).then(FullDisk::default);
+        let connection = if full_disk.is_some() {
+            let connection = file::open_to_read(&file)?;
+            file::check_seal(&file, file::seal_of(&connection)?, seal)?;
+            connection
+        } else {
+            file::open(&file, seal)?
+        };
         let (history, end) = terms::read(&connection)?;
         let shared = Shared::new(end.position, keys);
         let indexed = start::read_latest((&file, &connection), &shared)?;
@@ -161,6 +173,7 @@ impl SqliteLog {
             most_bytes: None,
             cut,
             watermark,
+            full_disk,
             _lock: lock,
         })
     }
@@ -259,11 +272,16 @@ impl SqliteLog {
         &mut self,
         task: impl FnOnce(&Self, &mut Connection) -> Result<T, LogError>,
     ) -> Result<T, LogError> {
+        // On a full disk, a task that only reads still runs.
+        let is_full = match self.resume_writing() {
+            Err(LogError::Full) => true,
+            resumed => resumed.map(|()| false)?,
+        };
         self.look_up(|log, connection| {
             if !connection.is_autocommit() {
                 connection.prepare_cached("ROLLBACK")?.execute([])?;
             }
-            task(log, connection)
+            task(log, connection).map_err(|error| if is_full { full::with_cause(error) } else { error })
         })
     }
 
@@ -275,6 +293,7 @@ impl SqliteLog {
     ) -> Result<T, LogError> {
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
+            None if self.full_disk.is_some() => file::open_to_read(&self.file)?,
             None => self.open_again()?,
         };
         let done = task(self, &mut connection);
@@ -345,10 +364,14 @@ impl SqliteLog {
             transaction.commit()?;
             Ok(history)
         })?;
+        self.enter(term);
+        Ok(())
+    }
+
+    fn enter(&mut self, term: Term) {
         self.term = Some(term);
         self.history = self.shared.shown(&self.stored);
         self.advance_watermark(None);
-        Ok(())
     }
 
     /// Records a write that is on disk, with the key of one of its answers.
@@ -379,7 +402,13 @@ impl EventLog for SqliteLog {
     fn lead(&mut self) -> Result<Term, LogError> {
         let marked = self.watermark.as_ref().map(Watermark::epoch).unwrap_or_default();
         let term = new_term(self.stored.epoch().max(marked), self.end.position)?;
-        self.begin(term)?;
+        if self.full_disk.is_some() {
+            // It is written when there is room, before its first event.
+            self.stored = terms::followed_by(&self.stored, term);
+            self.enter(term);
+        } else {
+            self.begin(term)?;
+        }
         Ok(self.history.last().unwrap_or(term))
     }
 
@@ -425,6 +454,9 @@ impl EventLog for SqliteLog {
     }
 
     fn reader(&self) -> Result<Box<dyn LogReader>, LogError> {
+        if let Some(disk) = &self.full_disk {
+            return Ok(disk.reader(self));
+        }
         let connection = file::open_to_read(&self.file)?;
         Ok(Box::new(SqliteReader { connection, shared: Arc::clone(&self.shared) }))
     }

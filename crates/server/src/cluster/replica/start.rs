@@ -77,12 +77,14 @@ impl Patience {
 }
 
 impl Replica {
-    /// Brings the copy up to date. If the store is away, the copy may have to do.
+    /// Brings the copy up to date. If the store is away or the disk is full, the copy may have to do.
     pub(super) fn begin(&mut self, patience: Patience) -> Result<(), LogError> {
         let can_serve = patience == Patience::ToServeCopy && 0 < self.mark.number;
+        let mut until = "the shared log is back";
         if self.is_set_up || !can_serve {
             match self.copy_at_start() {
                 Err(LogError::Unavailable(_)) if can_serve => {}
+                Err(LogError::Full) if can_serve => until = "its disk has room",
                 result => return result,
             }
         }
@@ -92,7 +94,7 @@ impl Replica {
         }
         self.copy.notice_erasures();
         let events = self.copy.head().get();
-        logging::warn!(events, "the node serves reads from its copy until the shared log is back");
+        logging::warn!(events, "the node serves reads from its copy until {until}");
         self.starting = None;
         Ok(())
     }

@@ -21,12 +21,9 @@ impl SqliteLog {
     pub(crate) fn open_copy(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<Self, LogError> {
         let mut copy = Self::open_locked(folder, file::lock(folder)?, keys, None)?;
         copy.term = copy.stored.last();
-        copy.with_connection(|_, connection| {
-            Ok(connection.execute_batch(
-                "PRAGMA synchronous = normal;
-                 CREATE TABLE IF NOT EXISTS notes (name TEXT PRIMARY KEY, content BLOB NOT NULL)",
-            )?)
-        })?;
+        if copy.full_disk.is_none() {
+            copy.with_connection(|_, connection| Ok(set_up(connection)?))?;
+        }
         Ok(copy)
     }
 
@@ -93,6 +90,14 @@ impl SqliteLog {
         self.lookups.take();
         Ok(())
     }
+}
+
+/// Prepares a connection that writes to a copy.
+pub(super) fn set_up(connection: &Connection) -> rusqlite::Result<()> {
+    connection.execute_batch(
+        "PRAGMA synchronous = normal;
+         CREATE TABLE IF NOT EXISTS notes (name TEXT PRIMARY KEY, content BLOB NOT NULL)",
+    )
 }
 
 fn write_note(connection: &Connection, (name, content): Note<'_>) -> Result<(), LogError> {

@@ -4,6 +4,7 @@ use std::fs::{self, File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, Error, ErrorCode, OpenFlags};
 
@@ -178,8 +179,19 @@ pub(super) fn open_to_read(file: &Path) -> Result<Connection, LogError> {
     if is_empty(file) {
         return Err(foreign(file));
     }
-    let connection = connect(file, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
-    if is_log(&connection, file)? { Ok(connection) } else { Err(foreign(file)) }
+    let open = |name: &Path, flags| {
+        let connection = connect(name, OpenFlags::SQLITE_OPEN_READ_ONLY | flags)?;
+        if is_log(&connection, file)? { Ok(connection) } else { Err(foreign(file)) }
+    };
+    match open(file, OpenFlags::empty()) {
+        // A full disk has no room for the index of the write-ahead log. This keeps it in memory.
+        Err(error @ (LogError::Full | LogError::Other(_))) => {
+            let path = percent_encode(file.as_os_str().as_encoded_bytes(), NON_ALPHANUMERIC);
+            let address = format!("file:{path}?readonly_shm=1");
+            open(address.as_ref(), OpenFlags::SQLITE_OPEN_URI).map_err(|_| error)
+        }
+        opened => opened,
+    }
 }
 
 fn connect(file: &Path, flags: OpenFlags) -> Result<Connection, LogError> {
@@ -247,7 +259,7 @@ impl From<Error> for LogError {
 impl From<io::Error> for LogError {
     fn from(error: io::Error) -> Self {
         match error.kind() {
-            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => Self::Full,
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge => Self::Full,
             _ => Self::Other(error.into()),
         }
     }

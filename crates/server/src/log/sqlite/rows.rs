@@ -128,6 +128,7 @@ impl SqliteLog {
         make: impl FnOnce(&Self, &Connection) -> Result<GroupRows, LogError>,
     ) -> Result<(), LogError> {
         self.check_whole()?;
+        self.resume_writing()?;
         let Written { events, end, step, answer } =
             self.with_connection(|log, connection| log.commit(connection, make))?;
         self.end = end;

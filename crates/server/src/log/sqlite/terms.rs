@@ -68,8 +68,13 @@ pub(super) fn begin(
     let first = term.first.get().cast_signed();
     connection.execute("DELETE FROM terms WHERE first = ?1", [first])?;
     write(connection, term, end)?;
+    Ok(followed_by(history, term))
+}
+
+/// Returns a history with a new term, which replaces a last one that has no events.
+pub(super) fn followed_by(history: &History, term: Term) -> History {
     let used = history.terms().iter().filter(|other| other.first < term.first);
-    Ok(used.copied().chain([term]).collect())
+    used.copied().chain([term]).collect()
 }
 
 /// Writes a term and the current end of the log.
