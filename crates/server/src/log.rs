@@ -18,7 +18,7 @@ pub(crate) use memory::MemoryLog;
 pub(crate) use private::{close_to_others, create_folder_for_owner, for_owner, write_for_owner};
 pub(crate) use sqlite::definitions::{CHOSEN, LAST_READ, PROPOSED, REPLACED, StoredDefinitions};
 pub(crate) use sqlite::{Arrival, MovedAnswer, MovedEvent, MovedRows, SourceLog};
-pub(crate) use sqlite::{ERASED_SECRET, ErasedStreams, GroupRows, SLOT_BYTES};
+pub(crate) use sqlite::{DefinitionsMismatch, ERASED_SECRET, ErasedStreams, GroupRows, SLOT_BYTES};
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
 
 /// The most JSON that is read at once, in bytes. Only a single event may have more.

@@ -36,7 +36,7 @@ pub(crate) use audit::{Action, Audit, RefusedRequest};
 pub(crate) use definitions::{DefinitionsText, ReplaceError, check_for_regions, for_viewers};
 pub(crate) use erasure::ErasureError;
 pub(crate) use readers::{BlockingReader, Readers};
-pub(crate) use releases::{KEPT_BYTES, Publication};
+pub(crate) use releases::{KEPT_BYTES, Publication, last_release, text_memo};
 
 /// The parts of a running node, which all requests share.
 pub(crate) struct Node {

@@ -19,7 +19,7 @@ use everview_core::{Definitions, Engine, Limits};
 use crate::access::Access;
 use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
 use crate::http::{Allowed, Forwarder};
-use crate::log::{LogKeys, SqliteLog};
+use crate::log::{CHOSEN, DefinitionsMismatch, LogKeys, SqliteLog};
 use crate::logging;
 use crate::node::DefinitionsText;
 use crate::reactions::{self, ReactionSettings};
@@ -320,7 +320,8 @@ impl Server {
             first = replica.cluster.definitions.borrow().clone().or(first);
             NodeLog::Shared(Box::new(replica))
         } else {
-            NodeLog::Own(Box::new(open_log(&self.folder, keys.clone())?))
+            let given = self.definitions.as_deref();
+            NodeLog::Own(Box::new(open_log(&self.folder, keys.clone(), given)?))
         };
         if self.region.is_none() {
             region::note_if_left(&log);
@@ -469,11 +470,17 @@ fn checking_reactions(
     })
 }
 
-pub(crate) fn open_log(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<SqliteLog, ServeError> {
+/// Opens a node's own log. `given` is the definitions file that the node is started with.
+pub(crate) fn open_log(folder: &Path, keys: Option<Arc<LogKeys>>, given: Option<&Path>) -> Result<SqliteLog, ServeError> {
     let failed = |error| ServeError::File { file: folder.display().to_string(), error };
     crate::log::create_folder_for_owner(folder).map_err(failed)?;
     check_not_in_cluster(folder)?;
-    let log = SqliteLog::open_with(folder, keys)?;
+    let log = SqliteLog::open_with(folder, keys.clone())?;
+    // With `--data . --views views.toml`, every change of the stored file is meant.
+    let stored = folder.join(CHOSEN).canonicalize().ok();
+    if given.is_none_or(|given| given.canonicalize().ok() != stored) {
+        DefinitionsMismatch::repair(folder, keys.as_deref())?;
+    }
     if let Some(bytes) = log.cut() {
         logging::warn!(
             "removed {bytes} bytes of an unfinished write from the end of the log. \

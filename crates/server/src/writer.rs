@@ -39,6 +39,7 @@ use crate::slices::Slice;
 use crate::status::AnswerTimes;
 use crate::views::Views;
 use group::Group;
+pub(crate) use memo::{MemoReader, key_of as memo_key};
 use own::OwnLog;
 pub(crate) use precondition::{Precondition, Versions};
 pub(crate) use rows::NeededRow;

@@ -10,7 +10,7 @@ use super::progress::{Bar, counted};
 use super::serve::usual_folder;
 use super::source::{self, SecretsOption};
 use super::store::StoreOptions;
-use crate::log::{LogError, LogKeys, SourceLog, SqliteLog};
+use crate::log::{DefinitionsMismatch, LogError, LogKeys, SourceLog, SqliteLog};
 
 /// The options of `everview verify`.
 #[derive(Debug, clap::Args)]
@@ -65,6 +65,9 @@ impl VerifyOptions {
         bar.begin("events", Some(log.head.get()));
         log.verify(|position| bar.show(position.get()))?;
         drop(bar);
+        if let Some(mismatch) = DefinitionsMismatch::verify(&log.file, log.keys.as_ref())? {
+            eprint_line(&format!("everview: note: {mismatch}"));
+        }
         let definitions = if has_definitions(&log)? { "definitions" } else { "no definitions" };
         eprint_line(&format!(
             "everview: {name} is whole: {}, {}, {definitions}",

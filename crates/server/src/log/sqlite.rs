@@ -27,6 +27,7 @@ mod indexer;
 mod insert;
 mod keys;
 mod lookups;
+mod mismatch;
 mod moved;
 mod reader;
 mod rows;
@@ -62,6 +63,7 @@ use super::{Draft, ERASED_STREAM, Erasure, EventLog, LogError, LogReader, Rememb
 pub use backup::{RestoreOptions, Restored};
 pub(crate) use erased::ErasedStreams;
 pub use keys::LogKeys;
+pub(crate) use mismatch::DefinitionsMismatch;
 pub(crate) use moved::{Arrival, MovedAnswer, MovedEvent, MovedRows};
 pub(crate) use rows::GroupRows;
 pub(crate) use source::SourceLog;

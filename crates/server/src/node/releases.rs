@@ -13,7 +13,7 @@ use super::{DefinitionsText, Node, ReplaceError};
 use crate::clock;
 use crate::log::LogError;
 use crate::logging;
-use crate::writer::{ClusterJob, Versions, WriteError};
+use crate::writer::{ClusterJob, MemoReader, Versions, WriteError};
 
 /// The most bytes of a text that is kept. A longer one is listed, but cannot be rolled back to.
 pub(crate) const KEPT_BYTES: usize = 1 << 20;
@@ -69,7 +69,7 @@ fn version_memo(version: u64) -> String {
     format!("definitions/{version}")
 }
 
-fn text_memo(hash: &str) -> String {
+pub(crate) fn text_memo(hash: &str) -> String {
     format!("definitions/text/{hash}")
 }
 
@@ -82,6 +82,21 @@ fn read(memo: &str) -> Result<Release, LogError> {
         detail: format!("a version of the definitions cannot be read: {error}"),
     };
     serde_json::from_str(memo).map_err(corrupt)
+}
+
+/// Returns the last version that is recorded.
+pub(crate) fn last_release(memo: &mut MemoReader<'_>) -> Result<Option<Release>, LogError> {
+    let mut last = 0;
+    let mut missing = None;
+    let mut record = None;
+    while missing != Some(last + 1) {
+        let version = missing.map_or(2 * last + 1, |missing: u64| missing.midpoint(last));
+        match memo(&version_memo(version))? {
+            Some(found) => (last, record) = (version, Some(found)),
+            None => missing = Some(version),
+        }
+    }
+    record.as_deref().map(read).transpose()
 }
 
 /// Returns a version of which only the text is known.
@@ -99,14 +114,9 @@ impl Node {
         let looking = self.writer.with_memos(move |memo| {
             // The writer's thread also copies the shared log, so both are of the same entry.
             let text = cluster.map_or(own, |cluster| cluster.definitions.borrow().clone());
-            let (mut last, mut missing, mut hash) = (0, None, None);
-            while missing != Some(last + 1) {
-                let version = missing.map_or(2 * last + 1, |missing: u64| missing.midpoint(last));
-                match memo(&version_memo(version))? {
-                    Some(found) => (last, hash) = (version, Some(read(&found)?.hash)),
-                    None => missing = Some(version),
-                }
-            }
+            let release = last_release(memo)?;
+            let last = release.as_ref().map_or(0, |release| release.version);
+            let hash = release.map(|release| release.hash);
             let version = text.as_deref().map(hash_of);
             let version = version.map_or(0, |own| last + u64::from(Some(own) != hash));
             Ok(InUse { text, version, last })

@@ -8,10 +8,10 @@ use super::{Job, WriteError, Writer, WriterThread};
 use crate::log::{EventLog, LogError};
 
 /// Returns the text of the memo with a name.
-type MemoReader<'a> = dyn FnMut(&str) -> Result<Option<String>, LogError> + 'a;
+pub(crate) type MemoReader<'a> = dyn FnMut(&str) -> Result<Option<String>, LogError> + 'a;
 
 /// Returns the key under which a memo is stored. No header can hold it.
-fn key_of(name: &str) -> String {
+pub(crate) fn key_of(name: &str) -> String {
     format!("\nmemo\n{name}")
 }
 

@@ -1,0 +1,114 @@
+//! Compares the definitions in a data folder with the last version that its log has recorded.
+//!
+//! Their file has no checksum, since people may write it. But a part of it is often valid too, only
+//! without some views, slices or reactions.
+
+use std::path::{Path, PathBuf};
+use std::{fmt, fs};
+
+use everview_protocol::definitions;
+use everview_protocol::release::Release;
+
+use super::definitions::{CHOSEN, REPLACED, StoredDefinitions};
+use super::{LogKeys, answer, file};
+use crate::log::LogError;
+use crate::logging;
+use crate::node::{last_release, text_memo};
+use crate::writer::memo_key;
+
+/// A file of definitions that is not the last version in the log.
+#[derive(Debug)]
+pub(crate) struct DefinitionsMismatch {
+    file: PathBuf,
+    version: u64,
+    /// The text of that version, if the file is missing or damaged.
+    replacement: Option<String>,
+}
+
+impl DefinitionsMismatch {
+    /// Returns the mismatch in a data folder, if its log can be read with these keys.
+    fn find(folder: &Path, keys: Option<&LogKeys>) -> Result<Option<Self>, LogError> {
+        let connection = file::open_to_read(&folder.join(file::FOLDER).join(file::NAME))?;
+        // A copy of a shared log has no such file.
+        if file::seal_of(&connection)? != keys.map(LogKeys::seal_of_log)
+            || connection.table_exists(None, "notes")?
+        {
+            return Ok(None);
+        }
+        let mut memo = |name: &str| answer::find(&connection, &memo_key(name), keys);
+        let Some(Release { version, hash, .. }) = last_release(&mut memo)? else { return Ok(None) };
+        let stored = StoredDefinitions::in_folder(folder)?.filter(|it| it.are_chosen);
+        let found = stored.and_then(|stored| stored.text(keys).ok());
+        if found.as_ref().is_some_and(|text| *blake3::hash(text.as_bytes()).to_hex() == *hash) {
+            return Ok(None);
+        }
+        let replacement = memo(&text_memo(&hash))?
+            .filter(|recorded| found.is_none_or(|found| looks_damaged(&found, recorded)));
+        Ok(Some(Self { file: folder.join(CHOSEN), version, replacement }))
+    }
+
+    /// Returns the mismatch beside a node's own log, which `path` is or has.
+    ///
+    /// # Errors
+    ///
+    /// When the definitions are missing or damaged.
+    pub(crate) fn verify(path: &Path, keys: Option<&LogKeys>) -> Result<Option<Self>, LogError> {
+        let Some(folder) = file::data_folder(path) else { return Ok(None) };
+        match Self::find(folder, keys)? {
+            Some(Self { file, version, replacement: Some(_) }) => Err(LogError::Incomplete {
+                file: file.display().to_string(),
+                problem: format!("is missing or damaged: expected version {version}"),
+                remedy: "The next start of the node puts it back from the log".into(),
+            }),
+            other => Ok(other),
+        }
+    }
+
+    /// Puts missing or damaged definitions back from the log, and tells of any other mismatch.
+    pub(crate) fn repair(folder: &Path, keys: Option<&LogKeys>) -> Result<(), LogError> {
+        let mismatch = match Self::find(folder, keys) {
+            Ok(Some(mismatch)) => mismatch,
+            // The events can still be read.
+            Err(error @ LogError::Corrupt { .. }) => {
+                logging::error!("{error}");
+                return Ok(());
+            }
+            other => return other.map(drop),
+        };
+        let Self { file, version, replacement: Some(text) } = &mismatch else {
+            logging::warn!("{mismatch}");
+            return Ok(());
+        };
+        let name = file.display();
+        if file.exists() {
+            fs::rename(file, folder.join(REPLACED))?;
+            logging::warn!(
+                "{name} looks damaged, and is now {REPLACED}; version {version} is put back from \
+                 the log. If you have edited the file, name it with --views"
+            );
+        } else {
+            logging::warn!("{name} is missing; version {version} is put back from the log");
+        }
+        StoredDefinitions::new(text, true, keys)?.install(folder)
+    }
+}
+
+impl fmt::Display for DefinitionsMismatch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} is not version {}, the last one in the log. If nobody has changed the definitions \
+             since, it is damaged: roll back to that version",
+            self.file.display(),
+            self.version
+        )
+    }
+}
+
+/// Returns true if a text cannot be parsed, is cut short, or has one other byte.
+fn looks_damaged(found: &str, recorded: &str) -> bool {
+    let changed = found.bytes().zip(recorded.bytes()).filter(|(one, other)| one != other).count();
+    recorded.starts_with(found)
+        || found.len() == recorded.len() && changed == 1
+        || definitions::parse(found).is_err()
+}
