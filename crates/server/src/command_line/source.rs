@@ -15,6 +15,10 @@ pub(super) struct SecretsOption {
 
 /// Opens a backup, or the log or the copy in a data folder.
 pub(super) fn open(path: &Path) -> Result<SourceLog, LogError> {
+    // What is left of it is worth reading.
+    if let Err(LogError::Incomplete { file, problem, .. }) = SqliteLog::check_complete(path) {
+        super::eprint_line(&format!("everview: note: {file} {problem}"));
+    }
     let copy = path.join(COPY);
     let is_copy = !SqliteLog::is_in(path) && SqliteLog::is_in(&copy);
     SourceLog::open(if is_copy { &copy } else { path })

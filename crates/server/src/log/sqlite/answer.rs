@@ -152,10 +152,21 @@ pub(super) fn find_hidden(
     name: Fingerprint,
     keys: Option<&LogKeys>,
 ) -> Result<Option<String>, LogError> {
-    let select = "SELECT key, position, checksum, answer FROM answers WHERE key = ?1";
-    let mut statement = connection.prepare_cached(select)?;
-    let found = statement.query_row([name], StoredAnswer::from_row).optional()?;
-    found.map(|found| StoredAnswer::checked(found)?.text(keys)).transpose()
+    // A search that a damaged key misleads ends beside that key. So there is no such answer only if
+    // both neighbours are whole.
+    for select in [
+        "SELECT key, position, checksum, answer FROM answers WHERE ?1 <= key ORDER BY key LIMIT 1",
+        "SELECT key, position, checksum, answer FROM answers WHERE key < ?1 ORDER BY key DESC LIMIT 1",
+    ] {
+        let mut statement = connection.prepare_cached(select)?;
+        let found = statement.query_row([name], StoredAnswer::from_row).optional()?;
+        if let Some(answer) = found.map(StoredAnswer::checked).transpose()?
+            && answer.key == name
+        {
+            return answer.text(keys).map(Some);
+        }
+    }
+    Ok(None)
 }
 
 /// Checks the answers that were given up to `head`, and passes each to `take`.

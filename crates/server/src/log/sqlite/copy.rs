@@ -1,6 +1,8 @@
 //! A log as a node's copy of a shared log.
 //!
-//! The table `notes` has what the node knows besides events, such as how far it has copied.
+//! The table `notes` has what the node knows besides events, such as how far it has copied. The
+//! note `checksum NAME` has the hash of the note `NAME`. Earlier releases do not write it, so a trigger
+//! removes it with each change.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -24,6 +26,7 @@ impl SqliteLog {
         if copy.full_disk.is_none() {
             copy.with_connection(|_, connection| Ok(set_up(connection)?))?;
         }
+        copy.with_connection(|_, connection| check_notes(connection))?;
         Ok(copy)
     }
 
@@ -96,12 +99,36 @@ impl SqliteLog {
 pub(super) fn set_up(connection: &Connection) -> rusqlite::Result<()> {
     connection.execute_batch(
         "PRAGMA synchronous = normal;
-         CREATE TABLE IF NOT EXISTS notes (name TEXT PRIMARY KEY, content BLOB NOT NULL)",
+         CREATE TABLE IF NOT EXISTS notes (name TEXT PRIMARY KEY, content BLOB NOT NULL);
+         CREATE TRIGGER IF NOT EXISTS note_changed AFTER UPDATE ON notes
+         BEGIN DELETE FROM notes WHERE name = 'checksum ' || old.name; END",
     )
 }
 
 fn write_note(connection: &Connection, (name, content): Note<'_>) -> Result<(), LogError> {
     let replace = "INSERT INTO notes VALUES (?1, ?2) ON CONFLICT DO UPDATE SET content = ?2";
-    connection.prepare_cached(replace)?.execute(params![name, content])?;
+    let mut replace = connection.prepare_cached(replace)?;
+    replace.execute(params![name, content])?;
+    replace.execute(params![format!("checksum {name}"), blake3::hash(content).as_bytes()])?;
+    Ok(())
+}
+
+/// Returns an error if a log is a copy, and one of its notes is damaged.
+pub(super) fn check_notes(connection: &Connection) -> Result<(), LogError> {
+    if !connection.table_exists(None, "notes")? {
+        return Ok(());
+    }
+    let mut select = connection.prepare(
+        "SELECT checksum.content, note.content FROM notes checksum
+         LEFT JOIN notes note ON note.name = substr(checksum.name, 10)
+         WHERE checksum.name GLOB 'checksum *'",
+    )?;
+    let mut rows = select.query([])?;
+    while let Some(row) = rows.next()? {
+        let content: Option<Vec<u8>> = row.get(1)?;
+        if content.map(|content| *blake3::hash(&content).as_bytes()) != Some(row.get(0)?) {
+            return Err(LogError::Corrupt { detail: "a note of the copy was changed".into() });
+        }
+    }
     Ok(())
 }

@@ -233,7 +233,10 @@ fn foreign(file: &Path) -> LogError {
 
 /// Returns true if an error means that the file is damaged.
 fn is_damage(error: &Error) -> bool {
+    // All statements are constants, so these mean a damaged header or a damaged list of tables.
+    let signs = ["no such table", "no such column", "has no column", "unsupported file format"];
     match error {
+        _ if signs.iter().any(|sign| error.to_string().contains(sign)) => true,
         Error::SqliteFailure(failure, _) => matches!(
             failure.code,
             ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase | ErrorCode::TooBig

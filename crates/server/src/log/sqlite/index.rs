@@ -16,6 +16,7 @@ use rusqlite::{Connection, OptionalExtension as _, params};
 use super::StreamEnd;
 use super::event::StoredEvent;
 use super::fingerprint::Fingerprint;
+use crate::log::LogError;
 
 /// Half of a fingerprint, and the position of an event that has it.
 pub(super) type IndexEntry = (i64, i64);
@@ -204,6 +205,12 @@ impl RecentEntries {
         }
         Ok(found.into_iter().take(most).map(|at| Position::new(at.cast_unsigned())).collect())
     }
+}
+
+/// Returns the error for an event that the index does not find.
+pub(super) fn lacks(event: &str) -> LogError {
+    let detail = format!("its index lacks {event} (a restore of its own file makes a new index)");
+    LogError::Corrupt { detail }
 }
 
 /// Returns the position up to which the file has all entries.

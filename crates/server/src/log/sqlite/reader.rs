@@ -12,7 +12,7 @@ use super::event::{self, StoredEvent, stream_of};
 use super::fingerprint::Fingerprint;
 use super::index::RecentEntries;
 use super::keys::LogKeys;
-use super::{answer, backup, file, start, terms};
+use super::{answer, backup, copy, file, index, start, terms};
 use crate::log::{LogError, LogReader, PAGE_BYTES, Record, whole_stream};
 
 /// How many events are read at a time from a whole log.
@@ -128,6 +128,7 @@ impl SqliteReader {
             checked(after)?;
         }
         terms::verify(connection)?;
+        copy::check_notes(connection)?;
         answer::for_each(connection, head, |_| Ok(()))?;
         let found: String = connection.pragma_query_value(None, "quick_check", |row| row.get(0))?;
         if found == "ok" { Ok(()) } else { Err(LogError::Corrupt { detail: found }) }
@@ -148,6 +149,7 @@ impl LogReader for SqliteReader {
     ) -> Result<Vec<Record>, LogError> {
         let (name, head) = (self.shared.hide(stream_of(stream)), self.shared.head());
         let (mut after, mut bytes, mut records) = (after, 0, Vec::new());
+        let mut version = (after == Position::START).then_some(0);
         // Another stream may have the same half of a fingerprint. Then no event is found, and the
         // search goes on.
         while records.is_empty() && after < head {
@@ -163,6 +165,11 @@ impl LogReader for SqliteReader {
                 };
                 let Some(event) = event else { continue };
                 let record = event.into_record()?;
+                let before = version.replace(record.version);
+                // The index may lack a damaged event, which is told as such.
+                if before.is_some_and(|it| it + 1 < record.version) && self.shared.damaged().is_none() {
+                    return Err(index::lacks(&format!("an event before event {position}")));
+                }
                 bytes += record.json.len();
                 if PAGE_BYTES < bytes && !records.is_empty() {
                     return Ok(records);

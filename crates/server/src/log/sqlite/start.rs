@@ -46,6 +46,22 @@ pub(super) fn read_latest(
     Ok(indexed)
 }
 
+/// Checks that the file's index, which ends at `indexed`, finds the last events. It has no checksums.
+pub(super) fn check_index(
+    connection: &Connection,
+    shared: &Shared,
+    indexed: Position,
+) -> Result<(), LogError> {
+    let checked = Position::new(shared.head().get().saturating_sub(ALWAYS_CHECKED));
+    let _transaction = connection.unchecked_transaction()?;
+    for (half, position) in entries(connection, shared, (checked, indexed), false)? {
+        if shared.recent.last_entry(connection, half, position + 1)? != Some(position) {
+            return Err(index::lacks(&format!("event {position}")));
+        }
+    }
+    Ok(())
+}
+
 /// Checks the events after a position up to another, and returns their entries.
 fn entries(
     connection: &Connection,
