@@ -53,6 +53,15 @@ pub(crate) fn nats() -> Result<PathBuf> {
     Ok(unpacked.context(hint)?.join("usr/sbin/nats-server"))
 }
 
+/// Returns the path of `PgBouncer`, which Debian has only on the search path of root.
+pub(crate) fn pgbouncer() -> Result<PathBuf> {
+    let program = shell::find("pgbouncer").unwrap_or_else(|| "/usr/sbin/pgbouncer".into());
+    if !program.exists() {
+        packages::install(&["pgbouncer"])?;
+    }
+    Ok(program)
+}
+
 /// Returns the folder with the programs of `PostgreSQL`, which Debian keeps off the search path.
 pub(crate) fn postgres() -> Result<PathBuf> {
     let find = || {

@@ -7,6 +7,7 @@ use std::error::Error;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -171,6 +172,8 @@ pub(super) struct StoreAddress {
     own: Option<Arc<Certificate>>,
     /// True if connections to other machines need no TLS.
     is_unguarded: bool,
+    /// True once it is known to be no pooler in transaction mode. A failover does not wait for that test.
+    keeps_sessions: AtomicBool,
 }
 
 /// The TLS that an address asks for. The options of the node go before its files.
@@ -190,7 +193,7 @@ impl StoreAddress {
         own: Option<Arc<Certificate>>,
         is_unguarded: bool,
     ) -> Self {
-        Self { settings: settings.clone(), own, is_unguarded }
+        Self { settings: settings.clone(), own, is_unguarded, keeps_sessions: AtomicBool::new(false) }
     }
 
     /// Connects. Each `attempt` begins with another server.

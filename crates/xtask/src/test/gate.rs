@@ -77,6 +77,7 @@ impl Gate {
                 chromium::require()?;
                 rust::redis()?;
                 cluster::postgres()?;
+                cluster::pgbouncer()?;
                 cluster::nats()?;
                 node::install(e2e::FOLDER)
             });

@@ -53,6 +53,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "import.test.mjs",
         "releases.test.mjs",
         "operate.test.mjs",
+        "pooler.test.mjs",
         "reactions.test.mjs",
         "released.test.mjs",
         "rights.test.mjs",
@@ -63,6 +64,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
     let files: &[&str] = if gate.is_full { &[] } else { &quick };
     test.args(TESTS)
         .args(files)
+        .env("PGBOUNCER", cluster::pgbouncer()?)
         .env("POSTGRES", cluster::postgres()?)
         .env("PACKAGE", gate.package()?)
         .env("EVERVIEW", rust::server()?);

@@ -5,6 +5,7 @@
 mod address;
 mod hosts;
 mod login;
+mod pooler;
 mod tables;
 
 use std::time::Duration;

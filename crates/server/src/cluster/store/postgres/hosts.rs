@@ -5,6 +5,7 @@
 use std::env;
 use std::future::poll_fn;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -16,7 +17,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_postgres::AsyncMessage;
 
-use super::Postgres;
+use super::{Postgres, pooler};
 use super::address::Parameters;
 use super::login::HostLogin;
 use super::tables::Schema;
@@ -61,6 +62,10 @@ pub(in crate::cluster) async fn connect(
     hear: Hear,
 ) -> Result<Postgres, LogError> {
     let mut candidates = candidates(address, &hear)?;
+    if !address.keeps_sessions.load(Ordering::Relaxed) {
+        answers(candidates.iter().map(|host| pooler::check(&host.login)).collect()).await?;
+        address.keeps_sessions.store(true, Ordering::Relaxed);
+    }
     let (index, (mut primary, end)) = newest(&candidates).await?;
     let listen = format!("LISTEN {}", primary.schema.channel);
     // A name cannot be a parameter. This one is a constant and hexadecimal digits.
@@ -88,9 +93,9 @@ fn candidates(address: &StoreAddress, hear: &Hear) -> Result<Vec<Candidate>, Log
     parameters.hosts()?.iter().map(candidate).collect()
 }
 
-/// Returns the newest primary with its index. Once there is one, silent hosts are given up soon.
+/// Returns the newest primary with its index.
 async fn newest(candidates: &[Candidate]) -> Result<(usize, Primary), LogError> {
-    let mut asked = FuturesUnordered::new();
+    let asked = FuturesUnordered::new();
     for (index, candidate) in candidates.iter().enumerate() {
         asked.push(async move {
             let primary = candidate.open().await?;
@@ -100,6 +105,15 @@ async fn newest(candidates: &[Candidate]) -> Result<(usize, Primary), LogError> 
             Ok((rank, index, primary))
         });
     }
+    let best = answers(asked).await?.into_iter().max_by_key(|(rank, ..)| *rank);
+    let (_, index, primary) = best.ok_or_else(|| LogError::Unavailable("it has no host".into()))?;
+    Ok((index, primary))
+}
+
+/// Returns the answers of the hosts, at least one. Once there is one, silent hosts are given up soon.
+async fn answers<T>(
+    mut asked: FuturesUnordered<impl Future<Output = Result<T, LogError>>>,
+) -> Result<Vec<T>, LogError> {
     let deadline = Instant::now() + CONNECT_TIMEOUT;
     let (mut found, mut reasons) = (Vec::new(), Vec::new());
     loop {
@@ -109,7 +123,7 @@ async fn newest(candidates: &[Candidate]) -> Result<(usize, Primary), LogError> 
             timeout_at(deadline, asked.next()).await.unwrap_or_default()
         };
         match next {
-            Some(Ok(primary)) => found.push(primary),
+            Some(Ok(answer)) => found.push(answer),
             Some(Err(LogError::Unavailable(reason))) => reasons.push(reason),
             Some(Err(other)) => return Err(other),
             None => break,
@@ -117,9 +131,7 @@ async fn newest(candidates: &[Candidate]) -> Result<(usize, Primary), LogError> 
     }
     reasons.sort();
     reasons.dedup();
-    let best = found.into_iter().max_by_key(|(rank, ..)| *rank);
-    let (_, index, primary) = best.ok_or_else(|| LogError::Unavailable(reasons.join("; ")))?;
-    Ok((index, primary))
+    if found.is_empty() { Err(LogError::Unavailable(reasons.join("; "))) } else { Ok(found) }
 }
 
 /// Returns when one of the hosts is a primary that has replaced the one with this timeline.
