@@ -471,7 +471,11 @@ fn checking_reactions(
 }
 
 /// Opens a node's own log. `given` is the definitions file that the node is started with.
-pub(crate) fn open_log(folder: &Path, keys: Option<Arc<LogKeys>>, given: Option<&Path>) -> Result<SqliteLog, ServeError> {
+pub(crate) fn open_log(
+    folder: &Path,
+    keys: Option<Arc<LogKeys>>,
+    given: Option<&Path>,
+) -> Result<SqliteLog, ServeError> {
     let failed = |error| ServeError::File { file: folder.display().to_string(), error };
     crate::log::create_folder_for_owner(folder).map_err(failed)?;
     check_not_in_cluster(folder)?;

@@ -193,7 +193,12 @@ impl StoreAddress {
         own: Option<Arc<Certificate>>,
         is_unguarded: bool,
     ) -> Self {
-        Self { settings: settings.clone(), own, is_unguarded, keeps_sessions: AtomicBool::new(false) }
+        Self {
+            settings: settings.clone(),
+            own,
+            is_unguarded,
+            keeps_sessions: AtomicBool::new(false),
+        }
     }
 
     /// Connects. Each `attempt` begins with another server.

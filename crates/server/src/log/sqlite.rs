@@ -284,7 +284,8 @@ impl SqliteLog {
             if !connection.is_autocommit() {
                 connection.prepare_cached("ROLLBACK")?.execute([])?;
             }
-            task(log, connection).map_err(|error| if is_full { full::with_cause(error) } else { error })
+            task(log, connection)
+                .map_err(|error| if is_full { full::with_cause(error) } else { error })
         })
     }
 

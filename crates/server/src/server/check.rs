@@ -137,7 +137,10 @@ impl Server {
 
     fn check_log(&self, keys: Option<&LogKeys>, report: &mut CheckReport) {
         let own = check_not_in_cluster(&self.folder);
-        if report.unless_failed(own.and_then(|()| SqliteLog::check_complete(&self.folder))).is_none() {
+        if report
+            .unless_failed(own.and_then(|()| SqliteLog::check_complete(&self.folder)))
+            .is_none()
+        {
             return;
         }
         if !SqliteLog::is_in(&self.folder) {

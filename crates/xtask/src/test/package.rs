@@ -49,7 +49,9 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
     // Without names, Node.js runs every `*.test.mjs`.
     let quick = [
         "network.test.mjs",
+        "damage.test.mjs",
         "failover.test.mjs",
+        "full.test.mjs",
         "import.test.mjs",
         "releases.test.mjs",
         "operate.test.mjs",

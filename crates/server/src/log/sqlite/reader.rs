@@ -167,7 +167,9 @@ impl LogReader for SqliteReader {
                 let record = event.into_record()?;
                 let before = version.replace(record.version);
                 // The index may lack a damaged event, which is told as such.
-                if before.is_some_and(|it| it + 1 < record.version) && self.shared.damaged().is_none() {
+                if before.is_some_and(|it| it + 1 < record.version)
+                    && self.shared.damaged().is_none()
+                {
                     return Err(index::lacks(&format!("an event before event {position}")));
                 }
                 bytes += record.json.len();

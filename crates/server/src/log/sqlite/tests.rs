@@ -2,6 +2,7 @@
 
 mod damage;
 mod growth;
+mod loss;
 mod model;
 
 use std::path::Path;

@@ -17,10 +17,10 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_postgres::AsyncMessage;
 
-use super::{Postgres, pooler};
 use super::address::Parameters;
 use super::login::HostLogin;
 use super::tables::Schema;
+use super::{Postgres, pooler};
 use crate::cluster::store::{
     CONNECT_TIMEOUT, Hear, Store as _, StoreAddress, Timeline, unavailable,
 };

@@ -115,6 +115,6 @@ fn pages_reach_the_file_while_the_writer_does_nothing() {
         std::thread::yield_now();
     }
     drop(log);
-    assert!(!folder.path().join("log/log.sqlite-wal").exists());
+    assert_eq!(folder.path().join("log/log.sqlite-wal").metadata().unwrap().len(), 0);
     open(folder.path()).reader().unwrap().verify().unwrap();
 }
