@@ -18,7 +18,7 @@ pub(crate) use memory::MemoryLog;
 pub(crate) use private::{close_to_others, create_folder_for_owner, for_owner, write_for_owner};
 pub(crate) use sqlite::definitions::{CHOSEN, LAST_READ, PROPOSED, REPLACED, StoredDefinitions};
 pub(crate) use sqlite::{Arrival, MovedAnswer, MovedEvent, MovedRows, SourceLog};
-pub(crate) use sqlite::{ERASED_SECRET, ErasedStreams, GroupRows, SLOT_BYTES};
+pub(crate) use sqlite::{DefinitionsMismatch, ERASED_SECRET, ErasedStreams, GroupRows, SLOT_BYTES};
 pub(crate) use sqlite::{Locations, Moment, Salvage, Tombstones, restore};
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
 
@@ -168,6 +168,17 @@ pub enum LogError {
     Corrupt {
         /// The damage.
         detail: String,
+    },
+    /// A file of a data folder has less than the node had stored in it.
+    #[error("{file} {problem}. {remedy}")]
+    #[non_exhaustive]
+    Incomplete {
+        /// The file.
+        file: String,
+        /// What it lacks.
+        problem: String,
+        /// How to get that back, or to go on without it.
+        remedy: String,
     },
     /// The log already has an event with this source and id.
     #[error("the log already has the event `{id}` of `{source_name}`")]

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::serve::usual_folder;
 use super::{eprint_line, source};
 use crate::cluster::check_not_in_cluster;
-use crate::log::{CHOSEN, LogError, LogKeys, Moment, REPLACED, restore};
+use crate::log::{CHOSEN, LogError, LogKeys, Moment, REPLACED, SqliteLog, restore};
 use crate::views::PointInTime;
 
 /// The options of `everview backup`.
@@ -25,6 +25,7 @@ impl Backup {
     /// Runs `everview backup`.
     pub(crate) fn run(self) -> Result<(), LogError> {
         let folder = self.data.unwrap_or_else(usual_folder);
+        SqliteLog::check_complete(&folder)?;
         let log = source::open(&folder)?;
         log.back_up(&self.file)?;
         eprint_line(&format!(

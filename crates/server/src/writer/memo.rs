@@ -8,7 +8,7 @@ use super::{Job, WriteError, Writer, WriterThread};
 use crate::log::{EventLog, LogError};
 
 /// Returns the text of the memo with a name.
-type MemoReader<'a> = dyn FnMut(&str) -> Result<Option<String>, LogError> + 'a;
+pub(crate) type MemoReader<'a> = dyn FnMut(&str) -> Result<Option<String>, LogError> + 'a;
 
 /// Returns the key under which a memo is stored. No header can hold it.
 pub(crate) fn key_of(name: &str) -> String {

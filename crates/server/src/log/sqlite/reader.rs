@@ -13,7 +13,7 @@ use super::fingerprint::Fingerprint;
 use super::index::RecentEntries;
 use super::keys::LogKeys;
 use super::tombstones::Tombstones;
-use super::{answer, backup, file, start, terms};
+use super::{answer, backup, copy, file, index, start, terms};
 use crate::log::{LogError, LogReader, PAGE_BYTES, Record, whole_stream};
 
 /// How many events are read at a time from a whole log.
@@ -129,6 +129,7 @@ impl SqliteReader {
             checked(after)?;
         }
         terms::verify(connection)?;
+        copy::check_notes(connection)?;
         answer::for_each(connection, head, |_| Ok(()))?;
         Tombstones::read(connection)?;
         let found: String = connection.pragma_query_value(None, "quick_check", |row| row.get(0))?;
@@ -150,6 +151,7 @@ impl LogReader for SqliteReader {
     ) -> Result<Vec<Record>, LogError> {
         let (name, head) = (self.shared.hide(stream_of(stream)), self.shared.head());
         let (mut after, mut bytes, mut records) = (after, 0, Vec::new());
+        let mut version = (after == Position::START).then_some(0);
         // Another stream may have the same half of a fingerprint. Then no event is found, and the
         // search goes on.
         while records.is_empty() && after < head {
@@ -165,6 +167,13 @@ impl LogReader for SqliteReader {
                 };
                 let Some(event) = event else { continue };
                 let record = event.into_record()?;
+                let before = version.replace(record.version);
+                // The index may lack a damaged event, which is told as such.
+                if before.is_some_and(|it| it + 1 < record.version)
+                    && self.shared.damaged().is_none()
+                {
+                    return Err(index::lacks(&format!("an event before event {position}")));
+                }
                 bytes += record.json.len();
                 if PAGE_BYTES < bytes && !records.is_empty() {
                     return Ok(records);

@@ -3,6 +3,7 @@
 mod damage;
 mod erasure;
 mod growth;
+mod loss;
 mod model;
 
 use std::path::Path;
