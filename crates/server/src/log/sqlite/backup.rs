@@ -169,6 +169,10 @@ pub(crate) fn restore(
     let seal = file::seal_of(&file::open_to_read(&new_file)?)?;
     terms::begin(&file::open(&new_file, seal)?, &history, term, end)?;
     file::sync_folder_of(&new_file)?;
+    // They move with the old log, from which an import may take what the backup lacks.
+    if let Some(own) = StoredDefinitions::in_folder(folder)?.filter(|_| log.exists()) {
+        own.replace_in(&log)?;
+    }
     match contents.rewind.definitions {
         // The file that brought later definitions must not bring them again at the next start.
         Some(definitions) if moment.is_some() => definitions.replace_in(folder)?,
@@ -181,15 +185,16 @@ pub(crate) fn restore(
     }
     // If this stops after the old log was moved, `file::place` completes it at the next start.
     fs::rename(&new, folder.join(file::RESTORED))?;
-    let replaced = (1..=u32::MAX)
-        .map(|number| folder.join(format!("log.{number}")))
-        .find(|kept| !kept.exists())
-        .filter(|_| log.exists());
-    if let Some(kept) = &replaced {
-        fs::rename(&log, kept)?;
-    }
+    let replaced = log.exists().then(|| set_aside(&log)).transpose()?;
     file::place(folder)?;
     Ok(Restored { head: end.position, replaced })
+}
+
+/// Gives the folder of a log the first free number, and returns its new path.
+fn set_aside(log: &Path) -> io::Result<PathBuf> {
+    let mut names = (1..=u32::MAX).map(|number| log.with_extension(number.to_string()));
+    let kept = names.find(|kept| !kept.exists()).ok_or(io::ErrorKind::AlreadyExists)?;
+    fs::rename(log, &kept).map(|()| kept)
 }
 
 /// Returns the tombstones of the log that a backup replaces, unless it is another log.

@@ -59,7 +59,12 @@ impl StoredDefinitions {
     pub(super) fn of(log: &Connection) -> Result<Option<Self>, LogError> {
         let path = Path::new(log.path().unwrap_or_default());
         let is_in_folder = path.ends_with(Path::new(file::FOLDER).join(file::NAME));
-        if let Some(folder) = path.ancestors().nth(2).filter(|_| is_in_folder)
+        // A log that a restore has replaced has them in its own folder, such as `log.1`.
+        let replaced = path.parent().filter(|folder| {
+            path.ends_with(file::NAME)
+                && folder.file_stem().is_some_and(|name| name == file::FOLDER)
+        });
+        if let Some(folder) = if is_in_folder { path.ancestors().nth(2) } else { replaced }
             && let Some(found) = Self::in_folder(folder)?
         {
             return Ok(Some(found));

@@ -4,7 +4,7 @@ use std::fs;
 
 use rusqlite::Connection;
 
-use super::{Node, Site, add, assert_filled, fill, place};
+use super::{Node, ORDERS, Site, add, assert_filled, fill, place};
 
 const PAGE_BYTES: usize = 4_096;
 
@@ -89,4 +89,24 @@ fn an_import_skips_the_damage_that_a_restored_backup_covers() {
         add(&start("new"), "other", "other");
         site.expect(&format!("import damaged --data new{keys}"), 1, "of the log is damaged");
     }
+}
+
+#[test]
+fn a_repair_in_place_keeps_the_definitions_from_after_the_backup() {
+    let site = Site::new();
+    let node = site.start("data");
+    assert_eq!(node.put("/definitions", &ORDERS.replace("orders", "older")).0, 202);
+    order(&node, 0..2);
+    site.run("backup night --data data");
+    let answers = fill(&node);
+    let events = node.text("/events");
+    drop(node);
+    let damage = "UPDATE events SET record = '' WHERE position = 1;
+                  UPDATE answers SET answer = '' WHERE position = 0";
+    Connection::open(site.path("data/log/log.sqlite")).unwrap().execute_batch(damage).unwrap();
+
+    site.run("restore night --data data --replace");
+    site.run("import data/log.1 --data data");
+
+    assert_filled(&site.start("data"), &events, &answers);
 }
