@@ -18,7 +18,8 @@ pub(crate) use memory::MemoryLog;
 pub(crate) use private::{close_to_others, create_folder_for_owner, for_owner, write_for_owner};
 pub(crate) use sqlite::definitions::{CHOSEN, LAST_READ, PROPOSED, REPLACED, StoredDefinitions};
 pub(crate) use sqlite::{Arrival, MovedAnswer, MovedEvent, MovedRows, SourceLog};
-pub(crate) use sqlite::{ERASED_SECRET, ErasedStreams, GroupRows, SLOT_BYTES};
+pub(crate) use sqlite::{DefinitionsMismatch, ERASED_SECRET, ErasedStreams, GroupRows, SLOT_BYTES};
+pub(crate) use sqlite::{Locations, Moment, Salvage, Tombstones, restore};
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
 
 /// The most JSON that is read at once, in bytes. Only a single event may have more.
@@ -168,6 +169,17 @@ pub enum LogError {
         /// The damage.
         detail: String,
     },
+    /// A file of a data folder has less than the node had stored in it.
+    #[error("{file} {problem}. {remedy}")]
+    #[non_exhaustive]
+    Incomplete {
+        /// The file.
+        file: String,
+        /// What it lacks.
+        problem: String,
+        /// How to get that back, or to go on without it.
+        remedy: String,
+    },
     /// The log already has an event with this source and id.
     #[error("the log already has the event `{id}` of `{source_name}`")]
     Duplicate {
@@ -203,6 +215,19 @@ pub enum LogError {
     /// The stream is erased. It takes no more events, so that no retry brings its data back.
     #[error("the stream is erased, and takes no more events: give a new one another name")]
     Erased,
+    /// The log is a copy, and an erasure would destroy a secret of its original.
+    #[error(
+        "this log cannot erase, since it is a copy and {secrets} belongs to the log in {folder}. \
+         If it has replaced that log, delete that folder. To try an erasure out, copy the file of \
+         secrets and name the copy with --log-subjects"
+    )]
+    #[non_exhaustive]
+    NotOwner {
+        /// The file of secrets.
+        secrets: String,
+        /// The data folder of the original.
+        folder: String,
+    },
     /// The log has no key to destroy.
     #[error("only an encrypted log can erase: back it up, and restore it with --log-keys")]
     NotEncrypted,
@@ -277,6 +302,16 @@ pub trait EventLog: Send + fmt::Debug {
     /// When the log is not encrypted, the stream is erased already, or its key cannot be destroyed.
     fn erase(&mut self, _stream: &str) -> Result<Option<Erasure>, LogError> {
         Err(LogError::NotEncrypted)
+    }
+
+    /// Erases several streams as [`EventLog::erase`] does, and returns a result for each: none if
+    /// there is no such stream. [`SqliteLog`] erases all or nothing, also across a crash.
+    ///
+    /// # Errors
+    ///
+    /// As those of [`EventLog::erase`].
+    fn erase_all(&mut self, streams: &[String]) -> Result<Vec<Option<Erasure>>, LogError> {
+        streams.iter().map(|stream| self.erase(stream)).collect()
     }
 
     /// Returns the position of the event with this source and id.

@@ -10,7 +10,7 @@ use super::progress::{Bar, counted};
 use super::serve::usual_folder;
 use super::source::{self, SecretsOption};
 use super::store::StoreOptions;
-use crate::log::{LogError, LogKeys, SourceLog};
+use crate::log::{DefinitionsMismatch, LogError, LogKeys, SourceLog, SqliteLog};
 
 /// The options of `everview verify`.
 #[derive(Debug, clap::Args)]
@@ -53,6 +53,7 @@ impl VerifyOptions {
             let path = given.unwrap_or_else(usual_folder);
             (path.clone(), path.display().to_string())
         };
+        SqliteLog::check_complete(&path)?;
         let mut log = source::open(&path)?;
         if let Some(keys) = &self.log_keys {
             if !log.is_encrypted {
@@ -64,6 +65,9 @@ impl VerifyOptions {
         bar.begin("events", Some(log.head.get()));
         log.verify(|position| bar.show(position.get()))?;
         drop(bar);
+        if let Some(mismatch) = DefinitionsMismatch::verify(&log.file, log.keys.as_ref())? {
+            eprint_line(&format!("everview: note: {mismatch}"));
+        }
         let definitions = if has_definitions(&log)? { "definitions" } else { "no definitions" };
         eprint_line(&format!(
             "everview: {name} is whole: {}, {}, {definitions}",
@@ -72,6 +76,7 @@ impl VerifyOptions {
         ));
         if !log.is_readable() {
             eprint_line("everview: note: it is encrypted. --log-keys checks that it can be read");
+            source::tell_needed_files(&log);
         }
         Ok(())
     }

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! FOLDER/lock            taken by the process that writes
+//! FOLDER/watermark       how far the log had come
 //! FOLDER/log/log.sqlite  the log; the latest writes may be in log.sqlite-wal
 //! FOLDER/log.1           a log that was replaced by a restored one
 //! ```
@@ -16,23 +17,32 @@ mod checkpointer;
 mod copy;
 pub(super) mod definitions;
 mod erased;
+mod erasing;
 mod event;
 mod file;
 mod filter;
 mod fingerprint;
+mod full;
 mod index;
 mod indexer;
 mod insert;
 mod keys;
+mod locations;
 mod lookups;
+mod mismatch;
+mod moment;
 mod moved;
+mod owner;
 mod reader;
 mod rows;
+mod salvage;
 mod source;
 mod start;
 mod subjects;
 mod terms;
+mod tombstones;
 mod torn;
+mod watermark;
 mod wear;
 
 use std::cell::RefCell;
@@ -45,28 +55,36 @@ use everview_core::Position;
 use rusqlite::{Connection, TransactionBehavior};
 
 use self::checkpointer::Checkpointer;
+use self::erasing::Erasing;
 use self::fingerprint::Fingerprint;
+use self::full::FullDisk;
 use self::index::Column;
 use self::indexer::Indexer;
 use self::lookups::Lookups;
+use self::moment::Memos;
 use self::reader::{Shared, SqliteReader};
 use self::terms::End;
+use self::watermark::Watermark;
 use self::wear::KeyWear;
 use super::private::create_folder_for_owner;
-use super::{Draft, ERASED_STREAM, Erasure, EventLog, LogError, LogReader, Remembered, new_term};
+use super::{Draft, Erasure, EventLog, LogError, LogReader, Remembered, new_term};
+pub(crate) use backup::restore;
 pub use backup::{RestoreOptions, Restored};
 pub(crate) use erased::ErasedStreams;
 pub use keys::LogKeys;
+pub(crate) use locations::Locations;
+pub(crate) use mismatch::DefinitionsMismatch;
+pub(crate) use moment::Moment;
 pub(crate) use moved::{Arrival, MovedAnswer, MovedEvent, MovedRows};
 pub(crate) use rows::GroupRows;
-pub(crate) use source::SourceLog;
+pub(crate) use source::{Salvage, SourceLog};
 pub(crate) use subjects::{ERASED_SECRET, SLOT_BYTES};
+pub(crate) use tombstones::Tombstones;
 
 /// A log in a folder. Only one process can open it for writing.
 #[derive(Debug)]
 pub struct SqliteLog {
     file: PathBuf,
-    /// Dropped before the connection, which empties the write-ahead log if it is the last one.
     checkpointer: Checkpointer,
     /// None after the disk failed. The next use opens the file again.
     connection: Option<Connection>,
@@ -81,8 +99,13 @@ pub struct SqliteLog {
     indexer: Indexer,
     lookups: RefCell<Lookups>,
     wear: KeyWear,
+    erasing: Erasing,
     most_bytes: Option<u64>,
     cut: Option<u64>,
+    /// None for the copy of a shared log, which gets a lost end from the store.
+    watermark: Option<Watermark>,
+    /// Some from a start on a full disk until there is room.
+    full_disk: Option<FullDisk>,
     /// Locks the folder while the log is open.
     _lock: File,
 }
@@ -101,11 +124,12 @@ struct StreamEnd {
 impl SqliteLog {
     /// Opens the log in a folder, and creates it if there is none.
     ///
-    /// If one of the last events is damaged, the log opens read-only.
+    /// If one of the last events is damaged, the log opens read-only. On a full disk, it is
+    /// read-only until there is room.
     ///
     /// # Errors
     ///
-    /// When another process writes to the log, or the log cannot be opened.
+    /// When another process writes to the log, the log has lost data, or it cannot be opened.
     pub fn open(folder: &Path) -> Result<Self, LogError> {
         Self::open_with(folder, None)
     }
@@ -117,6 +141,22 @@ impl SqliteLog {
     /// As those of [`SqliteLog::open`], and when these are not the keys of the log.
     pub fn open_with(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<Self, LogError> {
         let lock = file::lock(folder)?;
+        let mut log = Self::open_locked(folder, lock, keys, Some(Watermark::open(folder)?))?;
+        if let Some(keys) = log.keys() {
+            log.resume_erasures(&keys)?;
+            log.with_connection(|_, log| {
+                moment::complete_restore(Memos { log, keys: Some(&keys) }, folder)
+            })?;
+        }
+        Ok(log)
+    }
+
+    fn open_locked(
+        folder: &Path,
+        lock: File,
+        keys: Option<Arc<LogKeys>>,
+        watermark: Option<Watermark>,
+    ) -> Result<Self, LogError> {
         let log = file::place(folder)?;
         if !log.exists() {
             create_folder_for_owner(&log)?;
@@ -125,10 +165,22 @@ impl SqliteLog {
         }
         let file = log.join(file::NAME);
         let cut = torn::unfinished_bytes(&file)?;
-        let connection = file::open(&file, keys.as_deref().map(LogKeys::seal_of_log))?;
+        let seal = keys.as_deref().map(LogKeys::seal_of_log);
+        if !file.try_exists()? {
+            file::create(&file, seal)?;
+        }
+        let full_disk = full::is_full(&file).then(FullDisk::default);
+        let connection = if full_disk.is_some() {
+            let connection = file::open_to_read(&file)?;
+            file::check_seal(&file, file::seal_of(&connection)?, seal)?;
+            connection
+        } else {
+            file::open(&file, seal)?
+        };
         let (history, end) = terms::read(&connection)?;
         let shared = Shared::new(end.position, keys);
         let indexed = start::read_latest((&file, &connection), &shared)?;
+        start::check_index(&connection, &shared, indexed)?;
         Ok(Self {
             checkpointer: Checkpointer::new(&file),
             file,
@@ -141,8 +193,11 @@ impl SqliteLog {
             indexer: Indexer::new(indexed),
             lookups: RefCell::default(),
             wear: KeyWear::default(),
+            erasing: Erasing::default(),
             most_bytes: None,
             cut,
+            watermark,
+            full_disk,
             _lock: lock,
         })
     }
@@ -152,10 +207,17 @@ impl SqliteLog {
     ///
     /// # Errors
     ///
-    /// When there is no log, or it cannot be opened.
+    /// When there is no log, it has lost data, or it cannot be opened.
     pub fn read(folder: &Path) -> Result<Box<dyn LogReader>, LogError> {
+        Self::check_complete(folder)?;
         let file = folder.join(file::FOLDER).join(file::NAME);
         Ok(Box::new(SqliteReader::open(&file)?))
+    }
+
+    /// Returns an error if a node's own log has less than it had. `path` is its data folder or its
+    /// file; any other path passes. Another process may be writing to the log.
+    pub(crate) fn check_complete(path: &Path) -> Result<(), LogError> {
+        file::data_folder(path).map_or(Ok(()), |folder| watermark::check(folder).map(drop))
     }
 
     /// Returns an error unless the log in a folder has these keys, and its last event can be read
@@ -187,7 +249,7 @@ impl SqliteLog {
         folder: &Path,
         options: &RestoreOptions,
     ) -> Result<Restored, LogError> {
-        backup::restore(backup, folder, options, None)
+        restore(backup, folder, options.until.map(Moment::of_event), options.replace, None)
     }
 
     /// Restores a log like [`SqliteLog::restore`], and encrypts it if it is not encrypted yet.
@@ -201,7 +263,8 @@ impl SqliteLog {
         options: &RestoreOptions,
         keys: &LogKeys,
     ) -> Result<Restored, LogError> {
-        backup::restore(backup, folder, options, Some(keys))
+        let moment = options.until.map(Moment::of_event);
+        restore(backup, folder, moment, options.replace, Some(keys))
     }
 
     /// Returns how many bytes of an unfinished write were removed from the end when the log was
@@ -234,11 +297,17 @@ impl SqliteLog {
         &mut self,
         task: impl FnOnce(&Self, &mut Connection) -> Result<T, LogError>,
     ) -> Result<T, LogError> {
+        // On a full disk, a task that only reads still runs.
+        let is_full = match self.resume_writing() {
+            Err(LogError::Full) => true,
+            resumed => resumed.map(|()| false)?,
+        };
         self.look_up(|log, connection| {
             if !connection.is_autocommit() {
                 connection.prepare_cached("ROLLBACK")?.execute([])?;
             }
             task(log, connection)
+                .map_err(|error| if is_full { full::with_cause(error) } else { error })
         })
     }
 
@@ -250,6 +319,7 @@ impl SqliteLog {
     ) -> Result<T, LogError> {
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
+            None if self.full_disk.is_some() => file::open_to_read(&self.file)?,
             None => self.open_again()?,
         };
         let done = task(self, &mut connection);
@@ -297,6 +367,9 @@ impl SqliteLog {
         connection: &Connection,
         stream: Fingerprint,
     ) -> Result<StreamEnd, LogError> {
+        if self.erasing.without_events.contains(&stream) {
+            return Err(LogError::Erased);
+        }
         let last = self.last(connection, Column::Stream, stream)?;
         let Some((position, end)) = last else { return Ok(StreamEnd::default()) };
         if let Some(keys) = &self.shared.keys {
@@ -320,9 +393,29 @@ impl SqliteLog {
             transaction.commit()?;
             Ok(history)
         })?;
+        self.enter(term);
+        Ok(())
+    }
+
+    fn enter(&mut self, term: Term) {
         self.term = Some(term);
         self.history = self.shared.shown(&self.stored);
-        Ok(())
+        self.advance_watermark(None);
+    }
+
+    /// Records a write that is on disk, with the key of one of its answers.
+    fn advance_watermark(&mut self, answer: Option<Fingerprint>) {
+        if let Some(watermark) = &mut self.watermark {
+            watermark.advance(self.stored.epoch(), self.end, answer);
+        }
+    }
+}
+
+impl Drop for SqliteLog {
+    fn drop(&mut self) {
+        if let Some(connection) = &self.connection {
+            self.checkpointer.finish(connection);
+        }
     }
 }
 
@@ -336,8 +429,15 @@ impl EventLog for SqliteLog {
     }
 
     fn lead(&mut self) -> Result<Term, LogError> {
-        let term = new_term(self.stored.epoch(), self.end.position)?;
-        self.begin(term)?;
+        let marked = self.watermark.as_ref().map(Watermark::epoch).unwrap_or_default();
+        let term = new_term(self.stored.epoch().max(marked), self.end.position)?;
+        if self.full_disk.is_some() {
+            // It is written when there is room, before its first event.
+            self.stored = terms::followed_by(&self.stored, term);
+            self.enter(term);
+        } else {
+            self.begin(term)?;
+        }
         Ok(self.history.last().unwrap_or(term))
     }
 
@@ -364,11 +464,11 @@ impl EventLog for SqliteLog {
     }
 
     fn erase(&mut self, stream: &str) -> Result<Option<Erasure>, LogError> {
-        let keys = self.shared.keys.clone().ok_or(LogError::NotEncrypted)?;
-        let StreamEnd { version, slot: Some(slot) } = self.end_of(stream)? else { return Ok(None) };
-        keys.subjects.erase(slot)?;
-        self.history = self.shared.shown(&self.stored);
-        Ok(Some(Erasure { events: version, stream: format!("{ERASED_STREAM}{slot}") }))
+        Ok(self.erase_streams(&[stream.into()])?.pop().flatten())
+    }
+
+    fn erase_all(&mut self, streams: &[String]) -> Result<Vec<Option<Erasure>>, LogError> {
+        self.erase_streams(streams)
     }
 
     fn find(&mut self, source: &str, id: &str) -> Result<Option<Position>, LogError> {
@@ -383,6 +483,9 @@ impl EventLog for SqliteLog {
     }
 
     fn reader(&self) -> Result<Box<dyn LogReader>, LogError> {
+        if let Some(disk) = &self.full_disk {
+            return Ok(disk.reader(self));
+        }
         let connection = file::open_to_read(&self.file)?;
         Ok(Box::new(SqliteReader { connection, shared: Arc::clone(&self.shared) }))
     }

@@ -4,12 +4,14 @@ use std::fs::{self, File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, Error, ErrorCode, OpenFlags};
 
 use super::checkpointer::MOST_PAGES;
 use super::fingerprint::Fingerprint;
-use crate::log::{LogError, create_folder_for_owner, for_owner};
+use super::watermark;
+use crate::log::{LogError, create_folder_for_owner, for_owner, write_for_owner};
 
 /// The folder of the log in the data folder, and the name of its file.
 pub(super) const FOLDER: &str = "log";
@@ -75,6 +77,20 @@ const WAL_BYTES: i32 = 48 << 20;
 
 /// The prepared statements that the writer keeps, which are all that it uses.
 const STATEMENTS: usize = 32;
+
+/// Creates a log. It gets its name when it has its tables, so an empty file is always damage.
+pub(super) fn create(file: &Path, seal: Option<Fingerprint>) -> Result<(), LogError> {
+    let new = file.with_added_extension("new");
+    write_for_owner(&new, &[])?;
+    drop(make(&new, seal)?);
+    fs::rename(new, file)?;
+    Ok(sync_folder_of(file)?)
+}
+
+/// Returns true if SQLite would take a file for a new database, and delete its write-ahead log.
+pub(super) fn is_empty(file: &Path) -> bool {
+    fs::metadata(file).is_ok_and(|about| about.len() <= 1)
+}
 
 /// Opens a log for writing, and creates it if there is none. `seal` is that of its keys
 /// ([`LogKeys::seal_of_log`](super::LogKeys)), if it is encrypted.
@@ -160,8 +176,22 @@ pub(super) fn check_seal(
 ///
 /// When there is no log, it has a newer format, or it cannot be opened.
 pub(super) fn open_to_read(file: &Path) -> Result<Connection, LogError> {
-    let connection = connect(file, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
-    if is_log(&connection, file)? { Ok(connection) } else { Err(foreign(file)) }
+    if is_empty(file) {
+        return Err(foreign(file));
+    }
+    let open = |name: &Path, flags| {
+        let connection = connect(name, OpenFlags::SQLITE_OPEN_READ_ONLY | flags)?;
+        if is_log(&connection, file)? { Ok(connection) } else { Err(foreign(file)) }
+    };
+    match open(file, OpenFlags::empty()) {
+        // A full disk has no room for the index of the write-ahead log. This keeps it in memory.
+        Err(error @ (LogError::Full | LogError::Other(_))) => {
+            let path = percent_encode(file.as_os_str().as_encoded_bytes(), NON_ALPHANUMERIC);
+            let address = format!("file:{path}?readonly_shm=1");
+            open(address.as_ref(), OpenFlags::SQLITE_OPEN_URI).map_err(|_| error)
+        }
+        opened => opened,
+    }
 }
 
 fn connect(file: &Path, flags: OpenFlags) -> Result<Connection, LogError> {
@@ -203,7 +233,10 @@ fn foreign(file: &Path) -> LogError {
 
 /// Returns true if an error means that the file is damaged.
 fn is_damage(error: &Error) -> bool {
+    // All statements are constants, so these mean a damaged header or a damaged list of tables.
+    let signs = ["no such table", "no such column", "has no column", "unsupported file format"];
     match error {
+        _ if signs.iter().any(|sign| error.to_string().contains(sign)) => true,
         Error::SqliteFailure(failure, _) => matches!(
             failure.code,
             ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase | ErrorCode::TooBig
@@ -229,7 +262,9 @@ impl From<Error> for LogError {
 impl From<io::Error> for LogError {
     fn from(error: io::Error) -> Self {
         match error.kind() {
-            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => Self::Full,
+            io::ErrorKind::StorageFull
+            | io::ErrorKind::QuotaExceeded
+            | io::ErrorKind::FileTooLarge => Self::Full,
             _ => Self::Other(error.into()),
         }
     }
@@ -257,10 +292,24 @@ pub(super) fn lock(folder: &Path) -> Result<File, LogError> {
 pub(super) fn place(folder: &Path) -> io::Result<PathBuf> {
     let (log, restored) = (folder.join(FOLDER), folder.join(RESTORED));
     if !log.exists() && restored.exists() {
+        watermark::reset(folder)?;
         fs::rename(restored, &log)?;
         sync_folder_of(&log)?;
     }
     Ok(log)
+}
+
+/// Returns the data folder that a path means: itself, or the one whose own log it is.
+pub(super) fn data_folder(path: &Path) -> Option<&Path> {
+    let folder = if path.ends_with(Path::new(FOLDER).join(NAME)) {
+        path.ancestors().nth(2)
+    } else if path.ends_with(FOLDER) && path.join(NAME).exists() {
+        path.parent()
+    } else {
+        path.is_dir().then_some(path)
+    };
+    // The log may have been moved away when the node joined a cluster.
+    folder.filter(|it| it.join(FOLDER).exists() || !it.join(crate::cluster::COPY).exists())
 }
 
 /// Waits until the directory entry of a file is on disk. Only Unix needs this.

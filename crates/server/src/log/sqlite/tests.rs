@@ -1,7 +1,9 @@
 //! Tests of the log on disk.
 
 mod damage;
+mod erasure;
 mod growth;
+mod loss;
 mod model;
 
 use std::path::Path;
