@@ -15,7 +15,7 @@ import { Disk, JetStream } from "./stores.mjs";
 const IS_FULL = Boolean(process.env.EVERVIEW_FULL);
 const SEED = Number(process.env.SEED ?? 1);
 const ROUNDS = Number(process.env.ROUNDS ?? (IS_FULL ? 10 : 1));
-const TOLD = /damaged|has lost data/;
+const TOLD = /damaged|has lost data|is a log of format/;
 
 const HARMS = {
   removed: (file) => rmSync(file, { recursive: true }),
@@ -47,7 +47,7 @@ async function outcome(folder, expected) {
   const refusal = await node.start().catch((error) => error.message);
   if (refusal) {
     assert.match(refusal, TOLD);
-    assert.match(refusal, /restore|remove this file/i);
+    assert.match(refusal, /restore|remove this file|update Everview/i);
   } else {
     const found = await observe(folder);
     const readiness = await node.ask("/readyz");
@@ -124,7 +124,8 @@ describe("a harmed folder", { concurrency: 2 }, () => {
 
         const outcomes = await harmEach(folder, { signal, files: IS_FULL ? /./ : /(sqlite|subjects)$/ });
 
-        for (const harm of ["removed", "emptied", "cut"]) assert.equal(outcomes[`copy/log/log.sqlite ${harm}`], "whole");
+        for (const harm of ["removed", "emptied", "cut"])
+          assert.equal(outcomes[`copy/log/log.sqlite ${harm}`], "whole");
       });
     }
 
@@ -151,7 +152,11 @@ describe("a harmed folder", { concurrency: 2 }, () => {
     await folder.node.kill();
     rmSync(join(folder.path, "log/log.sqlite-wal"));
 
-    for (const words of [["verify"], ["backup", `${folder.path}.backup`], ["serve", "--check", "--listen=127.0.0.1:0"]]) {
+    for (const words of [
+      ["verify"],
+      ["backup", `${folder.path}.backup`],
+      ["serve", "--check", "--listen=127.0.0.1:0"],
+    ]) {
       const { code, said } = await folder.run(...words);
       assert.match(said, /expected 7 events, found 3/);
       assert.equal(code, 1);

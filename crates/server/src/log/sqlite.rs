@@ -160,6 +160,7 @@ impl SqliteLog {
         let (history, end) = terms::read(&connection)?;
         let shared = Shared::new(end.position, keys);
         let indexed = start::read_latest((&file, &connection), &shared)?;
+        start::check_answers(&connection)?;
         start::check_index(&connection, &shared, indexed)?;
         Ok(Self {
             checkpointer: Checkpointer::new(&file),

@@ -100,6 +100,12 @@ pub(super) fn is_empty(file: &Path) -> bool {
 /// When the file is not a log, has a newer format or other keys, or cannot be opened.
 pub(super) fn open(file: &Path, seal: Option<Fingerprint>) -> Result<Connection, LogError> {
     let connection = make(file, seal)?;
+    if connection.is_readonly(rusqlite::MAIN_DB)? {
+        let hint = "If its rights and its disk allow that, its header is damaged: restore it";
+        return Err(LogError::Other(
+            format!("{} cannot be written. {hint}", file.display()).into(),
+        ));
+    }
     // A file that is not a log was not changed up to here.
     connection.pragma_update_and_check(None, "journal_mode", "wal", |_| Ok(()))?;
     sync_fully(&connection)?;
@@ -244,6 +250,7 @@ fn is_damage(error: &Error) -> bool {
         Error::FromSqlConversionFailure(..)
         | Error::IntegralValueOutOfRange(..)
         | Error::InvalidColumnType(..)
+        | Error::QueryReturnedNoRows
         | Error::Utf8Error(..) => true,
         _ => false,
     }

@@ -18,6 +18,9 @@ const ALWAYS_CHECKED: u64 = 4_096;
 /// The fewest earlier events that two threads read.
 const FEWEST_SHARED: u64 = 4_096;
 
+/// The most pages of a log whose table of answers is checked: 16 MB.
+const MOST_CHECKED_PAGES: i64 = 4_096;
+
 /// Reads the last events, and returns the position up to which the file has all entries.
 pub(super) fn read_latest(
     (file, connection): (&Path, &Connection),
@@ -44,6 +47,19 @@ pub(super) fn read_latest(
     let all = [earlier, later, last].into_iter().flatten();
     shared.recent.add_all(all.filter(|(_, position)| indexed.get() < position.cast_unsigned()));
     Ok(indexed)
+}
+
+/// Checks the pages with answers and memos, if that takes only a moment. No checksum shows a row that
+/// its page no longer counts.
+pub(super) fn check_answers(connection: &Connection) -> Result<(), LogError> {
+    let pages: i64 = connection.pragma_query_value(None, "page_count", |row| row.get(0))?;
+    if MOST_CHECKED_PAGES < pages {
+        return Ok(());
+    }
+    let found: String =
+        connection.query_row("PRAGMA quick_check(answers)", [], |row| row.get(0))?;
+    let detail = "a page of its answers and memos is malformed";
+    if found == "ok" { Ok(()) } else { Err(LogError::Corrupt { detail: detail.into() }) }
 }
 
 /// Checks that the file's index, which ends at `indexed`, finds the last events. It has no checksums.

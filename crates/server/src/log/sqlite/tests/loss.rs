@@ -8,7 +8,7 @@ use rusqlite::Connection;
 use tempfile::TempDir;
 
 use super::{append, filled, open};
-use crate::log::sqlite::{RestoreOptions, SqliteLog};
+use crate::log::sqlite::{RestoreOptions, SqliteLog, answer};
 use crate::log::{EventLog as _, LogError, Remembered};
 
 const FILE: &str = "log/log.sqlite";
@@ -119,15 +119,35 @@ fn a_damaged_key_hides_no_answer() {
     let mut select = file.prepare("SELECT key FROM answers").unwrap();
     for key in select.query_map([], |row| row.get::<_, Vec<u8>>(0)).unwrap() {
         let copy = killed(&folder);
-        fs::remove_file(copy.path().join(WATERMARK)).unwrap();
         flip(&copy.path().join(FILE), &key.unwrap(), 7);
 
-        let mut log = SqliteLog::open(copy.path()).unwrap();
+        let damaged = Connection::open(copy.path().join(FILE)).unwrap();
 
         for Remembered { key, .. } in &answers {
-            assert!(matches!(log.answer(key), Ok(Some(_)) | Err(LogError::Corrupt { .. })));
+            assert!(matches!(
+                answer::find(&damaged, key, None),
+                Ok(Some(_)) | Err(LogError::Corrupt { .. })
+            ));
         }
     }
+}
+
+#[test]
+fn an_answer_that_its_page_no_longer_counts_is_noticed() {
+    let (folder, mut log) = filled(0);
+    log.append(&[], &[1, 2, 3].map(answer)).unwrap();
+    drop(log);
+    fs::remove_file(folder.path().join(WATERMARK)).unwrap();
+    let file = folder.path().join(FILE);
+    let select = "SELECT rootpage FROM sqlite_schema WHERE name = 'answers'";
+    let page: u16 =
+        Connection::open(&file).unwrap().query_row(select, [], |row| row.get(0)).unwrap();
+    let mut bytes = fs::read(&file).unwrap();
+    // The fifth byte of a page is the number of its rows.
+    bytes[usize::from(page - 1) * 4_096 + 4] ^= 1;
+    fs::write(file, bytes).unwrap();
+
+    assert_refused(&folder, "a page of its answers");
 }
 
 #[test]
