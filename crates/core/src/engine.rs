@@ -3,6 +3,7 @@
 mod basis;
 mod build;
 mod capsule;
+mod changeover;
 mod checkpoint;
 mod chronology;
 mod define;
@@ -59,6 +60,7 @@ pub use basis::Basis;
 use build::Build;
 pub use build::{Progress, Rehearsal};
 pub use capsule::{Capsule, CapsuleError, Divergence};
+pub use changeover::Changeover;
 use checkpoint::Checkpoints;
 pub use diff::Diff;
 pub use doubt::Doubt;

@@ -58,7 +58,7 @@ pub use engine::{
     RestoreError, RowHistory, SourceRow, Unmatched, View, ViewsHalf, Warning, Why, WhyError,
     Written,
 };
-pub use engine::{Scan, ScanStep};
+pub use engine::{Changeover, Scan, ScanStep};
 pub use event::{Event, NewEvent, USER_ATTRIBUTE};
 pub use input::{
     EventParser, Format, Mapping, MappingError, Notice, Reader, RefuseReason, Refused, Remark,

@@ -8,6 +8,7 @@
 //! Each node copies the entries into a log of its own ([`Replica`]), from which it serves.
 
 mod entry;
+mod erasures;
 mod incident;
 mod members;
 mod replica;
@@ -26,6 +27,7 @@ use crate::log::{LogError, SqliteLog};
 use crate::logging;
 use crate::tls::{Certificate, CertificateError, Trust};
 pub(crate) use entry::Change;
+pub(crate) use erasures::ErasureTicket;
 pub(crate) use incident::Recorder;
 pub(crate) use members::{Heard, Members};
 pub(crate) use replica::{Copied, Replica};

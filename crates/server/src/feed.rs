@@ -18,7 +18,7 @@ use everview_core::{Epoch, Position};
 use everview_protocol::wire::{self, PieceWriter};
 use tokio::sync::{Notify, watch};
 
-use crate::log::{Draft, Record};
+use crate::log::{Draft, Histories, Record};
 use crate::traces::Spans;
 pub(crate) use uniform::{for_followers, uniform};
 
@@ -147,6 +147,22 @@ impl Commit {
     }
 }
 
+/// The kinds of followers that are told different histories.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Followed {
+    Log,
+    Slice,
+}
+
+impl Followed {
+    const fn history(self, histories: &Histories) -> &History {
+        match self {
+            Self::Log => &histories.of_log,
+            Self::Slice => &histories.of_slices,
+        }
+    }
+}
+
 /// The next events for a follower.
 #[derive(Debug)]
 pub(crate) enum Next {
@@ -166,7 +182,7 @@ pub(crate) struct Feed {
     head: watch::Sender<Position>,
     /// The number of times that events of the past have changed.
     rewrites: AtomicU64,
-    history: watch::Sender<History>,
+    histories: watch::Sender<Histories>,
     /// Wakes only the followers of a stream when it changes, since there may be thousands of
     /// others.
     streams: Mutex<HashMap<String, Arc<Notify>>>,
@@ -180,40 +196,49 @@ struct RecentCommits {
 
 impl Feed {
     /// Creates a feed for a log that ends at `head`.
-    pub(crate) fn new(history: History, head: Position) -> Self {
+    pub(crate) fn new(histories: Histories, head: Position) -> Self {
         let (head, _) = watch::channel(head);
         Self {
             recent: RwLock::default(),
             head,
             rewrites: AtomicU64::new(0),
-            history: watch::Sender::new(history),
+            histories: watch::Sender::new(histories),
             streams: Mutex::default(),
         }
     }
 
     /// Returns the history of the log.
     pub(crate) fn history(&self) -> History {
-        self.history.borrow().clone()
+        self.history_of(Followed::Log)
+    }
+
+    /// Returns the history that a follower is told.
+    pub(crate) fn history_of(&self, followed: Followed) -> History {
+        followed.history(&self.histories.borrow()).clone()
     }
 
     /// Returns the latest lineage of that history.
-    pub(crate) fn lineage(&self) -> Lineage {
-        self.history.borrow().lineage()
+    pub(crate) fn lineage(&self, followed: Followed) -> Lineage {
+        followed.history(&self.histories.borrow()).lineage()
     }
 
-    /// Waits until the log has another history than this one.
-    pub(crate) fn until_other_than(&self, history: &History) -> impl Future<Output = ()> + use<> {
-        let (mut histories, lineage) = (self.history.subscribe(), history.lineage());
+    /// Waits until that is another lineage than this one.
+    pub(crate) fn until_other_than(
+        &self,
+        followed: Followed,
+        lineage: Lineage,
+    ) -> impl Future<Output = ()> + use<> {
+        let mut histories = self.histories.subscribe();
         // Without a sender the node is stopping, which also ends the history.
-        async move { drop(histories.wait_for(|history| history.lineage() != lineage).await) }
+        async move { drop(histories.wait_for(|it| followed.history(it).lineage() != lineage).await) }
     }
 
     /// Drops all commits, since they may have erased events, and begins another history.
-    pub(crate) fn rewrite(&self, history: History, head: Position) {
+    pub(crate) fn rewrite(&self, histories: Histories, head: Position) {
         *self.recent.write().unwrap_or_else(PoisonError::into_inner) = RecentCommits::default();
         self.rewrites.fetch_add(1, Ordering::Relaxed);
         self.head.send_replace(head);
-        self.begin(history);
+        self.begin(histories);
     }
 
     /// Returns the number of calls of [`Feed::rewrite`].
@@ -221,9 +246,9 @@ impl Feed {
         self.rewrites.load(Ordering::Relaxed)
     }
 
-    /// Replaces the history, which ends the connections of followers.
-    pub(crate) fn begin(&self, history: History) {
-        self.history.send_replace(history);
+    /// Replaces the histories. The connections of followers end with the one that they were told.
+    pub(crate) fn begin(&self, histories: Histories) {
+        self.histories.send_replace(histories);
     }
 
     /// Returns the position of the last event that was published.
@@ -390,7 +415,7 @@ mod tests {
 
     #[test]
     fn streams_without_followers_are_dropped() {
-        let feed = Feed::new(History::default(), Position::START);
+        let feed = Feed::new(Histories::default(), Position::START);
         let followed = feed.follow("order-0");
 
         for number in 1..1_000 {

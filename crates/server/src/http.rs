@@ -58,6 +58,7 @@ fn interface() -> OpenApiRouter<Arc<Node>> {
         .routes(routes!(events::follow_stream, events::append_to))
         .routes(routes!(slice::follow, slice::compare))
         .routes(routes!(erasure::erase))
+        .routes(routes!(erasure::erase_all))
         .routes(routes!(commands::known))
         .routes(routes!(commands::dispatch))
         .routes(routes!(views::list))

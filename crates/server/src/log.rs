@@ -31,6 +31,11 @@ pub(crate) const OWN_SOURCE: &str = "$everview";
 /// The beginning of the name that an erased stream gets. A number follows.
 pub(crate) const ERASED_STREAM: &str = "$erased-";
 
+/// Returns the name of an erased stream whose secret was in this slot.
+pub(crate) fn erased_name(slot: u32) -> String {
+    format!("{ERASED_STREAM}{slot}")
+}
+
 /// Returns the JSON that stands for an event of an erased subject. Its id and source go too, since
 /// they often contain the subject.
 pub(crate) fn erased_json(
@@ -43,7 +48,7 @@ pub(crate) fn erased_json(
         id: format!("erased/{position}"),
         source: OWN_SOURCE.into(),
         event_type: event_type.into(),
-        subject: format!("{ERASED_STREAM}{slot}"),
+        subject: erased_name(slot),
         time,
         data: "null".into(),
     };
@@ -57,6 +62,21 @@ pub struct Erasure {
     pub events: u64,
     /// The name that its events have from now on.
     pub stream: String,
+}
+
+/// The two histories that followers are told.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Histories {
+    /// An erasure changes all its lineages, so followers read the log again.
+    pub(crate) of_log: History,
+    /// An erasure leaves it alone, since an erased stream only leaves a slice.
+    pub(crate) of_slices: History,
+}
+
+impl Histories {
+    pub(crate) fn of(log: &dyn EventLog) -> Self {
+        Self { of_log: log.history().clone(), of_slices: log.stored_history().clone() }
+    }
 }
 
 /// An event to append.
@@ -261,6 +281,11 @@ pub trait EventLog: Send + fmt::Debug {
     /// Returns the terms of the log.
     fn history(&self) -> &History;
 
+    /// Returns the terms with the lineages that they had before any erasure.
+    fn stored_history(&self) -> &History {
+        self.history()
+    }
+
     /// Returns the position of the last event.
     fn head(&self) -> Position;
 
@@ -293,6 +318,16 @@ pub trait EventLog: Send + fmt::Debug {
     ///
     /// When the log cannot be read, or the stream is erased.
     fn version(&mut self, stream: &str) -> Result<u64, LogError>;
+
+    /// Returns the number that an erasure would put into the name of a stream, as in `$erased-17`, or
+    /// none if there is no such stream. With a wrong number, reads wait during the erasure.
+    ///
+    /// # Errors
+    ///
+    /// When the log is not encrypted, or the stream is erased already.
+    fn erased_number(&mut self, stream: &str) -> Result<Option<u32>, LogError> {
+        Ok((0 < self.version(stream)?).then_some(u32::MAX))
+    }
 
     /// Destroys the key of a stream, and gives the log another history. The events keep only their
     /// positions, types and times. Returns none if there is no such stream.

@@ -23,18 +23,19 @@ use tokio::sync::watch;
 
 use crate::cluster::Cluster;
 use crate::feed::{EventFilter, Feed};
-use crate::log::{ERASED_STREAM, EventLog, LogError, LogKeys, Record};
+use crate::log::{ERASED_STREAM, EventLog, Histories, LogError, LogKeys, Record};
 use crate::metrics::Metrics;
 use crate::reactions::Reactions;
 use crate::server::{NodeSetup, ServeError};
 use crate::status::Status;
 use crate::views::{Archive, MemoryBudget, Views, ViewsState};
-use crate::writer::{LogChange, NodeLog, Writer, WriterSetup};
+use crate::writer::{LogChange, NodeLog, Publish, Writer, WriterSetup};
 pub use ahead::TimeAhead;
 pub(crate) use app::module_of;
 pub(crate) use audit::{Action, Audit, RefusedRequest};
 pub(crate) use definitions::{DefinitionsText, ReplaceError, check_for_regions, for_viewers};
-pub(crate) use erasure::ErasureError;
+use erasure::ErasureQueue;
+pub(crate) use erasure::{ErasureError, ErasureReport, MAX_ERASED_STREAMS};
 pub(crate) use readers::{BlockingReader, Readers};
 pub(crate) use releases::{KEPT_BYTES, Publication, last_release, text_memo, version_memo};
 
@@ -60,6 +61,7 @@ pub(crate) struct Node {
     pub(crate) memory: MemoryBudget,
     /// The keys of an encrypted log.
     pub(crate) keys: Option<Arc<LogKeys>>,
+    erasures: ErasureQueue,
     /// Locked while definitions are replaced.
     definitions: tokio::sync::Mutex<DefinitionsText>,
     /// The position and digest of the views, the lineage of the log, and the heartbeat with both.
@@ -97,7 +99,7 @@ impl Node {
             crate::log::close_to_others(folder);
         }
         let (history, head) = (log.history().clone(), log.head());
-        let feed = Arc::new(Feed::new(history.clone(), head));
+        let feed = Arc::new(Feed::new(Histories::of(log), head));
         let readers = Readers::new([log.reader()?, log.reader()?]);
         let NodeSetup { register_commands, definitions, keys, is_audited, region, .. } = setup;
         let (whole, budget) = ((log.reader()?, history, head), MemoryBudget::new(setup.memory));
@@ -108,23 +110,7 @@ impl Node {
         }
         let (views, folding) = Views::start(archive, setup.make_engine)?;
         let metrics = Metrics::default();
-        let publish = {
-            let (feed, views) = (Arc::clone(&feed), views.clone());
-            Box::new(move |change| match change {
-                LogChange::Appended(commit) => {
-                    views.fold(&commit);
-                    feed.publish(&commit);
-                }
-                LogChange::Term(history) => {
-                    views.begin_term(history.clone());
-                    feed.begin(history);
-                }
-                LogChange::Rewritten(history, head) => {
-                    views.fold_again(history.clone(), head);
-                    feed.rewrite(history, head);
-                }
-            })
-        };
+        let publish = publisher(Arc::clone(&feed), views.clone());
         let writing = WriterSetup {
             metrics: metrics.clone(),
             region,
@@ -148,6 +134,7 @@ impl Node {
             folder,
             memory: budget,
             keys,
+            erasures: ErasureQueue::default(),
             definitions: definitions.into(),
             heartbeat: Mutex::default(),
             stopping: watch::Sender::new(false),
@@ -268,4 +255,22 @@ impl Node {
         // This cannot fail: the sender is a field of the node.
         let _ = self.stopping.subscribe().wait_for(|is_stopping| *is_stopping).await;
     }
+}
+
+/// Returns the function that passes each change of the log to the views, and then to the followers.
+fn publisher(feed: Arc<Feed>, views: Views) -> Publish {
+    Box::new(move |change| match change {
+        LogChange::Appended(commit) => {
+            views.fold(&commit);
+            feed.publish(&commit);
+        }
+        LogChange::Term(histories) => {
+            views.begin_term(histories.of_log.clone());
+            feed.begin(histories);
+        }
+        LogChange::Rewritten { histories, head, erased } => {
+            views.rewrite(histories.of_log.clone(), head, erased);
+            feed.rewrite(histories, head);
+        }
+    })
 }

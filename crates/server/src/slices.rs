@@ -8,7 +8,6 @@ pub(crate) mod closing;
 mod index;
 mod lists;
 mod relations;
-pub(crate) mod widening;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,7 +19,7 @@ use tokio::sync::Notify;
 
 pub(crate) use closing::name_of;
 use index::Index;
-pub(crate) use index::{Held, Missing, SliceChange};
+pub(crate) use index::{GainedRight, Held, Missing, SliceChange};
 pub(crate) use relations::Relations;
 
 /// How long the writer waits for the index. It also renews the lease, so it cannot wait long.

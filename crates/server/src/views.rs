@@ -7,6 +7,7 @@ mod archive;
 mod budget;
 mod cache;
 mod dry_run;
+mod erasure;
 mod far_past;
 mod folding;
 mod log_engine;
@@ -20,6 +21,7 @@ mod snapshot;
 mod spill;
 mod windowed;
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
@@ -37,6 +39,8 @@ pub(crate) use archive::Archive;
 pub(crate) use budget::MemoryBudget;
 pub(crate) use dry_run::DryRunError;
 use dry_run::DryRunRequest;
+use erasure::ErasureStep;
+pub(crate) use erasure::{ErasurePlan, Objection, Preparation};
 pub(crate) use far_past::PastError;
 use far_past::PastQuestion;
 use folding::Folding;
@@ -45,7 +49,7 @@ pub(crate) use notices::notices;
 pub(crate) use past::Past;
 pub(crate) use point::{NotInLog, PointInTime};
 use scans::LatestQuery;
-pub(crate) use spill::Spilling;
+use spill::Spilling;
 
 /// How long the start of a node waits for its views, so that the first requests find them.
 const START_TIMEOUT: Duration = Duration::from_millis(500);
@@ -73,7 +77,12 @@ enum Message {
     /// this position.
     MoreInLog(Position),
     /// Events of the past have changed, and the log has this history and this head now.
-    FoldAgain(History, Position),
+    Rewritten {
+        history: History,
+        head: Position,
+        erased: BTreeSet<String>,
+    },
+    Erasure(Arc<ErasurePlan>, ErasureStep),
     /// A term has begun, and the log has this history now.
     Term(History),
     /// The views may be others now, at the same position.
@@ -85,7 +94,7 @@ enum Message {
 pub(crate) struct ViewsState {
     /// The position of the latest rows.
     pub(crate) position: Position,
-    /// True if the views reached the end of the log since the node started.
+    /// False while the whole log is folded, as at a start.
     pub(crate) is_current: bool,
     /// The progress of new definitions. The old views answer until the new ones are complete.
     pub(crate) building: Option<Progress>,
@@ -108,7 +117,6 @@ pub(crate) struct Views {
     messages: mpsc::Sender<Message>,
     state: watch::Receiver<ViewsState>,
     pub(crate) slices: Arc<Slices>,
-    pub(crate) spilling: Spilling,
 }
 
 impl Views {
@@ -123,7 +131,7 @@ impl Views {
         let (alive, begun) = mpsc::channel::<()>();
         let (refused, refusal) = mpsc::channel();
         let slices = Arc::<Slices>::default();
-        let (shared, spilling) = (Arc::clone(&slices), archive.spilling.clone());
+        let shared = Arc::clone(&slices);
         let run = move || {
             let engine = match make() {
                 Ok(engine) => engine,
@@ -144,7 +152,7 @@ impl Views {
         }
         // Nothing is sent here. The channel closes when the views are current.
         let _ = begun.recv_timeout(START_TIMEOUT);
-        Ok((Self { messages, state, slices, spilling }, thread))
+        Ok((Self { messages, state, slices }, thread))
     }
 
     /// Runs a closure on an engine with all events, which must end with its playhead at the head.
@@ -268,10 +276,11 @@ impl Views {
         let _ = self.messages.send(message);
     }
 
-    /// Drops all rows and folds the log again. Later tasks wait for that.
-    pub(crate) fn fold_again(&self, history: History, head: Position) {
+    /// Replaces all rows. Later tasks wait until the log is folded again, unless the only change is a
+    /// prepared erasure of the streams that have these names now.
+    pub(crate) fn rewrite(&self, history: History, head: Position, erased: BTreeSet<String>) {
         // If the thread has ended, the node is stopping.
-        let _ = self.messages.send(Message::FoldAgain(history, head));
+        let _ = self.messages.send(Message::Rewritten { history, head, erased });
     }
 
     /// Labels later snapshots with this history.

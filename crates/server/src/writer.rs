@@ -6,6 +6,7 @@
 
 mod append;
 mod command;
+mod erasure;
 mod group;
 mod memo;
 mod own;
@@ -15,12 +16,12 @@ mod rules;
 mod shared;
 mod user;
 
+use std::collections::BTreeSet;
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use everview_cluster::{History, Lineage};
 use everview_core::command::{CommandBus, DispatchError, Envelope, Need, Outcome};
 use everview_core::json::Json;
 use everview_core::{EventParser, Limits, NewEvent, Position, RefuseReason};
@@ -30,7 +31,7 @@ use tokio::sync::{oneshot, watch};
 
 use crate::cluster::{Cluster, Replica};
 use crate::feed::Commit;
-use crate::log::{ERASED_STREAM, Erasure, EventLog, LogError, LogReader, OWN_SOURCE};
+use crate::log::{ERASED_STREAM, EventLog, Histories, LogError, LogReader, OWN_SOURCE};
 use crate::metrics::Metrics;
 use crate::node::module_of;
 use crate::region::RegionClock;
@@ -38,6 +39,7 @@ use crate::rules::{Rules, RulesStatus, SlowTurn};
 use crate::slices::Slice;
 use crate::status::AnswerTimes;
 use crate::views::Views;
+use erasure::{Erase, Erased};
 use group::Group;
 pub(crate) use memo::{MemoReader, key_of as memo_key};
 use own::OwnLog;
@@ -78,27 +80,6 @@ pub(crate) struct Dispatch {
     pub(crate) slice: Option<Slice>,
     /// A row without which the command is refused with [`WriteError::Precondition`].
     pub(crate) row: Option<NeededRow>,
-}
-
-/// A request to erase a stream.
-#[derive(Debug)]
-pub(crate) struct Erase {
-    pub(crate) stream: String,
-    /// The version of the stream and the lineage of the log for which the erasure was checked. Any
-    /// other erasure changes the lineage.
-    pub(crate) checked: Option<(u64, Lineage)>,
-}
-
-impl Erase {
-    /// Returns [`WriteError::Precondition`] if the check is outdated.
-    fn check(&self, log: &mut dyn EventLog) -> Result<(), WriteError> {
-        let Some(checked) = self.checked else { return Ok(()) };
-        let found = log.version(&self.stream)?;
-        if checked == (found, log.history().lineage()) {
-            return Ok(());
-        }
-        Err(WriteError::Precondition { stream: self.stream.clone(), found })
-    }
 }
 
 /// The answer to an [`Append`].
@@ -204,7 +185,7 @@ enum Job {
     Command(CommandJob, Answer<Outcome>),
     Memos(Vec<(String, String)>, Answer<bool>),
     Aside(Aside),
-    Erase(Erase, Answer<Option<Erasure>>),
+    Erase(Erase, Answer<Erased>),
     Cluster(ClusterJob, Answer<()>),
 }
 
@@ -220,10 +201,25 @@ pub(crate) enum CommandShape {
 /// A change of the log.
 pub(crate) enum LogChange {
     Appended(Arc<Commit>),
-    /// A term has begun, and the log has this history now.
-    Term(History),
-    /// Events of the past have changed, and the log has this history and head now.
-    Rewritten(History, Position),
+    /// A term has begun, and the log has these histories now.
+    Term(Histories),
+    /// Events of the past have changed, and the log has these histories and this head now.
+    Rewritten {
+        histories: Histories,
+        head: Position,
+        /// The new names of the streams, if their erasure is all that has changed.
+        erased: BTreeSet<String>,
+    },
+}
+
+impl LogChange {
+    pub(crate) fn rewritten(log: &dyn EventLog, erased: impl IntoIterator<Item = String>) -> Self {
+        Self::Rewritten {
+            histories: Histories::of(log),
+            head: log.head(),
+            erased: erased.into_iter().collect(),
+        }
+    }
 }
 
 /// Called with each change, before the requests are answered.
@@ -392,12 +388,6 @@ impl Writer {
     /// Appends events that the node made itself, or fetched from another region.
     pub(crate) async fn append_own(&self, append: Append) -> Result<Appended, WriteError> {
         self.send(|answer| Job::Append(append, answer)).await
-    }
-
-    /// Erases a stream. Returns none if there is no such stream.
-    pub(crate) async fn erase(&self, erase: Erase) -> Result<Option<Erasure>, WriteError> {
-        check_unreserved(&erase.stream)?;
-        self.send(|answer| Job::Erase(erase, answer)).await
     }
 
     /// Decides a command, and returns when its events and its receipt are on disk.

@@ -5,6 +5,7 @@ mod contender;
 mod declared;
 mod derived;
 mod document;
+mod erasure;
 mod fold;
 mod growth;
 mod native;
@@ -78,6 +79,8 @@ enum Bench {
     FirstRows,
     /// A node with a log of this many events and of ten times as many, beside the first release.
     Node,
+    /// Erasures from logs of these two lengths, and the waits of another user meanwhile.
+    Erasure,
     /// The download size of the npm package.
     Package,
     /// The download size of the dashboard.
@@ -158,6 +161,9 @@ pub(crate) fn run(options: &BenchOptions) -> Result<()> {
     }
     if options.wants(Bench::Node) && options.wants_who("everview-native") {
         growth::run(size, options.release.as_deref(), &mut report)?;
+    }
+    if options.wants(Bench::Erasure) && options.wants_who("everview-native") {
+        erasure::run(size, &mut report)?;
     }
     if options.wants(Bench::Package) {
         size::of_package(&mut report)?;

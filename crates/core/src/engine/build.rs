@@ -362,7 +362,7 @@ impl Views {
         self.batch = EventBatch::default();
     }
 
-    fn find(&self, name: &str) -> Option<&ViewState> {
+    pub(super) fn find(&self, name: &str) -> Option<&ViewState> {
         self.all.iter().find(|view| view.name == name)
     }
 }

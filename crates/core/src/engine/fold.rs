@@ -47,7 +47,7 @@ impl Views {
         }
         self.retaining.pass(&self.batch.columns().events);
         if !refused.is_empty() {
-            self.set_aside(refused);
+            self.set_aside(refused, log);
         }
         last
     }
@@ -67,7 +67,9 @@ impl Views {
     }
 
     #[inline(never)]
-    fn set_aside(&mut self, mut refused: Refusals) {
+    fn set_aside(&mut self, mut refused: Refusals, log: &Log) {
+        // Nobody could mend an erased event.
+        refused.retain(|(position, ..)| !log.is_erased(*position));
         order::sort(&mut refused, |(a, ..), (b, ..)| a.cmp(b));
         for (position, index, error) in refused {
             let ViewState { quarantine, name, .. } = &mut self.all[index];

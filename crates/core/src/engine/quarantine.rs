@@ -13,7 +13,7 @@ use crate::{Position, ProjectError};
 ///
 /// The first refused event of a key has its error. The later ones of the same key wait behind it
 /// ([`ProjectError::Waiting`]), because they were written on top of it. An event whose key cannot
-/// be computed is set aside alone.
+/// be computed is set aside alone. An erased event that a view cannot fold is skipped instead.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Quarantined {
     /// The position of the event.

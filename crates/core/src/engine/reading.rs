@@ -7,7 +7,7 @@ use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::{Engine, Fold, ViewState, Views};
+use super::{Changeover, Engine, Fold, ViewState, Views};
 use crate::cell::Dictionary;
 use crate::query::SourceShape;
 use crate::reading::{Compiled, ReadSource, Subscription, aggregate, bind_aggregates, find};
@@ -316,6 +316,17 @@ impl Subscriptions {
         for followed in self.each().filter(|followed| !stays(&followed.read.view)) {
             if let Some((view, _)) = followed.at {
                 followed.detach(&views.all[view].table, &mut views.dictionary);
+            }
+        }
+    }
+
+    /// Detaches the subscriptions to the views whose changes are known.
+    pub(super) fn carry_over(&mut self, views: &mut Views, changeover: &Changeover) {
+        for followed in self.each() {
+            if let Some((view, _)) = followed.at
+                && let Some(deltas) = changeover.deltas(&followed.read.view)
+            {
+                followed.carry_over(deltas, &views.all[view].table, &mut views.dictionary);
             }
         }
     }

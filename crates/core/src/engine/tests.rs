@@ -1,5 +1,6 @@
 mod batched;
 mod build;
+mod changeover;
 mod joins;
 mod kept;
 mod lists;

@@ -37,6 +37,11 @@ impl Log {
         Some(self.subject_name(self.stream_code(position)?))
     }
 
+    /// Returns true if a node has erased the event at `position`. Only nodes can name a stream so.
+    pub(crate) fn is_erased(&self, position: Position) -> bool {
+        self.stream_at(position).is_some_and(|stream| stream.starts_with("$erased-"))
+    }
+
     /// Returns the end of the last full segment up to a position. Returns none if there is none, or
     /// if the log has a storage.
     pub(crate) fn cut_near(&self, position: Position) -> Option<Position> {

@@ -99,7 +99,7 @@ impl Declared {
     ) -> Result<(), ProjectError> {
         let decided = self.decide(plan, event, scratch, recorder.table);
         if let Err(error) = &decided {
-            if !error.is_number() {
+            if !error.is_number() && !event.log.is_erased(event.event.position) {
                 self.set_aside(event, &mut scratch.key, recorder.table);
             }
             return decided;

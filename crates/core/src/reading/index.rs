@@ -92,6 +92,11 @@ impl Index {
         self.made.is_some()
     }
 
+    /// Builds the index before it is read.
+    pub(crate) fn make(&mut self, table: &Table, dictionary: &Dictionary) {
+        self.made(table, dictionary);
+    }
+
     /// Drops the entries. The index is built again when it is read.
     pub(crate) fn forget(&mut self) {
         self.made = None;

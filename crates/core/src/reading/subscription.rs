@@ -28,6 +28,8 @@ pub(crate) struct Subscription {
     /// The number of the view, and the compiled query. None while the view does not exist.
     pub(crate) at: Option<(usize, Compiled)>,
     known: KnownRows,
+    /// The rows that the subscriber knows from a replaced table, whatever [`KnownRows::Since`] says.
+    carried: BTreeMap<Key, Option<Row>>,
 }
 
 /// The rows that the subscriber knows.
@@ -49,7 +51,7 @@ impl Subscription {
     /// Creates a subscription whose subscriber knows no rows.
     pub(crate) const fn new(read: Read, view: usize, compiled: Compiled) -> Self {
         let known = KnownRows::Rows(BTreeMap::new(), Freshness::Stale);
-        Self { read, at: Some((view, compiled)), known }
+        Self { read, at: Some((view, compiled)), known, carried: BTreeMap::new() }
     }
 
     /// Takes in the changes that the table's last settling found.
@@ -74,13 +76,35 @@ impl Subscription {
         match &self.known {
             _ if self.at.is_none() => true,
             KnownRows::Rows(_, freshness) => matches!(freshness, Freshness::Stale),
-            KnownRows::Since(since) => !since.is_empty(),
+            KnownRows::Since(since) => !since.is_empty() || !self.carried.is_empty(),
         }
     }
 
     /// Forgets the rows of a view that has failed. Once it is defined again, all rows are new.
     pub(crate) fn forget(&mut self) {
         (self.at, self.known) = (None, KnownRows::Rows(BTreeMap::new(), Freshness::Stale));
+        self.carried.clear();
+    }
+
+    /// Detaches it from a table that is replaced by one with these changes.
+    pub(crate) fn carry_over<'a>(
+        &mut self,
+        deltas: impl Iterator<Item = &'a Delta>,
+        table: &Table,
+        dictionary: &mut Dictionary,
+    ) {
+        let (Some((_, compiled)), KnownRows::Since(since)) = (&self.at, &mut self.known) else {
+            return;
+        };
+        for (slot, row) in core::mem::take(since) {
+            let row = row.map(|row| dictionary.values(&row));
+            self.carried.entry(dictionary.values(table.key(slot))).or_insert(row);
+        }
+        for Delta { key, .. } in deltas {
+            let row = passing_row(key, compiled, table, dictionary);
+            self.carried.entry(key.clone()).or_insert(row);
+        }
+        self.at = None;
     }
 
     /// Keeps the rows that the subscriber knows while its view is replaced.
@@ -97,6 +121,12 @@ impl Subscription {
                 if let Some(row) = row {
                     rows.insert(dictionary.values(table.key(*slot)), dictionary.values(row));
                 }
+            }
+            for (key, row) in core::mem::take(&mut self.carried) {
+                match row {
+                    Some(row) => rows.insert(key, row),
+                    None => rows.remove(&key),
+                };
             }
             self.known = KnownRows::Rows(rows, Freshness::Stale);
         }
@@ -146,6 +176,12 @@ impl Subscription {
                         });
                     }
                 }
+                deltas.retain(|delta| !self.carried.contains_key(&delta.key));
+                for (key, before) in core::mem::take(&mut self.carried) {
+                    let after = passing_row(&key, compiled, source.table, dictionary);
+                    let delta = Delta { key, before, after };
+                    deltas.extend(Some(delta).filter(|it| it.columns().next().is_some()));
+                }
                 order::sort(&mut deltas, |a, b| a.key.cmp(&b.key));
                 deltas
             }
@@ -160,18 +196,31 @@ impl Subscription {
     ) -> bool {
         let Some((_, compiled)) = &self.at else { return false };
         match &mut self.known {
-            KnownRows::Since(known) => core::mem::take(known).into_iter().any(|(slot, before)| {
-                before.as_deref()
-                    != source.table.row(slot).filter(|row| compiled.passes(row, dictionary))
-            }),
+            KnownRows::Since(known) if self.carried.is_empty() => {
+                core::mem::take(known).into_iter().any(|(slot, before)| {
+                    before.as_deref()
+                        != source.table.row(slot).filter(|row| compiled.passes(row, dictionary))
+                })
+            }
             // The first poll needs no values of rows.
             KnownRows::Rows(known, _) if known.is_empty() && !compiled.is_limited() => {
                 self.known = KnownRows::Since(BTreeMap::new());
                 !compiled.run(source, None, dictionary).slots.is_empty()
             }
-            KnownRows::Rows(..) => !self.poll(source, dictionary).is_empty(),
+            _ => !self.poll(source, dictionary).is_empty(),
         }
     }
+}
+
+/// Returns the row with a key, if it meets the condition of a query.
+fn passing_row(
+    key: &Key,
+    query: &Compiled,
+    table: &Table,
+    dictionary: &mut Dictionary,
+) -> Option<Row> {
+    let row = table.row(table.find_values(key, dictionary)?)?;
+    query.passes(row, dictionary).then(|| dictionary.values(row))
 }
 
 /// Returns the changes from one answer to the other, in the order of the keys.

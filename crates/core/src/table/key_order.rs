@@ -54,6 +54,12 @@ impl Table {
         order.iter().filter(is_there)
     }
 
+    /// Returns true if [`Table::ordered`] would not sort all rows.
+    pub(crate) fn is_ordered(&self) -> bool {
+        let earlier = self.order.earlier.borrow().len();
+        self.order.every.get().is_some() || !is_bulk(self.is_touched.len() - earlier, earlier)
+    }
+
     /// Takes away the order of the few slots with rows, which is then not kept up to date.
     pub(crate) fn take_order(&mut self) -> Option<Sorted<Slot>> {
         self.order.rows.take()

@@ -134,6 +134,7 @@ impl Need {
                 Err(_) => (Write, Target::Everything),
             },
             ("DELETE", "/streams/{stream}") => (Erase, Target::Stream(name())),
+            ("POST", "/erasures") => (Erase, Target::Everything),
             ("PUT", "/definitions" | "/app")
             | ("GET", "/metrics" | "/reactions" | "/reactions/secret")
             | ("POST", "/boards" | "/cluster/leader" | "/reactions/retry" | "/reactions/discard") => {

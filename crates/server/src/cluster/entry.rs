@@ -9,6 +9,9 @@ use crate::log::{GroupRows, LogError, LogKeys};
 /// The first byte of everything in the store. A change to [`Entry`] needs a new format.
 const FORMAT: u8 = 1;
 
+/// The first byte of an entry with [`Change::Erasures`]. All else keeps format 1, which every release reads.
+const ERASURES_FORMAT: u8 = 2;
+
 /// The BLAKE3 hash of the bytes of an entry.
 pub(super) type EntryHash = [u8; 32];
 
@@ -35,6 +38,15 @@ pub(crate) enum Change {
     Definitions(String),
     /// A measured failover, as JSON. Any other text has no effect.
     Incident(String),
+    /// The secrets in these slots are to be destroyed together.
+    Erasures(Vec<u32>),
+}
+
+impl Change {
+    /// Returns the erasure of some slots, in the oldest format that can hold it.
+    pub(crate) fn erasure(slots: Vec<u32>) -> Self {
+        if let [slot] = slots[..] { Self::Erasure(slot) } else { Self::Erasures(slots) }
+    }
 }
 
 /// Adds the format to bytes for the store, and encrypts them if the log has keys.
@@ -54,17 +66,21 @@ impl Wrapping {
         let file = || "the shared log".to_owned();
         let refuse = |problem: &str| LogError::Keys { file: file(), problem: problem.into() };
         match (bytes, &self.0) {
-            ([FORMAT, 0, plain @ ..], None) => Ok(plain.into()),
-            ([FORMAT, 1, sealed @ ..], Some(keys)) => keys
+            ([FORMAT | ERASURES_FORMAT, 0, plain @ ..], None) => Ok(plain.into()),
+            ([FORMAT | ERASURES_FORMAT, 1, sealed @ ..], Some(keys)) => keys
                 .open_whole(place, sealed)
                 .or_else(|| keys.read_added().ok().and_then(|()| keys.open_whole(place, sealed)))
                 .ok_or_else(|| refuse("these keys do not open it: give every node the same file")),
-            ([FORMAT, 0, ..], _) => Err(refuse("it is not encrypted: leave out --log-keys")),
-            ([FORMAT, 1, ..], _) => Err(refuse("it is encrypted: name its keys with --log-keys")),
-            ([found @ (2..), 0 | 1, ..], _) => Err(LogError::Format {
+            ([FORMAT | ERASURES_FORMAT, 0, ..], _) => {
+                Err(refuse("it is not encrypted: leave out --log-keys"))
+            }
+            ([FORMAT | ERASURES_FORMAT, 1, ..], _) => {
+                Err(refuse("it is encrypted: name its keys with --log-keys"))
+            }
+            ([found @ (3..), 0 | 1, ..], _) => Err(LogError::Format {
                 file: file(),
                 found: (*found).into(),
-                newest: FORMAT.into(),
+                newest: ERASURES_FORMAT.into(),
             }),
             _ => Err(LogError::Foreign { file: file() }),
         }
@@ -76,7 +92,11 @@ impl Entry {
     pub(super) fn write(&self, number: u64, wrapping: &Wrapping) -> Result<Vec<u8>, LogError> {
         let mut bytes = encode(self)?;
         bytes.extend(hash(&bytes));
-        wrapping.wrap(number, &bytes)
+        let mut wrapped = wrapping.wrap(number, &bytes)?;
+        if matches!(self.change, Change::Erasures(_)) {
+            wrapped[0] = ERASURES_FORMAT;
+        }
+        Ok(wrapped)
     }
 
     /// Reads the entry with this number.
@@ -136,6 +156,19 @@ mod tests {
             changed[at] ^= 1;
             assert!(read(&changed).is_err() && read(&term()[..at]).is_err(), "{at}");
         }
-        assert!(matches!(read(&[2, 0]), Err(LogError::Format { found: 2, .. })));
+        assert!(matches!(read(&[3, 0]), Err(LogError::Format { found: 3, .. })));
+    }
+
+    #[test]
+    fn only_an_erasure_of_several_streams_has_format_2() {
+        let write = |slots: &[u32]| {
+            let entry =
+                Entry { previous: [9; 32], nonce: 7, change: Change::erasure(slots.into()) };
+            let bytes = entry.write(1, &Wrapping(None)).unwrap();
+            [&bytes[..1], &bytes[35..bytes.len() - 32]].concat()
+        };
+
+        assert_eq!(write(&[8]), [1, 2, 8]);
+        assert_eq!(write(&[8, 300]), [2, 5, 2, 8, 0xac, 2]);
     }
 }

@@ -12,6 +12,7 @@ use everview_protocol::wire::{ClusterReport, Liveness, MemberReport, MemberRole,
 use serde::{Deserialize, Serialize};
 
 use super::Mode;
+use super::erasures::{ClusterErasures, ErasureNotice};
 use crate::log::LogError;
 use crate::status::Bulletin;
 
@@ -46,6 +47,8 @@ pub(super) enum Notice {
         /// The first release sends none, and so keeps its name against every later one.
         #[serde(default)]
         started: Start,
+        #[serde(default)]
+        erasure: Option<ErasureNotice>,
     },
     /// A node has appended the entry with this number.
     Appended(String, u64),
@@ -86,6 +89,7 @@ pub(crate) struct Members {
     pub(crate) all_lost: u64,
     /// The streams that this node has erased again, until the audit has them.
     pub(crate) erased_again: Vec<String>,
+    pub(crate) erasures: ClusterErasures,
     /// The number of the latest entry that a node has announced.
     pub(super) announced: u64,
     /// The last time at which this node had the whole log.
@@ -127,6 +131,7 @@ impl Members {
             lost: 0,
             all_lost: 0,
             erased_again: Vec::new(),
+            erasures: ClusterErasures::default(),
             announced: 0,
             touched: None,
             claimed: None,
@@ -142,12 +147,15 @@ impl Members {
     pub(super) fn hear(&mut self, notice: Notice, now: Instant) {
         match notice {
             // A name belongs to the node that started first, unless this one does not listen yet.
-            Notice::Heartbeat { report, started }
+            Notice::Heartbeat { report, started, .. }
                 if report.node == self.own.node
                     && self.started <= started
                     && !self.own.lineage.is_empty() => {}
-            Notice::Heartbeat { report, .. } => {
+            Notice::Heartbeat { report, erasure, .. } => {
                 self.others.retain(|_, (_, heard)| now - *heard < FORGOTTEN);
+                let notices = &mut self.erasures.others;
+                notices.retain(|node, _| *node != report.node && self.others.contains_key(node));
+                notices.extend(erasure.map(|notice| (report.node.clone(), notice)));
                 self.others.insert(report.node.clone(), (report, now));
             }
             Notice::Appended(node, number) => {
@@ -360,7 +368,7 @@ mod tests {
         let mut members = Members::new(Mode::ActivePassive, start);
         (members.own.node, leader.node, members.leader) =
             ("B".into(), "A".into(), Some("A".into()));
-        members.hear(Notice::Heartbeat { report: leader, started: (0, 0) }, start);
+        members.hear(Notice::Heartbeat { report: leader, started: (0, 0), erasure: None }, start);
         members.touch(start);
         (members, move |millis| start + Duration::from_millis(millis))
     }
@@ -383,7 +391,8 @@ mod tests {
         let (mut members, at) = standby();
         let mut reader = members.others["A"].0.clone();
         reader.role = MemberRole::Reader;
-        members.hear(Notice::Heartbeat { report: reader, started: (0, 0) }, at(1_400));
+        members
+            .hear(Notice::Heartbeat { report: reader, started: (0, 0), erasure: None }, at(1_400));
 
         assert!(is_free(&members, at(1_500)));
     }
@@ -394,11 +403,12 @@ mod tests {
         (members.started, members.own.lineage) = ((5, 0), "1".into());
         let report = members.own.clone();
         for started in [(5, 0), (6, 0)] {
-            members.hear(Notice::Heartbeat { report: report.clone(), started }, at(0));
+            members
+                .hear(Notice::Heartbeat { report: report.clone(), started, erasure: None }, at(0));
         }
         assert!(members.check_name(at(1)).is_ok());
 
-        members.hear(Notice::Heartbeat { report, started: (4, 9) }, at(1));
+        members.hear(Notice::Heartbeat { report, started: (4, 9), erasure: None }, at(1));
         assert!(members.check_name(at(2_000)).is_err() && members.role() == MemberRole::Reader);
         assert!(members.check_name(at(2_001)).is_ok() && members.role() == MemberRole::Standby);
     }
@@ -410,13 +420,19 @@ mod tests {
             Heartbeat(MemberReport),
         }
         let own = standby().0.own;
-        let new = serde_json::to_vec(&Notice::Heartbeat { report: own.clone(), started: (1, 2) });
+        let new = serde_json::to_vec(&Notice::Heartbeat {
+            report: own.clone(),
+            started: (1, 2),
+            erasure: Some(ErasureNotice::default()),
+        });
         let old = serde_json::to_vec(&Released::Heartbeat(own.clone()));
 
         let Released::Heartbeat(report) = serde_json::from_slice(&new.unwrap()).unwrap();
         assert_eq!(report, own);
         let heard = serde_json::from_slice(&old.unwrap()).unwrap();
-        assert!(matches!(heard, Notice::Heartbeat { report, started: (0, 0) } if report == own));
+        assert!(
+            matches!(heard, Notice::Heartbeat { report, started: (0, 0), erasure: None } if report == own)
+        );
     }
 
     #[test]

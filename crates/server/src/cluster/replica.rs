@@ -213,7 +213,8 @@ impl Replica {
         if is_due {
             members.own.role = members.role();
             let (report, started) = (members.own.clone(), members.started);
-            self.store.announce(&Notice::Heartbeat { report, started });
+            let erasure = Some(members.erasures.own);
+            self.store.announce(&Notice::Heartbeat { report, started, erasure });
         }
         if let Some(bulletin) = members.unsent.take() {
             self.store.announce(&Notice::Bulletin(bulletin.into()));

@@ -1,22 +1,23 @@
-//! `everview erase`: asks a running node to destroy the key of a subject.
+//! `everview erase`: asks a running node to destroy the keys of subjects.
 
 use std::path::PathBuf;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::eprint_line;
 use super::output::printable;
 use crate::tls::{CertificateError, client};
 
-/// Destroy the key of a subject, so that nobody can read its events again. This cannot be undone
+/// Destroy the keys of subjects, so that nobody can read their events again. This cannot be undone
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "A node with --access needs the key of an admin in the variable EVERVIEW_KEY."
 )]
 pub(crate) struct EraseOptions {
-    /// The subject, which is the name of its stream
-    subject: String,
+    /// The subjects, which are the names of their streams. All are erased, or none
+    #[arg(required = true)]
+    subject: Vec<String>,
 
     /// The address of the running node
     #[arg(long, value_name = "URL", default_value = "http://127.0.0.1:4300")]
@@ -44,29 +45,51 @@ pub(crate) enum EraseError {
     Unknown,
     #[error("nothing was erased, the answer is {status}: {detail}")]
     Refused { status: u16, detail: String },
+    #[error("the erasure may be unfinished, so run this again. The answer is {status}: {detail}")]
+    Unfinished { status: u16, detail: String },
 }
 
 impl EraseOptions {
     /// Runs `everview erase`.
     pub(crate) fn run(&self) -> Result<(), EraseError> {
-        let subject = utf8_percent_encode(&self.subject, NON_ALPHANUMERIC);
-        let address = format!("{}/streams/{subject}", self.node.trim_end_matches('/'));
-        let request = client::agent(self.trust.as_deref(), self.tls.as_deref())?.delete(address);
+        let node = self.node.trim_end_matches('/');
+        let agent = client::agent(self.trust.as_deref(), self.tls.as_deref())?;
+        // Limited keys and earlier releases know only the route of one stream.
+        let response = if let [subject] = &self.subject[..] {
+            let subject = utf8_percent_encode(subject, NON_ALPHANUMERIC);
+            client::with_key(agent.delete(format!("{node}/streams/{subject}"))).call()
+        } else {
+            let request = agent.post(format!("{node}/erasures")).content_type("application/json");
+            client::with_key(request).send(json!({ "streams": self.subject }).to_string())
+        };
         let unreachable = |error| EraseError::Unreachable { node: self.node.clone(), error };
-        let mut response = client::with_key(request).call().map_err(unreachable)?;
+        let mut response = response.map_err(unreachable)?;
         let body = response.body_mut().read_to_vec().map_err(unreachable)?;
         let answer: Value = serde_json::from_slice(&body).unwrap_or_default();
         let done = match (response.status().as_u16(), answer["events"].as_u64()) {
+            (200, Some(0)) => "the subjects are erased already".to_owned(),
             (200, Some(1)) => "erased 1 event".to_owned(),
             (200, Some(events)) => format!("erased {events} events"),
             _ if answer["code"] == "stream-erased" => "the subject is erased already".to_owned(),
             (401, _) => return Err(EraseError::Unknown),
             (status, _) => {
                 let detail = answer["detail"].as_str().unwrap_or("this is no Everview node");
-                return Err(EraseError::Refused { status, detail: printable(detail) });
+                let detail = printable(detail);
+                let is_refused = status < 500 || answer["code"] == "erasure-unchecked";
+                return Err(if is_refused {
+                    EraseError::Refused { status, detail }
+                } else {
+                    EraseError::Unfinished { status, detail }
+                });
             }
         };
         eprint_line(&format!("everview: {done}"));
+        for node in answer["unreached"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+            eprint_line(&format!(
+                "everview: the node {} could not be reached, and has the data until it reaches the shared log",
+                printable(node)
+            ));
+        }
         Ok(())
     }
 }

@@ -1,15 +1,17 @@
-//! The address for erasing a subject.
+//! The routes for erasing subjects.
 
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::guard::Caller;
 use super::{Problem, to_its_end};
-use crate::node::{ErasureError, Node};
+use crate::log::{Erasure, LogError};
+use crate::node::{ErasureError, ErasureReport, MAX_ERASED_STREAMS, Node};
 
 /// Destroys the key of a stream. Its events keep only their positions, types and times. This cannot
 /// be undone.
@@ -18,8 +20,8 @@ use crate::node::{ErasureError, Node};
     path = "/streams/{stream}",
     params(("stream" = String, Path, example = "order-1")),
     responses(
-        (status = 200, description = "The key is destroyed, and no view has the data", body = Value,
-            example = json!({ "events": 3, "stream": "$erased-17" })),
+        (status = 200, description = "The key is destroyed, and only the nodes in `unreached` may still answer with the data", body = Value,
+            example = json!({ "events": 3, "stream": "$erased-17", "unreached": [] })),
         (status = 404, description = "There is no such stream"),
         (status = 409, description = "The log is not encrypted, or the erasure would widen a right"),
         (status = 410, description = "The stream is erased already"),
@@ -30,9 +32,51 @@ pub(super) async fn erase(
     Path(stream): Path<String>,
     Caller(by): Caller,
 ) -> Result<Json<Value>, Problem> {
-    let unknown = Problem::not_found(format!("no event has the subject `{stream}`"));
-    let erased = to_its_end(async move { node.erase(stream, by).await }).await??.ok_or(unknown)?;
-    Ok(Json(json!({ "events": erased.events, "stream": erased.stream })))
+    let erased = to_its_end(async move { node.erase(vec![stream], by).await });
+    let ErasureReport { mut streams, unreached } = erased.await??;
+    let Some(Erasure { events, stream }) = streams.pop().flatten() else {
+        return Err(Problem::from(LogError::Erased).with("unreached", unreached));
+    };
+    Ok(Json(json!({ "events": events, "stream": stream, "unreached": unreached })))
+}
+
+/// The body of a request to erase several streams.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ErasureBody {
+    streams: Vec<String>,
+}
+
+/// Erases up to 1,000 streams, all or none, in about the time of one. This cannot be undone.
+#[utoipa::path(
+    post,
+    path = "/erasures",
+    request_body(content = Value, example = json!({ "streams": ["order-1"] })),
+    responses(
+        (status = 200, description = "The keys are destroyed, and only the nodes in `unreached` may still answer with the data. `streams` has the new names in order, and null for a stream that was erased before", body = Value,
+            example = json!({ "events": 3, "streams": ["$erased-17"], "unreached": [] })),
+        (status = 404, description = "One of the streams does not exist"),
+        (status = 409, description = "The log is not encrypted, the erasure would widen a right, or a node has to be updated"),
+        (status = 413, description = "The body is too large"),
+    )
+)]
+pub(super) async fn erase_all(
+    State(node): State<Arc<Node>>,
+    Caller(by): Caller,
+    Json(ErasureBody { streams }): Json<ErasureBody>,
+) -> Result<Json<Value>, Problem> {
+    if !(1..=MAX_ERASED_STREAMS).contains(&streams.len()) {
+        let detail = format!(
+            "expected 1 to {MAX_ERASED_STREAMS} streams in a request, found {}",
+            streams.len()
+        );
+        return Err(Problem::bad_request("streams-invalid", detail));
+    }
+    let erased = to_its_end(async move { node.erase(streams, by).await });
+    let ErasureReport { streams, unreached } = erased.await??;
+    let events: u64 = streams.iter().flatten().map(|it| it.events).sum();
+    let names: Vec<_> = streams.into_iter().map(|it| Some(it?.stream)).collect();
+    Ok(Json(json!({ "events": events, "streams": names, "unreached": unreached })))
 }
 
 impl From<ErasureError> for Problem {
@@ -41,7 +85,8 @@ impl From<ErasureError> for Problem {
         match error {
             ErasureError::Widens(_) => Self::new(StatusCode::CONFLICT, "erasure-widens", detail)
                 .for_limited(Some("the erasure would bring back a right: record its removal in another stream first")),
-            ErasureError::Busy => Self::new(StatusCode::CONFLICT, "stream-busy", detail),
+            ErasureError::Unknown(_) => Self::not_found(detail),
+            ErasureError::OutdatedNode(_) => Self::new(StatusCode::CONFLICT, "node-outdated", detail),
             ErasureError::Unchecked(_) => Self::new(StatusCode::INTERNAL_SERVER_ERROR, "erasure-unchecked", detail),
             ErasureError::Write(error) => error.into(),
         }

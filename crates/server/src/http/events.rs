@@ -21,7 +21,7 @@ use super::conditions::precondition;
 use super::following::FollowerStream;
 use super::guard::{Caller, Limited, Within};
 use super::{Problem, event_stream, intake, slice};
-use crate::feed::{EventFilter, cursor_at};
+use crate::feed::{EventFilter, Followed, cursor_at};
 use crate::log::LogError;
 use crate::node::Node;
 use crate::slices::Slice;
@@ -104,7 +104,7 @@ async fn answer(
         stream: query.stream,
         types: query.types.iter().flat_map(|types| types.split(',')).map(str::to_owned).collect(),
     };
-    let (history, head, shared) = place_of(&node, &resume).await?;
+    let (history, head, shared) = place_of(&node, &resume, Followed::Log).await?;
     if let (Some(slice), Some(stream)) = (&slice, &wanted.stream) {
         slice::check(&node, slice, stream).await?;
     }
@@ -175,12 +175,13 @@ pub(super) fn heartbeat_pause(millis: Option<u64>) -> Duration {
 pub(super) async fn place_of(
     node: &Node,
     resume: &Resume,
+    followed: Followed,
 ) -> Result<(History, Position, Position), Problem> {
     // The client may come from a node that is ahead of this one.
-    if resume.shared(&node.feed.history(), node.feed.head()) < resume.position() {
+    if resume.shared(&node.feed.history_of(followed), node.feed.head()) < resume.position() {
         node.writer.in_cluster(ClusterJob::CatchUp).await?;
     }
-    let (history, head) = (node.feed.history(), node.feed.head());
+    let (history, head) = (node.feed.history_of(followed), node.feed.head());
     let shared = resume.shared(&history, head);
     if shared == head && !node.is_in_touch() {
         return Err(LogError::Unavailable("follow another node".into()).into());

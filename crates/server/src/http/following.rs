@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::guard::Limited;
 use super::{event_stream, slice};
-use crate::feed::{EventFilter, Next, frames, pieces};
+use crate::feed::{EventFilter, Followed, Next, frames, pieces};
 use crate::log::LogError;
 use crate::metrics::FollowerGuard;
 use crate::node::Node;
@@ -110,7 +110,7 @@ impl FollowerStream {
             }
             Some((bytes, following))
         });
-        until_next_history(node, (&history, limited), pieces)
+        until_next_history(node, Followed::Log, &history, limited, pieces)
     }
 
     /// Returns the next bytes to send, or None to end the connection.
@@ -129,7 +129,7 @@ impl FollowerStream {
                 self.heartbeat = Instant::now() + spread(self.pause);
                 let mut own = PulseNotes::default();
                 own.sent = (!self.wanted.is_all()).then_some(self.position);
-                return Some(heartbeat(&self.node, self.limited, own));
+                return Some(heartbeat(&self.node, Followed::Log, self.limited, own));
             }
             let stream = Arc::clone(&self.stream);
             let mut news = pin!(stream.notified());
@@ -173,7 +173,7 @@ impl FollowerStream {
         let range = (self.position, self.node.feed.head());
         let (mut records, last) = self.node.page(&self.wanted, range).await?;
         // A term may have begun meanwhile, which this follower was not told.
-        if self.node.feed.lineage() == self.history.lineage() {
+        if self.node.feed.lineage(Followed::Log) == self.history.lineage() {
             self.position = last;
         } else {
             records.clear();
@@ -189,13 +189,17 @@ impl FollowerStream {
 /// Returns a body that ends with a history.
 pub(super) fn until_next_history(
     node: Arc<Node>,
-    (history, limited): (&History, Limited),
+    followed: Followed,
+    history: &History,
+    limited: Limited,
     pieces: impl Stream<Item = Bytes> + Send + 'static,
 ) -> Body {
-    let (ended, lineage) = (node.feed.until_other_than(history), history.lineage());
+    let lineage = history.lineage();
+    let ended = node.feed.until_other_than(followed, lineage);
     // A heartbeat of the next history makes a follower ask this node again, instead of another one.
     let last = move || {
-        (node.feed.lineage() != lineage).then(|| heartbeat(&node, limited, PulseNotes::default()))
+        (node.feed.lineage(followed) != lineage)
+            .then(|| heartbeat(&node, followed, limited, PulseNotes::default()))
     };
     let pieces = pieces.take_until(ended).chain(stream::iter(iter::once_with(last).flatten()));
     Body::new(StreamBody::new(pieces.map(|bytes| Ok::<_, Infallible>(Piece::data(bytes)))))
@@ -203,11 +207,17 @@ pub(super) fn until_next_history(
 
 /// Returns the next heartbeat. That of a limited follower has no digest of the views, against which
 /// it could try guesses about the data of others. `own` tells one follower how far it has got.
-pub(super) fn heartbeat(node: &Node, Limited(is_limited): Limited, own: PulseNotes) -> Bytes {
+pub(super) fn heartbeat(
+    node: &Node,
+    followed: Followed,
+    Limited(is_limited): Limited,
+    own: PulseNotes,
+) -> Bytes {
     if !is_limited && own.sent.is_none() {
         return node.heartbeat();
     }
     let (mut pulse, mut text) = (node.pulse(), String::new());
+    pulse.lineage = node.feed.lineage(followed);
     let mut notes = node.pulse_notes(is_limited);
     if is_limited {
         (pulse.position, pulse.digest) = (Position::START, Digest::default());

@@ -16,6 +16,7 @@ use utoipa::IntoParams;
 use super::guard::Within;
 use super::gzip::Dense;
 use super::{Problem, event_stream, events};
+use crate::feed::Followed;
 use crate::node::Node;
 use crate::slices::{Held, Reach, Slice};
 use crate::status::Visitor;
@@ -89,8 +90,8 @@ async fn answer(
     })?;
     let slice =
         of(&node, reach.unwrap_or(Reach { streams: vec!["*".into()], ..Reach::default() }))?;
-    // The history is read first. If an erasure follows, the answer ends with that history.
-    let (history, _, shared) = events::place_of(&node, &resume).await?;
+    // The history is read first. If a term follows, the answer ends with that history.
+    let (history, _, shared) = events::place_of(&node, &resume, Followed::Slice).await?;
     wait_for_rights(&node).await?;
     let (epoch, mut first) = (history.epoch(), String::new());
     let is_rewound = shared < resume.position();

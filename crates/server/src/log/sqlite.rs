@@ -425,6 +425,15 @@ impl EventLog for SqliteLog {
         &self.history
     }
 
+    fn stored_history(&self) -> &History {
+        &self.stored
+    }
+
+    fn erased_number(&mut self, stream: &str) -> Result<Option<u32>, LogError> {
+        self.shared.keys.as_ref().ok_or(LogError::NotEncrypted)?;
+        Ok(self.end_of(stream)?.slot)
+    }
+
     fn head(&self) -> Position {
         self.end.position
     }

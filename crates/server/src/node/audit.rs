@@ -103,8 +103,13 @@ impl Audit {
 
     /// Appends an action to the log. If the log refuses it, [`Audit::flush`] tries again.
     pub(crate) async fn record(&self, action: &Action) {
+        self.record_all(std::slice::from_ref(action)).await;
+    }
+
+    /// Appends several actions in one write.
+    pub(super) async fn record_all(&self, actions: &[Action]) {
         let mut waiting = self.waiting.lock().await;
-        waiting.push(event(action));
+        waiting.extend(actions.iter().map(event));
         self.write(&mut waiting).await;
     }
 

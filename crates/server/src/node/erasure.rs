@@ -1,118 +1,222 @@
-//! Erases a stream, unless that would widen a right.
+//! Erases streams while all other work goes on, unless that would widen a right.
+//!
+//! Every node first folds the log as it will be afterwards. That takes as long for one stream as for
+//! many, so the requests that come meanwhile are erased together.
 
-use everview_cluster::Lineage;
-use everview_core::{Engine, Position};
-use tokio::runtime::Handle;
+mod turn;
 
-use super::readers::BlockingReader;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use tokio::sync::oneshot;
+
 use super::{Action, Node};
 use crate::log::Erasure;
-use crate::slices::closing::RELATIONS;
-use crate::slices::widening::gained_right;
-use crate::views::Stopped;
-use crate::writer::{ClusterJob, Erase, WriteError, check_unreserved};
+use crate::slices::GainedRight;
+use crate::views::{ErasurePlan, Objection, Preparation};
+use crate::writer::{ClusterJob, WriteError, check_unreserved};
+use turn::ErasureTurn;
 
-/// How often an erasure is checked if its stream keeps getting events.
-const ATTEMPTS: usize = 3;
+/// The most streams that are erased together. Other writes wait while their secrets are overwritten.
+pub(crate) const MAX_ERASED_STREAMS: usize = 1_000;
 
-/// Why a stream was not erased.
-#[derive(Debug, thiserror::Error)]
+/// How long other writes wait for the last check. The time doubles while the views are too busy, but
+/// stays below that of a lease.
+const FIRST_TIMEOUT: Duration = Duration::from_millis(25);
+const MAX_TIMEOUT: Duration = Duration::from_millis(800);
+
+/// Why no stream of a request was erased.
+#[derive(Debug, Clone, thiserror::Error)]
 pub(crate) enum ErasureError {
+    #[error("no event has the subject `{0}`")]
+    Unknown(String),
     #[error(
         "after the erasure, {0}: record the removal of that right in another stream first, or mend \
          the event that is set aside"
     )]
-    Widens(String),
-    #[error(
-        "the stream got new events while its erasure was checked: stop its writers, and try again"
-    )]
-    Busy,
+    Widens(GainedRight),
     #[error("the rights after the erasure cannot be computed: {0}")]
     Unchecked(String),
+    #[error(
+        "the node {0} cannot erase several streams together: update it, or erase them one by one"
+    )]
+    OutdatedNode(String),
     #[error(transparent)]
     Write(#[from] WriteError),
 }
 
-impl From<Stopped> for ErasureError {
-    fn from(_: Stopped) -> Self {
-        WriteError::Stopped.into()
+/// An erasure that is done.
+#[derive(Debug)]
+pub(crate) struct ErasureReport {
+    /// The streams in the order of the request. Those that were erased before are none.
+    pub(crate) streams: Vec<Option<Erasure>>,
+    /// The nodes that may still answer with the data, until they reach the shared log again.
+    pub(crate) unreached: Vec<String>,
+}
+
+/// The requests that wait for the erasure before them.
+#[derive(Default)]
+pub(super) struct ErasureQueue {
+    waiting: Mutex<VecDeque<ErasureRequest>>,
+    /// Held by the task that erases.
+    running: tokio::sync::Mutex<()>,
+}
+
+struct ErasureRequest {
+    streams: Vec<String>,
+    by: Option<String>,
+    answer: oneshot::Sender<Result<ErasureReport, ErasureError>>,
+}
+
+/// An erasure that the log has. The nodes keep what they have prepared until this is dropped.
+#[derive(Default)]
+struct CommittedErasure {
+    streams: BTreeMap<String, Erasure>,
+    preparation: Option<Preparation>,
+    _turn: ErasureTurn,
+}
+
+impl ErasureQueue {
+    fn waiting(&self) -> MutexGuard<'_, VecDeque<ErasureRequest>> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Takes the first requests, as many as can be erased together.
+    fn take(&self) -> Vec<ErasureRequest> {
+        let mut waiting = self.waiting();
+        let mut streams = 0;
+        let fits = |request: &&ErasureRequest| {
+            streams += request.streams.len();
+            streams <= MAX_ERASED_STREAMS
+        };
+        let count = waiting.iter().take_while(fits).count();
+        waiting.drain(..count).collect()
     }
 }
 
 impl Node {
-    /// Erases a stream, and returns when no view has its data. Returns none if there is no such
-    /// stream.
+    /// Erases up to [`MAX_ERASED_STREAMS`], all or none. Returns when no node that can be reached
+    /// answers with their data. Other requests depend on this future, so it must run to its end.
     pub(crate) async fn erase(
         &self,
-        stream: String,
+        streams: Vec<String>,
         by: Option<String>,
-    ) -> Result<Option<Erasure>, ErasureError> {
-        check_unreserved(&stream)?;
-        for _ in 0..ATTEMPTS {
-            let checked = self.check_erasure(&stream).await?;
-            let erased = match self.writer.erase(Erase { stream: stream.clone(), checked }).await {
-                Err(WriteError::Precondition { .. }) => continue,
-                erased => erased?,
-            };
-            if let Some(Erasure { events, stream }) = erased.clone() {
-                self.audit.record(&Action::SubjectErased { by, stream, events }).await;
-                self.refresh_heartbeat().await;
+    ) -> Result<ErasureReport, ErasureError> {
+        streams.iter().try_for_each(|stream| check_unreserved(stream))?;
+        // A misspelt name is refused at once.
+        self.plan_erasure(&streams).await?;
+        let (answer, mut answered) = oneshot::channel();
+        self.erasures.waiting().push_back(ErasureRequest { streams, by, answer });
+        loop {
+            tokio::select! {
+                biased;
+                report = &mut answered => return report.map_err(|_| WriteError::Stopped)?,
+                _running = self.erasures.running.lock() => self.erase_waiting().await,
             }
-            return Ok(erased);
         }
-        Err(ErasureError::Busy)
     }
 
-    /// Returns the version of the stream and the lineage of the log at which its erasure widens no
-    /// right, or none if no views give rights.
-    async fn check_erasure(&self, stream: &str) -> Result<Option<(u64, Lineage)>, ErasureError> {
-        let has_rights =
-            |engine: &mut Engine| RELATIONS.iter().any(|name| engine.view(name).is_some());
-        if self.keys.is_none() || !self.views.run_on_latest(has_rights).await? {
-            return Ok(None);
-        }
+    async fn plan_erasure(&self, streams: &[String]) -> Result<Arc<ErasurePlan>, ErasureError> {
         self.writer.in_cluster(ClusterJob::CatchUp).await?;
-        let (lineage, head) = (self.feed.history().lineage(), self.feed.head());
-        let version = self.readers.version(stream.into(), head).await.map_err(WriteError::from)?;
-        if 0 < version
-            && let Some(right) = self.gained_right(stream, head).await?
-        {
-            return Err(ErasureError::Widens(right));
+        let found = self.writer.find_streams(streams).await?;
+        if let Some(stream) = found.unknown.into_iter().next() {
+            return Err(ErasureError::Unknown(stream));
         }
-        Ok(Some((version, lineage)))
+        if let Some(cluster) = self.cluster.as_ref().filter(|_| 1 < found.plan.slots.len())
+            && let Some(node) = cluster.members().outdated_node(Instant::now())
+        {
+            return Err(ErasureError::OutdatedNode(node));
+        }
+        Ok(found.plan.into())
     }
 
-    async fn gained_right(
-        &self,
-        stream: &str,
-        head: Position,
-    ) -> Result<Option<String>, ErasureError> {
-        let check = || {
-            let (stream, mut log) =
-                (stream.to_owned(), BlockingReader(self.readers.clone(), Handle::current()));
-            let spilling = self.views.spilling.clone();
-            move |blank: &Engine| gained_right(blank, (&mut log, &spilling), &stream, head)
-        };
-        let parts = self.views.run_on_latest(|engine| {
-            (!engine.has_code())
-                .then(|| (engine.definitions().clone(), engine.limits(), engine.view_budget()))
-        });
-        if let Some((definitions, limits, budget)) = parts.await? {
-            let mut check = check();
-            let checked = tokio::task::spawn_blocking(move || {
-                let mut blank = Engine::new(limits);
-                blank.set_view_budget(budget);
-                blank.define(&definitions).ok().map(|()| check(&blank))
-            });
-            if let Some(gained) = checked.await.map_err(|_| Stopped)? {
-                return gained.map_err(ErasureError::Unchecked);
+    /// Answers the first requests of the queue.
+    async fn erase_waiting(&self) {
+        let mut batches = vec![self.erasures.take()];
+        while let Some(mut batch) = batches.pop() {
+            let streams: Vec<_> = batch.iter().flat_map(|it| it.streams.clone()).collect();
+            match self.commit_erasure(&streams).await {
+                Ok(committed) => self.report_erasure(committed, batch).await,
+                // One request must not get the others refused.
+                Err(error) if 1 < batch.len() && !matches!(error, ErasureError::Write(_)) => {
+                    let later = batch.split_off(batch.len() / 2);
+                    batches.extend([later, batch]);
+                }
+                Err(error) => {
+                    for request in batch {
+                        drop(request.answer.send(Err(error.clone())));
+                    }
+                }
             }
         }
-        // Views in Rust cannot leave their thread, and only its engine knows the attributes of events.
-        let mut check = check();
-        let checked = self.views.run_on_latest(move |engine| {
-            check(&engine.blank().map_err(|error| error.to_string())?)
-        });
-        checked.await?.map_err(ErasureError::Unchecked)
+    }
+
+    async fn commit_erasure(&self, streams: &[String]) -> Result<CommittedErasure, ErasureError> {
+        let mut turn = ErasureTurn::default();
+        'plan: loop {
+            let plan = self.plan_erasure(streams).await?;
+            if plan.slots.is_empty() {
+                return Ok(CommittedErasure::default());
+            }
+            turn.announce(self, &plan).await?;
+            if !turn.is_first() {
+                turn.until_first().await;
+                continue;
+            }
+            let mut preparation = self.writer.prepare_erasure(&plan).await?;
+            let mut timeout = FIRST_TIMEOUT;
+            loop {
+                let is_ready = tokio::select! {
+                    is_ready = async { turn.until_prepared().await && preparation.ready().await } => is_ready,
+                    () = self.stopping() => return Err(WriteError::Stopped.into()),
+                };
+                if !is_ready {
+                    self.views.run_on_latest(|_| ()).await.map_err(|_| WriteError::Stopped)?;
+                    continue 'plan;
+                }
+                match self.writer.erase(&plan, timeout).await? {
+                    Ok(erased) => {
+                        let streams = plan.slots.keys().cloned().zip(erased).collect();
+                        return Ok(CommittedErasure {
+                            streams,
+                            preparation: Some(preparation),
+                            _turn: turn,
+                        });
+                    }
+                    Err(Objection::Late) => timeout = MAX_TIMEOUT.min(2 * timeout),
+                    Err(Objection::Outdated) => continue 'plan,
+                    Err(Objection::Widens(right)) => return Err(ErasureError::Widens(right)),
+                    Err(Objection::Unchecked(reason)) => {
+                        return Err(ErasureError::Unchecked(reason));
+                    }
+                }
+            }
+        }
+    }
+
+    /// Records an erasure in the audit, waits until it is done everywhere, and answers its requests.
+    async fn report_erasure(&self, mut committed: CommittedErasure, batch: Vec<ErasureRequest>) {
+        let mut actions = Vec::new();
+        let mut answers = Vec::new();
+        for ErasureRequest { streams, by, answer } in batch {
+            let streams: Vec<_> = streams.iter().map(|it| committed.streams.remove(it)).collect();
+            for Erasure { events, stream } in streams.iter().flatten().cloned() {
+                actions.push(Action::SubjectErased { by: by.clone(), stream, events });
+            }
+            answers.push((answer, streams));
+        }
+        self.audit.record_all(&actions).await;
+        self.refresh_heartbeat().await;
+        if let Some(preparation) = &mut committed.preparation {
+            preparation.ended().await;
+        }
+        let unreached = self.wait_for_other_nodes().await.map_err(ErasureError::from);
+        for (answer, streams) in answers {
+            drop(
+                answer
+                    .send(unreached.clone().map(|unreached| ErasureReport { streams, unreached })),
+            );
+        }
     }
 }

@@ -119,6 +119,15 @@ impl Readers {
         .await
     }
 
+    /// Returns the position of the first event of a stream, if it has one.
+    pub(super) async fn first_position(
+        &self,
+        stream: String,
+    ) -> Result<Option<Position>, LogError> {
+        let records = self.lend(move |reader| reader.stream(&stream, Position::START, 1)).await?;
+        Ok(records.first().map(|record| record.position))
+    }
+
     /// Returns the number of events that a stream has up to a position.
     ///
     /// # Errors

@@ -108,6 +108,7 @@ impl Entrance {
             drop(members);
             cluster.meet_others()?;
             runtime.spawn(Arc::clone(node).watch_cluster(Arc::clone(cluster)));
+            runtime.spawn(Arc::clone(node).prepare_erasures_of_others(Arc::clone(cluster)));
         }
         let (starting, digest) = (Arc::clone(node), access.as_deref().map(Access::digest));
         let recording = runtime.spawn(async move { starting.record_start(digest).await });

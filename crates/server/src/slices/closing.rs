@@ -8,7 +8,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use everview_core::{Doubt, Engine, Key, Position, Value, ViewDefinition};
-use everview_protocol::definitions::slices::{MEMBERS, STREAMS};
+use everview_protocol::definitions::slices::{MEMBERS, STREAMS, wrong_columns};
 use everview_protocol::wire::{EventStamp, Merger};
 
 use crate::feed::uniform;
@@ -35,6 +35,25 @@ pub(crate) struct Closed {
     pub(crate) members: BTreeSet<(String, String)>,
     /// Sentences for operators.
     pub(crate) notices: Vec<String>,
+}
+
+impl Closed {
+    /// Returns true if a user's place in a group is closed.
+    pub(super) fn has_member(&self, user: &str, group: &str) -> bool {
+        self.has(&self.members, user, group)
+    }
+
+    /// Returns true if a stream's place in a group is closed.
+    pub(super) fn has_stream(&self, stream: &str, group: &str) -> bool {
+        self.has(&self.streams, stream, group)
+    }
+
+    fn has(&self, rows: &BTreeSet<(String, String)>, name: &str, group: &str) -> bool {
+        self.is_all
+            || self.names.contains(name)
+            || self.names.contains(group)
+            || !rows.is_empty() && rows.contains(&(name.into(), group.into()))
+    }
 }
 
 /// Keeps track of the closed rights. It needs to be replaced after an erasure and new definitions.
@@ -83,6 +102,11 @@ pub(crate) fn pair_of(row: &[Value]) -> Option<(String, String)> {
     Some((name_of(row.first()?)?, name_of(row.get(1)?)?))
 }
 
+/// Returns true if views give streams or users their groups.
+pub(crate) fn has_rights(engine: &Engine) -> bool {
+    RELATIONS.iter().any(|name| engine.view(name).is_some())
+}
+
 /// Returns true if a derived view under the relations has an error. Only the whole history of its
 /// rows tells which streams it comes from.
 pub(crate) fn needs_past(engine: &Engine) -> bool {
@@ -92,10 +116,15 @@ pub(crate) fn needs_past(engine: &Engine) -> bool {
 impl Closing {
     /// Returns the rights that are closed at the engine's head.
     pub(crate) fn update(&mut self, engine: &mut Engine, log: &mut dyn LogReader) -> Closed {
-        self.try_update(engine, log).unwrap_or_else(|reason| {
+        let mut closed = self.try_update(engine, log).unwrap_or_else(|reason| {
             let notices = vec![format!("all slices are closed: {reason}")];
             Closed { is_all: true, notices, ..Closed::default() }
-        })
+        });
+        if let Some((name, problem)) = wrong_columns(engine) {
+            closed.is_all = true;
+            closed.notices.push(format!("no user has a group, since {name} is wrong: {problem}"));
+        }
+        closed
     }
 
     fn try_update(
@@ -189,9 +218,7 @@ impl Findings {
                         record.ok_or_else(|| unreadable(format!("it lacks event {position}")))?;
                     record.event().map_err(unreadable)?.subject
                 };
-                if !stream.starts_with(ERASED_STREAM) {
-                    self.quarantined.entry(stream).or_insert_with(|| (position, view.to_owned()));
-                }
+                self.quarantined.entry(stream).or_insert_with(|| (position, view.to_owned()));
             }
         }
         Ok(before < self.quarantined.len())

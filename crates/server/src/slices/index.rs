@@ -4,6 +4,8 @@
 //! of it. Only when one takes its change are the rights looked at. So a slow follower costs no more
 //! than its slice, and never gets a stream that it has had a right to only in between.
 
+mod erasure;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::mem::take;
 use std::ops::Bound;
@@ -17,6 +19,8 @@ use super::closing::Closed;
 use super::lists::Lists;
 use super::{Reach, Signal, matches};
 use crate::writer::check_unreserved;
+pub(crate) use erasure::GainedRight;
+pub(super) use erasure::RightsAfter;
 
 /// The most positions that a follower notes for a stream. With more, it asks the log.
 const MAX_NOTED: usize = 256;
@@ -393,7 +397,8 @@ impl Index {
         for (stream, (had, positions)) in take(&mut follower.noted) {
             let stream = &self.streams[stream];
             let name = Arc::clone(&stream.name);
-            if !follower.has(stream) {
+            // Only an erased stream loses events.
+            if !follower.has(stream) || stream.version < had {
                 follower.sum.remove(&name, had);
                 change.left.extend((had > 0).then_some(name));
             } else if had < stream.version {

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use everview_core::{Definitions, Delta, Engine, Position, Read};
-use everview_protocol::definitions::slices::{MEMBERS, STREAMS, wrong_columns};
+use everview_core::{Changeover, Definitions, Delta, Engine, Position, Read};
+use everview_protocol::definitions::slices::{MEMBERS, STREAMS};
 
-use super::closing::{Closing, pair_of};
-use super::index::Index;
+use super::closing::{Closed, Closing, RELATIONS, has_rights, pair_of};
+use super::index::{GainedRight, Index, RightsAfter};
 use super::{Slices, State, TypeEffect};
-use crate::views::Archive;
+use crate::views::{Archive, ErasurePlan};
 
 /// The part of the slices that lives on the thread of the views.
 #[derive(Default)]
@@ -53,6 +53,32 @@ impl Relations {
         (self.seen, self.bytes) = (None, 0);
     }
 
+    /// Returns a right that an erasure would add. The changeover has compared both relations.
+    pub(crate) fn gained_right(
+        &self,
+        plan: &ErasurePlan,
+        changeover: &Changeover,
+        closed: &Closed,
+    ) -> Option<GainedRight> {
+        let [streams, members] =
+            RELATIONS.map(|view| changeover.deltas(view).into_iter().flatten().collect());
+        let after = RightsAfter { streams, members, closed };
+        self.slices
+            .state()
+            .index
+            .as_ref()?
+            .gained_right(&after, |name| plan.slots.contains_key(name))
+    }
+
+    /// Takes erased streams out of all slices. `closing` belongs to the engine without them.
+    pub(crate) fn erase(&mut self, plan: &ErasurePlan, closing: Closing) {
+        if let Some(index) = &mut self.slices.state().index {
+            plan.slots.keys().for_each(|stream| index.erase(stream));
+        }
+        self.closing = closing;
+        self.look_again();
+    }
+
     /// Brings the index up to the engine, if the node has slices.
     ///
     /// # Errors
@@ -68,7 +94,7 @@ impl Relations {
         }
         let (head, has_groups) = (engine.head(), engine.view(STREAMS).is_some());
         let is_wanted = self.seen.is_some() || self.slices.is_wanted.load(Ordering::Acquire);
-        if !has_groups && !is_wanted || engine.position() != head {
+        if !is_wanted && !has_rights(engine) || engine.position() != head {
             return Ok(());
         }
         let after = self.seen.as_ref().map(|(position, _)| *position);
@@ -87,11 +113,7 @@ impl Relations {
         self.is_stale = false;
         let [streams, members] = &mut self.subscriptions;
         let (streams, members) = (poll(engine, STREAMS, streams), poll(engine, MEMBERS, members));
-        let mut closed = self.closing.update(engine, &mut *archive.log);
-        if let Some((name, problem)) = wrong_columns(engine) {
-            closed.is_all = true;
-            closed.notices.push(format!("no user has a group, since {name} is wrong: {problem}"));
-        }
+        let closed = self.closing.update(engine, &mut *archive.log);
 
         let mut state = self.slices.state();
         let State { index, effects, .. } = &mut *state;

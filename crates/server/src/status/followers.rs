@@ -187,7 +187,6 @@ pub(super) fn trace(
 
 #[cfg(test)]
 mod tests {
-    use everview_cluster::History;
 
     use super::*;
 
@@ -239,7 +238,11 @@ mod tests {
         let all = [add("curl/8.5", 70), add("Mozilla/5.0 Chrome/1 Safari/2", 20), add("node", 0)];
         all[2].wait();
 
-        let listed = followers.list(&Feed::new(History::default(), Position::new(100)), 2, now);
+        let listed = followers.list(
+            &Feed::new(crate::log::Histories::default(), Position::new(100)),
+            2,
+            now,
+        );
 
         let listed: Vec<_> = listed.iter().map(|it| (&*it.client, it.lag.events)).collect();
         assert_eq!(listed, [("Chrome", 80), ("curl/8.5", 30)]);

@@ -1,7 +1,7 @@
 //! All that the views have on disk: the log, its outline, and snapshots.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use everview_cluster::History;
@@ -17,6 +17,9 @@ use crate::log::{LogKeys, LogReader};
 const SNAPSHOTS: &str = "views.snapshots";
 const OUTLINE: &str = "views.outline";
 const EARLIER: [&str; 2] = ["views.snapshot", "views.new"];
+
+/// The folder with the files of erasures that are being prepared.
+const ERASURES: &str = "views.erasures";
 
 /// A sample of the log has this many runs of so many events.
 const SAMPLE: (u64, usize) = (1_000, 16);
@@ -55,11 +58,38 @@ impl Archive {
             // Usually there is none.
             let _ = fs::remove_file(file);
         }
+        if let Some(folder) = folder {
+            remove_folder(&folder.join(ERASURES));
+        }
         let (snapshots, outline) = (cache(SNAPSHOTS), Outline::new(cache(OUTLINE)));
         outline.folder.retain(&[outline::LABEL], head);
         let spilling = Spilling { folder: snapshots.path.clone(), bytes: budget.whole() };
         let keeps_all = folder.is_none();
         Self { log, ahead: None, head, snapshots, outline, budget, spilling, keeps_all }
+    }
+
+    /// Returns an empty archive for the log as it will be after an erasure, in a folder of its own.
+    pub(super) fn for_erasure(&self, log: Box<dyn LogReader>, number: u64) -> Self {
+        let folder = self.folder().map(|folder| folder.join(ERASURES).join(number.to_string()));
+        let empty = (log, History::default(), Position::START);
+        let archive =
+            Self::new(empty, folder.as_deref(), self.snapshots.keys.as_ref(), self.budget);
+        Self { spilling: self.spilling.clone(), keeps_all: self.keeps_all, ..archive }
+    }
+
+    /// Returns the folder that has its folders.
+    pub(super) fn folder(&self) -> Option<PathBuf> {
+        Some(self.snapshots.path.as_ref()?.parent()?.into())
+    }
+
+    /// Takes the outline and the snapshots of another archive, and leaves its own in that one's folder.
+    pub(super) fn take_over(&mut self, mut other: Self, label: &str) {
+        if let Some(aside) = other.folder().map(|folder| folder.join("replaced")) {
+            self.snapshots.replace_files(&other.snapshots, label, &aside);
+            self.outline.folder.replace_files(&other.outline.folder, outline::LABEL, &aside);
+        }
+        other.outline.folder = self.outline.folder.clone();
+        self.outline = other.outline;
     }
 
     /// Makes the engine keep all events: a late one of another region may belong anywhere.
@@ -147,5 +177,14 @@ impl Archive {
             }
         }
         Some(engine)
+    }
+}
+
+/// Removes a folder whose files may have the data of erased streams.
+pub(super) fn remove_folder(folder: &Path) {
+    if let Err(error) = fs::remove_dir_all(folder)
+        && error.kind() != std::io::ErrorKind::NotFound
+    {
+        crate::logging::warn!("cannot remove {}: {error}", folder.display());
     }
 }

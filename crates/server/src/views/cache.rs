@@ -2,11 +2,11 @@
 //!
 //! The name of a file has a hash of its label, of the log's history up to its position, and of the
 //! program. So a file that no longer fits is not found. Its content is a row of frames, each with its
-//! length and a checksum that goes on from the name and the frames before.
+//! length and a checksum that goes on from the position, the label and the frames before.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Write as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 use std::{env, process, time};
 
@@ -24,7 +24,7 @@ static PROGRAM: LazyLock<String> = LazyLock::new(|| {
 });
 
 /// The folder, and the log that it belongs to.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct CacheFolder {
     /// None for a node that stores nothing.
     pub(super) path: Option<PathBuf>,
@@ -43,7 +43,8 @@ impl CacheFolder {
 
     fn file(&self, label: &str, position: Position) -> io::Result<(PathBuf, Frames)> {
         let (path, name) = (self.path.as_ref(), self.name(label, position));
-        let frames = Frames { keys: self.keys.clone(), sum: Digest::of(name.as_bytes()) };
+        let sum = Digest::of(format!("{position} {label}").as_bytes());
+        let frames = Frames { keys: self.keys.clone(), sum };
         Ok((path.ok_or(io::ErrorKind::NotFound)?.join(name), frames))
     }
 
@@ -76,6 +77,22 @@ impl CacheFolder {
                 crate::logging::warn!("cannot remove {}: {error}", entry.path().display());
             }
         }
+    }
+
+    /// Moves all files into the folder `aside`, and takes those of another folder with a label instead.
+    pub(super) fn replace_files(&self, other: &Self, label: &str, aside: &Path) {
+        let Some(path) = &self.path else { return };
+        let moved = create_folder_for_owner(aside)
+            .and_then(|()| fs::rename(path, aside.join(path.file_name().unwrap_or_default())));
+        if moved.is_err() {
+            self.retain(&[], Position::START);
+        }
+        let take = |(position, _)| {
+            fs::rename(other.file(label, position)?.0, self.file(label, position)?.0)
+        };
+        // A file that is missing is made again when it is needed.
+        let _ = create_folder_for_owner(path)
+            .and_then(|()| other.list(label).into_iter().try_for_each(take));
     }
 
     pub(super) fn remove(&self, label: &str, position: Position) {

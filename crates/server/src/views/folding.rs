@@ -5,6 +5,7 @@
 //! short steps between the tasks.
 
 mod beside;
+mod erasing;
 mod start;
 
 use std::cell::OnceCell;
@@ -22,7 +23,9 @@ use super::snapshot;
 use super::windowed::Windowed;
 use super::{Archive, Message, Past, ViewsState, WholeTask};
 use crate::log::ERASED_STREAM;
+use crate::logging;
 use crate::slices::Relations;
+use erasing::Erasing;
 use start::restore;
 
 /// The most events that are read from the log at a time.
@@ -30,6 +33,10 @@ const PAGE_EVENTS: usize = 4_096;
 
 /// After running tasks for this long, the next step is folded even if more tasks are waiting.
 const MAX_TASK_TIME: Duration = Duration::from_millis(20);
+
+/// How long an erasure waits for one more task. The writer asks for one row after the other, and would
+/// wait for a step each time.
+const LINGER: Duration = Duration::from_micros(300);
 
 /// The time without events that counts as a pause, and between two looks at what is kept of the past.
 const IDLE_TIME: Duration = Duration::from_secs(1);
@@ -52,6 +59,9 @@ pub(super) struct Folding {
     /// The position after which a task has last wanted the events, and when.
     cursor: Option<(Position, Instant)>,
     past: FarPast,
+    erasing: Option<Erasing>,
+    /// The number of erasures that were begun. Each has a folder of that name.
+    erasures: u64,
     archive: Archive,
     /// The label of the snapshots of `current`.
     label: String,
@@ -98,6 +108,8 @@ impl Folding {
             whole_failed: None,
             cursor: None,
             past: FarPast::default(),
+            erasing: None,
+            erasures: 0,
             archive,
             label,
             owed: 0.0,
@@ -164,23 +176,21 @@ impl Folding {
             self.owed -= start.elapsed().as_secs_f64();
         }
         (self.owed, self.last_events) = (self.owed.min(0.0), Some(Instant::now()));
+        self.pace_erasure();
     }
 
     /// Handles messages until the last `Views` is dropped, then stores the views for the next
     /// start.
     pub(super) fn run(mut self, messages: &Receiver<Message>) {
         let mut turn = Instant::now();
+        let mut linger = Duration::ZERO;
         loop {
             self.update_slices();
             self.plan();
             self.publish_state();
             let message = if self.has_work() || !self.scans.is_empty() {
                 let is_turn = turn.elapsed() < MAX_TASK_TIME;
-                if is_turn {
-                    messages.recv_timeout(Duration::ZERO)
-                } else {
-                    Err(RecvTimeoutError::Timeout)
-                }
+                if is_turn { messages.recv_timeout(linger) } else { Err(RecvTimeoutError::Timeout) }
             } else if self.past.has_engine()
                 || self.current.kept_after.is_some()
                 || self.last_events.is_some()
@@ -189,6 +199,8 @@ impl Folding {
             } else {
                 messages.recv().map_err(RecvTimeoutError::from)
             };
+            linger =
+                if message.is_ok() && self.erasing.is_some() { LINGER } else { Duration::ZERO };
             match message {
                 Ok(message) => self.handle(message),
                 Err(RecvTimeoutError::Timeout) => {
@@ -238,10 +250,18 @@ impl Folding {
             Message::MoreInLog(last) => self.read_log(last),
             Message::Term(history) => self.archive.set_history(history),
             Message::Defined => self.state.send_modify(|_| {}),
-            Message::FoldAgain(history, head) => {
+            Message::Erasure(plan, step) => self.handle_erasure(plan, step),
+            Message::Rewritten { history, head, erased } => {
                 self.archive.set_history(history);
                 self.dry_runs.give_up();
-                self.fold_again(head);
+                if !self.finish_erasure(&erased, head) {
+                    logging::warn!(
+                        "past events have changed: reads wait until the log is folded again"
+                    );
+                    self.state.send_modify(|state| state.is_current = false);
+                    self.fold_again(head);
+                    self.state.send_modify(|state| state.is_current = state.failure.is_none());
+                }
             }
         }
     }
@@ -259,6 +279,7 @@ impl Folding {
     fn fold_again(&mut self, head: Position) {
         self.relations.forget(&mut self.current.folded.engine);
         (self.build, self.whole) = (None, None);
+        self.erasing = None;
         let questions = self.past.clear();
         // Definitions that are being built begin again afterwards.
         let coming = self.current.engine().coming().cloned();

@@ -14,14 +14,14 @@ use crate::log::{create_folder_for_owner, for_owner};
 
 /// Where engines spill, and how much of their past they keep in memory.
 #[derive(Debug, Clone)]
-pub(crate) struct Spilling {
+pub(super) struct Spilling {
     pub(super) folder: Option<PathBuf>,
     pub(super) bytes: u64,
 }
 
 impl Spilling {
     /// Spills the past of an engine, as far as it takes too much memory.
-    pub(crate) fn bound(&self, engine: &mut Engine) {
+    pub(super) fn bound(&self, engine: &mut Engine) {
         let is_over = |it: &Engine| self.bytes < it.window_bytes() + it.checkpointed().rows as u64;
         let Some(folder) = self.folder.as_ref().filter(|_| is_over(engine)) else { return };
         if engine.storage().is_none()

@@ -215,6 +215,50 @@ async fn files_are_encrypted_and_do_not_outlive_an_erasure_or_another_history() 
 }
 
 #[tokio::test]
+async fn a_prepared_erasure_folds_no_log_at_its_commit_and_brings_its_own_past() {
+    let mut rng = Rng::new(8);
+    let mut rig = Rig::new(VIEWS, 96 << 10, true);
+    rig.append(&mut rng, 9_000).await;
+    let mut preparation = rig.prepare_erasure("s-3");
+    rig.append(&mut rng, 2_000).await;
+    assert!(preparation.ready().await);
+    compare_head(&rig).await;
+    let files = rig.files();
+    let read = rig.events_read();
+
+    rig.erase("s-3");
+
+    compare_head(&rig).await;
+    compare_snapshot(&rig).await;
+    // The last commit may still have been missing, and a renewal reads some too.
+    assert!(rig.events_read() - read < 2_000, "{}", rig.events_read() - read);
+    preparation.ended().await;
+    assert!(files.iter().all(|file| !file.exists()));
+    compare_past(&mut rig, PointInTime::Time(Timestamp::from_millis(5_000_000))).await;
+    rig.append(&mut rng, 500).await;
+    compare_why(&mut rig).await;
+    drop(preparation);
+    rig.restart();
+    compare_head(&rig).await;
+    assert!(rig.events_read() < 9_000);
+}
+
+#[tokio::test]
+async fn new_definitions_outdate_a_prepared_erasure() {
+    let mut rng = Rng::new(9);
+    let mut rig = Rig::new(VIEWS, 96 << 10, true);
+    rig.append(&mut rng, 500).await;
+    let mut preparation = rig.prepare_erasure("s-3");
+    assert!(preparation.ready().await);
+
+    rig.define(&[VIEWS, OTHER_TABLE].concat(), &mut rng).await;
+
+    assert!(!preparation.ready().await);
+    rig.erase("s-3");
+    compare_head(&rig).await;
+}
+
+#[tokio::test]
 async fn the_events_after_a_cursor_come_back_from_a_snapshot_and_stay() {
     let (mut rig, mut rng) = (Rig::new(SMALL, 64 << 10, false).without_code(), Rng::new(5));
     // Views that have fallen far behind write fewer snapshots.

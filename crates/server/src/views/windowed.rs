@@ -6,7 +6,7 @@
 
 use std::time::{Duration, Instant};
 
-use everview_core::{Engine, Position};
+use everview_core::{Changeover, Engine, Position};
 
 use super::second::SecondEngine;
 use super::snapshot::SnapshotWriter;
@@ -92,6 +92,16 @@ impl Windowed {
         (self.snapshot, self.is_stuck) = (next.snapshot, false);
         self.folded.unchecked = u64::MAX;
         self.folded.engine.hand_over(next.folded.engine)
+    }
+
+    /// Goes on as one that has folded other events, and drops the present engine.
+    pub(super) fn change_over(&mut self, mut next: Self, changeover: Changeover) {
+        let mut engine = std::mem::take(&mut self.folded.engine);
+        engine.change_over(next.folded.engine, changeover);
+        next.folded.engine = engine;
+        next.folded.unchecked = u64::MAX;
+        // A snapshot that is under way has its file in another folder.
+        *self = Self { spacing: self.spacing, chore: None, ..next };
     }
 
     /// Gives up a renewal, because the engine may have other views written in Rust now.

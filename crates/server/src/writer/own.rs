@@ -7,7 +7,10 @@ use std::time::{Duration, Instant};
 use everview_core::Position;
 
 use super::group::{Group, GroupParts};
-use super::{ClusterJob, Job, LogChange, MAX_GROUP_EVENTS, Publish, Request, WriterThread};
+use super::{
+    ClusterJob, Erase, Erased, Job, LogChange, MAX_GROUP_EVENTS, Publish, Request, WriteError,
+    WriterThread,
+};
 use crate::feed::Commit;
 use crate::log::EventLog;
 
@@ -86,15 +89,8 @@ impl WriterThread<OwnLog> {
             Job::Erase(erase, answer) => {
                 // The group may have events of the stream, which need its key to be written.
                 self.begin_anew(group);
-                let log = self.log.as_mut();
-                let erased = erase.check(log).and_then(|()| Ok(log.erase(&erase.stream)?));
-                if let Ok(Some(_)) = erased {
-                    let OwnLog { log, publish } = &mut self.log;
-                    publish(LogChange::Rewritten(log.history().clone(), log.head()));
-                    self.rules.forget();
-                }
                 // The client may have hung up.
-                let _ = answer.send(erased);
+                let _ = answer.send(self.erase(&erase));
             }
             Job::Cluster(ClusterJob::Define(text) | ClusterJob::Replace { text, .. }, answer) => {
                 self.define(&text);
@@ -104,6 +100,26 @@ impl WriterThread<OwnLog> {
             Job::Cluster(_, answer) => drop(answer.send(Ok(()))),
             Job::Aside(task) => self.run_aside(task),
         }
+    }
+
+    fn erase(&mut self, erase: &Erase) -> Result<Erased, WriteError> {
+        if let Err(objection) = self.check_erasure(erase) {
+            return Ok(Err(objection));
+        }
+        let OwnLog { log, publish } = &mut self.log;
+        let lineage = log.history().lineage();
+        let streams: Vec<_> = erase.plan.slots.keys().cloned().collect();
+        let erased =
+            log.erase_all(&streams).map(|all| all.into_iter().flatten().collect::<Vec<_>>());
+        // An erasure may count although its last step has failed.
+        if erased.is_ok() || lineage != log.history().lineage() {
+            publish(LogChange::rewritten(
+                &**log,
+                erased.iter().flatten().map(|it| it.stream.clone()),
+            ));
+            self.rules.forget();
+        }
+        Ok(Ok(erased?))
     }
 
     /// Writes a group, and puts an empty one in its place.

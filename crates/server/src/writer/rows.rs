@@ -35,7 +35,7 @@ pub(crate) struct NeededRow {
 
 /// The views as the writer sees them.
 pub(super) struct WriterViews {
-    views: Views,
+    pub(super) views: Views,
     /// An engine without views and events, which has the upcasters of the definitions.
     pub(super) upcasters: Engine,
     /// The views of the definitions. In a cluster, the thread of the views learns of them later.

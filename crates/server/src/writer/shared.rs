@@ -12,9 +12,9 @@ use everview_core::command::Outcome;
 use everview_protocol::wire::MemberRole;
 use opentelemetry::Context;
 
-use super::{Appended, Job, MAX_GROUP_EVENTS, Request, WriteError, WriterThread, memo};
+use super::{Appended, Erased, Job, MAX_GROUP_EVENTS, Request, WriteError, WriterThread, memo};
 use crate::cluster::{Change, Replica};
-use crate::log::{ERASED_STREAM, Erasure, EventLog as _, LogError, OWN_SOURCE};
+use crate::log::{Erasure, EventLog as _, LogError, OWN_SOURCE, erased_name};
 use crate::traces::Spans;
 
 /// How long a request waits for the store or for a leader. An election of `JetStream` fits in.
@@ -53,7 +53,7 @@ enum Done {
     Append(Appended),
     Command(Outcome),
     Memos(bool),
-    Erase(Option<Erasure>),
+    Erase(Erased),
     Cluster,
 }
 
@@ -93,10 +93,11 @@ impl WriterThread<Replica> {
     fn step(&mut self, queue: &mut VecDeque<Pending>) -> Result<bool, LogError> {
         self.log.keep_up()?;
         self.log.erase_again()?;
+        let is_destroying = self.log.destroy_secrets()?;
         self.follow_log();
         if queue.is_empty() {
             self.log.try_store();
-            return Ok(false);
+            return Ok(is_destroying);
         }
         let reads = |pending: &Pending| matches!(pending.job, Job::Cluster(ClusterJob::CatchUp, _));
         // A standby may have been made the leader a moment ago.
@@ -147,16 +148,20 @@ impl WriterThread<Replica> {
         let (change, done) = match &jobs[0].job {
             Job::Erase(erase, _) => {
                 self.log.catch_up()?;
-                if let Err(outdated) = erase.check(&mut self.log.copy) {
-                    return Ok(vec![Err(outdated)]);
+                if let Err(objection) = self.check_erasure(erase) {
+                    return Ok(vec![Ok(Done::Erase(Err(objection)))]);
                 }
-                match self.log.copy.slot(&erase.stream) {
-                    Ok(Some((slot, events))) => {
-                        let stream = format!("{ERASED_STREAM}{slot}");
-                        (Change::Erasure(slot), Done::Erase(Some(Erasure { events, stream })))
-                    }
-                    none => return Ok(vec![none.map(|_| Done::Erase(None)).map_err(Into::into)]),
-                }
+                let erased = erase.plan.slots.iter().map(|(stream, slot)| {
+                    Ok(Erasure {
+                        events: self.log.copy.version(stream)?,
+                        stream: erased_name(*slot),
+                    })
+                });
+                let erased = erased.collect::<Result<_, LogError>>()?;
+                (
+                    Change::erasure(erase.plan.slots.values().copied().collect()),
+                    Done::Erase(Ok(erased)),
+                )
             }
             Job::Cluster(ClusterJob::Define(text), _) => {
                 (Change::Definitions(text.clone()), Done::Cluster)

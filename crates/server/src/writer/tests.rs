@@ -226,20 +226,6 @@ async fn an_idempotency_key_belongs_to_one_command_in_all_streams() {
     assert_eq!(writer_on_log.writer.dispatch(paid).await.unwrap(), accepted(3, 3));
 }
 
-#[test]
-fn the_check_of_an_erasure_holds_for_one_version_and_lineage() {
-    let mut log = crate::log::MemoryLog::default();
-    log.lead().unwrap();
-    let erase =
-        |version| Erase { stream: "s".into(), checked: Some((version, log.history().lineage())) };
-    let (current, other) = (erase(0), erase(1));
-
-    assert!(current.check(&mut log).is_ok());
-    assert!(matches!(other.check(&mut log), Err(WriteError::Precondition { found: 0, .. })));
-    log.lead().unwrap();
-    assert!(current.check(&mut log).is_err());
-}
-
 #[tokio::test]
 async fn memos_are_added_all_or_none_and_outlive_a_restart() {
     let folder = tempfile::tempdir().unwrap();

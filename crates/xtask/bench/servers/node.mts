@@ -5,89 +5,25 @@
 // It prints the figures as JSON, for logs of EVENTS events and of ten times as many. TMPDIR must be on a disk.
 
 import assert from "node:assert/strict";
-import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { createHash } from "node:crypto";
-import { once } from "node:events";
-import { appendFileSync, cpSync, createReadStream, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { execFileSync } from "node:child_process";
+import { appendFileSync, cpSync, createReadStream, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
+
+import { batches, folder, listening, note, ORDERS, printFigures, seconds } from "./long-log.mjs";
 
 const [everview, release, packageFolder, python, nats] = process.argv.slice(2);
 const [EVENTS, ROUNDS] = process.argv.slice(7).map(Number);
 const PROGRAMS = Object.entries({ everview, release });
 
-/** The events of a request, the requests at a time, and the events of a round of writes. */
-const [BATCH, CONNECTIONS, WRITTEN] = [500, 4, Math.ceil(EVENTS / 5_000) * 500];
-const ORDERS = "crates/core/src/orders/views.toml";
+/** The requests at a time, and the events of a round of writes. */
+const [CONNECTIONS, WRITTEN] = [4, Math.ceil(EVENTS / 5_000) * 500];
 const HEAVY = "/views/orders?where=total_cents%20%25%207%20=%203&order=total_cents%20DESC&limit=10";
 
-const folder = mkdtempSync(join(tmpdir(), "everview-"));
-const running = new Set<ChildProcess>();
-process.on("exit", () => {
-  for (const program of running) program.kill("SIGKILL");
-  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
-});
-for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130));
 const [FILE, ARTICLES] = [join(folder, "orders.ndjson"), join(folder, "articles.toml")];
 writeFileSync(ARTICLES, '[views.articles]\nkey = "data.sku"\non.ItemAdded.add.sold = "data.quantity"\n');
-
-/** Returns an event by its number. An order has five, and a hundred orders are open at a time. */
-function event(number: number): string {
-  const [order, step] = [Math.floor(number / 500) * 100 + (number % 100), Math.floor((number % 500) / 100)];
-  const item = [
-    "ItemAdded",
-    { sku: `sku-${number % 100}`, quantity: 1 + (number % 3), price_cents: 100 + ((number * 31) % 4_999) },
-  ];
-  const placed = {
-    customer: `customer-${(order * 7_919) % 5_000}`,
-    region: ["north", "south", "east", "west"][order % 4],
-  };
-  const [type, data] = [["OrderPlaced", placed], item, item, ["OrderPaid", { method: "card" }], ["OrderShipped", {}]][
-    step
-  ];
-  const id = createHash("md5")
-    .update(`${number}`)
-    .digest("hex")
-    .replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
-  const time = new Date(1.76e12 + number * 100).toISOString();
-  return JSON.stringify({ specversion: "1.0", id, source: "/shop", type, subject: `order-${order}`, time, data });
-}
-
-/** Returns the lines of the events from a number on, in batches. */
-function batches(first: number, count: number): string[] {
-  const batch = (from: number) => Array.from({ length: BATCH }, (_, at) => `${event(from + at)}\n`).join("");
-  return Array.from({ length: count / BATCH }, (_, number) => batch(first + number * BATCH));
-}
-
-async function seconds(work: () => Promise<unknown>): Promise<number> {
-  const start = performance.now();
-  await work();
-  return (performance.now() - start) / 1_000;
-}
-
-/** Starts a program, and returns it when it has printed its address. */
-async function listening(command: string, options: string[], pattern: RegExp) {
-  const program = spawn(command, options, { stdio: ["ignore", "ignore", "pipe"] });
-  running.add(program);
-  const ended = once(program, "close").then(() => running.delete(program));
-  const address = await new Promise<string>((resolve, reject) => {
-    const said: string[] = [];
-    createInterface({ input: program.stderr }).on("line", (line) => {
-      said.push(line);
-      for (const found of line.match(pattern) ?? []) resolve(found);
-    });
-    ended.then(() => reject(new Error(said.join("\n"))));
-  });
-  const end = async (signal: NodeJS.Signals) => {
-    program.kill(signal);
-    await ended;
-  };
-  return { program, address, end };
-}
 
 /** Starts a node, and returns it when it is ready. */
 async function start(command: string, data: string, views: string, ...more: string[]) {
@@ -119,13 +55,6 @@ async function start(command: string, data: string, views: string, ...more: stri
   };
 }
 type Node = Awaited<ReturnType<typeof start>>;
-
-const figures = new Map<string, number[]>();
-function note(name: string, size: number, who: string, figure: number) {
-  const key = `${name} ${size} ${who}`;
-  figures.set(key, [...(figures.get(key) ?? []), figure]);
-  console.error(`${key}: ${figure.toFixed(2)}`);
-}
 
 /** Returns the milliseconds of the slowest read by key while a query sorts a seventh of all orders. */
 async function longestRead(node: Node): Promise<number> {
@@ -255,5 +184,4 @@ for (const size of [1, 10]) {
   await measureSmallView(size, head + ROUNDS * WRITTEN);
   for (const [who] of PROGRAMS) rmSync(join(folder, who), { recursive: true });
 }
-const median = (all: number[]) => all.sort((a, b) => a - b)[Math.floor(all.length / 2)];
-console.log(JSON.stringify(Object.fromEntries([...figures].map(([key, all]) => [key, median(all)]))));
+printFigures();

@@ -8,7 +8,7 @@ use std::thread;
 use anyhow::{Context as _, Result, ensure};
 
 use super::report::{Report, Row};
-use super::{Size, change, growth, rules, simulator, timeline, visit};
+use super::{Size, change, erasure, growth, rules, simulator, timeline, visit};
 use crate::{project, shell};
 
 const FILE: &str = "docs/measured.md";
@@ -24,7 +24,7 @@ const RULES: &str = "Rules in TypeScript";
 const VISIT: &str = "A page in Chromium";
 
 /// The sections, in order.
-const SECTIONS: [(&str, Body); 11] = [
+const SECTIONS: [(&str, Body); 12] = [
     ("Order events into the four order views", folding),
     ("The same views declared and written in Rust", declared),
     ("Keeping derived views up, nanoseconds a changed row", derived),
@@ -35,6 +35,7 @@ const SECTIONS: [(&str, Body); 11] = [
     (VISIT, visit),
     ("The dashboard of a long log", first_rows),
     ("A node as its log grows", growth),
+    ("Erasures", erasure),
     ("Sizes", sizes),
 ];
 
@@ -271,6 +272,20 @@ fn growth(report: &Report) -> String {
         let head = "| what | in | Everview | beside it | ten times the events | beside it |\n";
         out.insert_str(0, &[head, "|---|---|---|---|---|---|\n"].concat());
         out.push_str("\nIn brackets: the figure of Everview as a multiple of the other.\n");
+    }
+    out
+}
+
+fn erasure(report: &Report) -> String {
+    let mut out = String::from(
+        "The log has the four views of orders and a slice for each customer. Every 10 ms, somebody reads a row,\n\
+         and a user sends a command and waits for its event in their slice.\n\n\
+         | what | in | Everview | ten times the events | goal |\n|---|---|---|---|---|\n",
+    );
+    for (name, unit, goal, words) in erasure::FIGURES {
+        let row = |length| report.get(&format!("erasure-{name}-{length}x"), "everview").map(number);
+        let [Some(short), Some(long)] = growth::LENGTHS.map(row) else { return String::new() };
+        let _ = writeln!(out, "| {words} | {unit} | {short} | {long} | {goal} |");
     }
     out
 }

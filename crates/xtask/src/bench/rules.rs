@@ -1,5 +1,7 @@
 //! The rules of the orders in a node: in TypeScript beside Rust, and on short and long streams.
 
+use std::process::Command;
+
 use anyhow::Result;
 
 use super::Size;
@@ -22,18 +24,23 @@ pub(super) const FIGURES: [(&str, &str, &str, &str); 4] = [
     ),
 ];
 
-/// Builds the server and measures it.
-pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {
+/// Builds the server, the module of the orders and a script. Returns the script with the first two as arguments.
+pub(super) fn script_with_rules(name: &str) -> Result<Command> {
     let built = project::empty_target("bench-rules")?;
     let mut esbuild = node::esbuild()?;
-    esbuild.args([format!("{FOLDER}/orders.ts"), format!("{FOLDER}/rules.mts")]);
+    esbuild.args([format!("{FOLDER}/orders.ts"), format!("{FOLDER}/{name}.mts")]);
     esbuild.args(["--platform=node", "--out-extension:.js=.mjs"]);
     shell::run(esbuild.arg(format!("--outdir={}", built.display())))?;
     shell::run(&mut shell::cargo("build --release --package everview-server"))?;
     let mut script = shell::command("node");
-    script.arg(built.join("rules.mjs")).arg(project::target("release/everview"));
-    let figures =
-        measured("rules", script.arg(built.join("orders.mjs")).arg(size.rounds.to_string()))?;
+    script.arg(built.join(format!("{name}.mjs"))).arg(project::target("release/everview"));
+    script.arg(built.join("orders.mjs"));
+    Ok(script)
+}
+
+/// Builds the server and measures it.
+pub(super) fn run(size: Size, report: &mut Report) -> Result<()> {
+    let figures = measured("rules", script_with_rules("rules")?.arg(size.rounds.to_string()))?;
     for (name, unit, ..) in FIGURES {
         report.add(name, "everview-native", figures.figure(name), unit);
     }

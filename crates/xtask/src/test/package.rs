@@ -50,6 +50,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
     let quick = [
         "network.test.mjs",
         "damage.test.mjs",
+        "erasure.test.mjs",
         "failover.test.mjs",
         "full.test.mjs",
         "import.test.mjs",

@@ -162,3 +162,17 @@ fn duplicates_are_known_within_the_window_also_after_a_snapshot() {
         assert_eq!(engine.append(Epoch::new(1), &forgotten), Ok(Position::new(6)));
     }
 }
+
+#[test]
+fn an_erased_event_is_not_set_aside_and_holds_back_no_other() {
+    let by_data = table("data.k", &[("Added", &["add n = data.n"])]);
+    let shared = table("type", &[("Added", &["add n = COALESCE(data.n, 'none')"])]);
+    let views = definitions(&[("by_data", by_data), ("shared", shared)]);
+    let after =
+        |stream| engine(&views, &[("Added", stream, "null"), ("Added", "b", r#"{"k":1,"n":2}"#)]);
+
+    assert_eq!(after("a").quarantine().count(), 3);
+    let erased = after("$erased-7");
+    assert_eq!(erased.quarantine().count(), 0);
+    assert_eq!(erased.view("shared").unwrap().rows().count(), 1);
+}

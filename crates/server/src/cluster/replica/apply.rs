@@ -14,7 +14,7 @@ use super::{Patience, Replica, of_other_log};
 use crate::clock;
 use crate::cluster::entry::{Change, Entry, EntryHash, encode, hash, read_or_skip};
 use crate::feed::Commit;
-use crate::log::{EventLog as _, GroupRows, LogError};
+use crate::log::{EventLog as _, GroupRows, Histories, LogError};
 use crate::logging;
 use crate::traces::Spans;
 use crate::writer::LogChange;
@@ -137,7 +137,7 @@ impl Replica {
         self.copy.clear()?;
         self.sent.is_copied = false;
         (self.mark, self.needs_term, self.waiting_since) = (Mark::default(), true, None);
-        (self.publish)(LogChange::Rewritten(self.copy.history().clone(), self.copy.head()));
+        (self.publish)(LogChange::rewritten(&self.copy, []));
         self.read_erasures()?;
         self.load_secrets()
     }
@@ -203,7 +203,7 @@ impl Replica {
                 let (lineage, epoch) = (Lineage::new(lineage), Epoch::new(epoch));
                 self.copy.begin(Term { lineage, epoch, first: self.copy.head().next() })?;
                 self.highest = self.highest.max(epoch);
-                (self.publish)(LogChange::Term(self.copy.history().clone()));
+                (self.publish)(LogChange::Term(Histories::of(&self.copy)));
                 if leader != mark.leader {
                     let mut members = self.cluster.members();
                     (members.leader, members.listening) = (leader.clone(), Instant::now());
@@ -214,7 +214,8 @@ impl Replica {
                 }
                 mark.leader = leader;
             }
-            Change::Erasure(slot) => self.erase(slot)?,
+            Change::Erasure(slot) => self.erase(&[slot])?,
+            Change::Erasures(slots) => self.erase(&slots)?,
             Change::Definitions(text) => {
                 self.copy
                     .set_note((DEFINITIONS, &self.store.wrapping.wrap(0, text.as_bytes())?))?;

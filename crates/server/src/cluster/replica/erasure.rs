@@ -5,7 +5,7 @@
 
 use super::Replica;
 use crate::cluster::entry::Change;
-use crate::log::{ERASED_STREAM, EventLog as _, GroupRows, LogError};
+use crate::log::{GroupRows, LogError, erased_name};
 use crate::logging;
 use crate::writer::LogChange;
 
@@ -24,17 +24,28 @@ impl Replica {
             self.copy.note_erasure(slot)?;
             self.store.forget_secret(slot)?;
         }
-        self.publish_erasures();
+        self.publish_erasures(&[]);
         self.keep_secrets(0..usize::MAX)
     }
 
     /// Applies the entry of an erasure.
-    pub(super) fn erase(&mut self, slot: u32) -> Result<(), LogError> {
-        self.store.forget_secret(slot)?;
-        self.publish_erasures();
-        self.copy.note_erasure(slot)?;
-        self.keep_erasure(slot)?;
-        self.store.destroy_secret(slot)
+    pub(super) fn erase(&mut self, slots: &[u32]) -> Result<(), LogError> {
+        slots.iter().try_for_each(|slot| self.store.forget_secret(*slot))?;
+        self.publish_erasures(slots);
+        slots.iter().try_for_each(|slot| self.copy.note_erasure(*slot))?;
+        self.keep_erasures(slots)?;
+        self.cluster.members().erasures.doomed.extend(slots);
+        self.destroy_secrets().map(drop)
+    }
+
+    /// Destroys the erased secrets of one block in the store, so that writes go on between the
+    /// blocks. Returns true if there are more.
+    pub(crate) fn destroy_secrets(&mut self) -> Result<bool, LogError> {
+        let doomed = self.cluster.members().erasures.doomed.clone();
+        self.store.destroy_secrets(&doomed)?;
+        let doomed = &mut self.cluster.members().erasures.doomed;
+        doomed.retain(|slot| self.store.undestroyed.contains(slot));
+        Ok(!doomed.is_empty())
     }
 
     /// Gets the secrets for the next group, except those of streams that were erased before.
@@ -43,20 +54,20 @@ impl Replica {
             (self.store.need_secrets(count)?, self.erased_streams.slots_in(rows));
         erased.iter().try_for_each(|slot| self.store.forget_secret(*slot))?;
         if are_loaded || !erased.is_empty() {
-            self.publish_erasures();
+            self.publish_erasures(&[]);
         }
         self.keep_secrets(self.kept_secrets..usize::MAX)?;
-        erased.into_iter().try_for_each(|slot| self.keep_erasure(slot))
+        self.keep_erasures(&erased)
     }
 
     /// Appends the erasures whose secrets the store has again.
     pub(crate) fn erase_again(&mut self) -> Result<(), LogError> {
-        while !self.store.undestroyed.is_empty()
+        while self.lost_erasure().is_some()
             && self.take_turn()?
-            && let Some(&slot) = self.store.undestroyed.first()
+            && let Some(slot) = self.lost_erasure()
         {
             if self.send(&self.entry(Change::Erasure(slot))?)? {
-                let stream = format!("{ERASED_STREAM}{slot}");
+                let stream = erased_name(slot);
                 logging::warn!("the shared log had lost an erasure: {stream} is erased again");
                 self.cluster.members().erased_again.push(stream);
             }
@@ -64,9 +75,17 @@ impl Replica {
         Ok(())
     }
 
-    fn publish_erasures(&mut self) {
+    fn lost_erasure(&self) -> Option<u32> {
+        self.store.undestroyed.difference(&self.cluster.members().erasures.doomed).next().copied()
+    }
+
+    /// Tells the node if more is erased now. `slots` are those of an entry, if that is the reason.
+    fn publish_erasures(&mut self, slots: &[u32]) {
         if self.copy.notice_erasures() {
-            (self.publish)(LogChange::Rewritten(self.copy.history().clone(), self.copy.head()));
+            (self.publish)(LogChange::rewritten(
+                &self.copy,
+                slots.iter().map(|slot| erased_name(*slot)),
+            ));
         }
     }
 }

@@ -20,7 +20,7 @@ impl Replica {
         });
         if !secrets.is_empty() {
             let file = self.folder.join(COPY).join(SECRETS);
-            overwrite(&file, (slots.start * SLOT_BYTES) as u64, secrets.as_flattened())?;
+            overwrite(&file, [slots.start], secrets.as_flattened())?;
         }
         if slots.start <= self.kept_secrets {
             self.kept_secrets = self.kept_secrets.max(slots.start + secrets.len());
@@ -28,9 +28,13 @@ impl Replica {
         Ok(())
     }
 
-    /// Overwrites an erased secret in the file.
-    pub(super) fn keep_erasure(&mut self, slot: u32) -> Result<(), LogError> {
-        self.keep_secrets(slot as usize..slot as usize + 1)
+    /// Overwrites erased secrets in the file.
+    pub(super) fn keep_erasures(&self, slots: &[u32]) -> Result<(), LogError> {
+        if !slots.is_empty() {
+            let file = self.folder.join(COPY).join(SECRETS);
+            overwrite(&file, slots.iter().map(|slot| *slot as usize), ERASED_SECRET)?;
+        }
+        Ok(())
     }
 }
 
@@ -55,16 +59,20 @@ pub(super) fn forget_erased(copy: &mut SqliteLog) -> Result<(), LogError> {
     Ok(())
 }
 
-/// Writes bytes at an offset, unless they are there. No old secret is left in another place.
-fn overwrite(file: &Path, offset: u64, bytes: &[u8]) -> io::Result<()> {
+/// Writes bytes from each of these slots on, unless they are there. No old secret is left in another place.
+fn overwrite(file: &Path, slots: impl IntoIterator<Item = usize>, bytes: &[u8]) -> io::Result<()> {
     let mut file = for_owner().read(true).write(true).create(true).open(file)?;
-    let mut known = Vec::with_capacity(bytes.len());
-    file.seek(SeekFrom::Start(offset))?;
-    (&file).take(bytes.len() as u64).read_to_end(&mut known)?;
-    if known == bytes {
-        return Ok(());
+    let mut has_changed = false;
+    for slot in slots {
+        let start = SeekFrom::Start((slot * SLOT_BYTES) as u64);
+        let mut known = Vec::with_capacity(bytes.len());
+        file.seek(start)?;
+        (&file).take(bytes.len() as u64).read_to_end(&mut known)?;
+        if known != bytes {
+            file.seek(start)?;
+            file.write_all(bytes)?;
+            has_changed = true;
+        }
     }
-    file.seek(SeekFrom::Start(offset))?;
-    file.write_all(bytes)?;
-    file.sync_data()
+    if has_changed { file.sync_data() } else { Ok(()) }
 }

@@ -1,6 +1,8 @@
 //! The secrets of subjects in a cluster: in blocks beside the shared log, encrypted with the key
 //! file. They are not part of the log, so an erasure can overwrite one. Nodes have them in memory.
 
+use std::collections::BTreeSet;
+
 use super::StoreConnection;
 use crate::log::{ERASED_SECRET, LogError, LogKeys, SLOT_BYTES};
 
@@ -76,17 +78,26 @@ impl StoreConnection {
         Ok(())
     }
 
-    /// Destroys a forgotten secret in the store. Every node does so, in case the first one dies.
-    pub(super) fn destroy_secret(&mut self, slot: u32) -> Result<(), LogError> {
-        while self.undestroyed.contains(&slot) {
-            let (revision, mut secrets) = self.block(slot / BLOCK)?.ok_or_else(|| missing(slot))?;
-            if erase(&mut secrets[(slot % BLOCK) as usize]) {
-                self.set_block(slot / BLOCK, revision, &secrets)?;
-            } else {
-                self.undestroyed.remove(&slot);
+    /// Destroys forgotten secrets in the store: those of `slots` that are in the block of the first.
+    /// Every node does so, in case the first one dies.
+    pub(super) fn destroy_secrets(&mut self, slots: &BTreeSet<u32>) -> Result<(), LogError> {
+        let Some(&first) = slots.intersection(&self.undestroyed).next() else { return Ok(()) };
+        let block = first / BLOCK;
+        let slots: Vec<u32> = slots
+            .intersection(&self.undestroyed)
+            .copied()
+            .take_while(|slot| slot / BLOCK == block)
+            .collect();
+        loop {
+            let (revision, mut secrets) = self.block(block)?.ok_or_else(|| missing(first))?;
+            let erased =
+                slots.iter().filter(|slot| erase(&mut secrets[(*slot % BLOCK) as usize])).count();
+            if erased == 0 {
+                self.undestroyed.retain(|slot| !slots.contains(slot));
+                return Ok(());
             }
+            self.set_block(block, revision, &secrets)?;
         }
-        Ok(())
     }
 
     /// Returns the slots before `end` that only the store says are erased.

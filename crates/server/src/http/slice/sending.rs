@@ -13,7 +13,7 @@ use everview_protocol::wire::{
 use futures_util::{StreamExt as _, stream};
 use tokio::time::{Instant, sleep_until, timeout};
 
-use crate::feed::{for_followers, lineage_at};
+use crate::feed::{Followed, for_followers, lineage_at};
 use crate::http::event_stream;
 use crate::http::following::{heartbeat, spread, until_next_history};
 use crate::http::guard::Limited;
@@ -101,11 +101,12 @@ impl Sending {
         let alive =
             stream::unfold((Box::pin(pieces), Arc::clone(&node)), move |mut state| async move {
                 let piece = timeout(patience, state.0.next()).await;
-                let beat = || heartbeat(&state.1, Limited(true), PulseNotes::default());
+                let beat =
+                    || heartbeat(&state.1, Followed::Slice, Limited(true), PulseNotes::default());
                 Some((piece.unwrap_or_else(|_| Some(beat()))?, state))
             });
         let pieces = stream::iter([first.into()]).chain(alive);
-        until_next_history(node, (&history, Limited(true)), pieces)
+        until_next_history(node, Followed::Slice, &history, Limited(true), pieces)
     }
 
     /// Returns the next bytes to send, or none to end the connection.
@@ -119,7 +120,7 @@ impl Sending {
         }
         self.connected.reach(self.unsent.last().map_or(self.position, |(next, _)| next.previous()));
         // The events may be those of a term that this follower was not told.
-        (!text.is_empty() && self.node.feed.lineage() == self.history.lineage())
+        (!text.is_empty() && self.node.feed.lineage(Followed::Slice) == self.history.lineage())
             .then(|| text.into())
     }
 
@@ -136,17 +137,23 @@ impl Sending {
             }
         }
         if !self.unsent.is_empty() {
-            self.write_events(text).await?;
+            let written = self.write_events(text).await;
+            if written.is_err() {
+                // A stream may have been erased, which the index is about to learn.
+                self.node.views.catch_up().await;
+            }
             if self.following.has_lost() {
                 self.compare(text);
                 return Ok(());
             }
+            written?;
         }
         if self.unsent.is_empty() && self.heartbeat <= Instant::now() {
             self.heartbeat = Instant::now() + spread(self.pause);
             let mut notes = PulseNotes::default();
             (notes.sent, notes.sum) = (Some(self.position), Some(self.sum.with(self.sent)));
-            text.push_str(&String::from_utf8_lossy(&heartbeat(&self.node, Limited(true), notes)));
+            let beat = heartbeat(&self.node, Followed::Slice, Limited(true), notes);
+            text.push_str(&String::from_utf8_lossy(&beat));
         }
         Ok(())
     }

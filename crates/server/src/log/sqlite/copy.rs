@@ -59,12 +59,6 @@ impl SqliteLog {
         })
     }
 
-    /// Returns the slot of the secret of a stream, and the number of its events.
-    pub(crate) fn slot(&mut self, stream: &str) -> Result<Option<(u32, u64)>, LogError> {
-        self.shared.keys.as_ref().ok_or(LogError::NotEncrypted)?;
-        self.end_of(stream).map(|end| end.slot.map(|slot| (slot, end.version)))
-    }
-
     /// Derives the history again after secrets have changed. Returns true if it is another one.
     pub(crate) fn notice_erasures(&mut self) -> bool {
         std::mem::replace(&mut self.history, self.shared.shown(&self.stored)) != self.history

@@ -20,6 +20,7 @@ impl Folding {
             self.whole_needed = Some(Instant::now());
         }
         self.run_waiting();
+        self.drop_outdated_erasure();
         if self.whole_needed.take_if(|time| !is_recent(time)).is_some()
             | self.cursor.take_if(|(_, time)| !is_recent(time)).is_some()
         {
@@ -58,6 +59,7 @@ impl Folding {
 
     pub(super) fn has_work(&self) -> bool {
         self.current.has_chore()
+            || self.has_erasure_work()
             || self.past.has_work()
             || self.dry_runs.has_work()
             || self.lacking().is_some()
@@ -72,6 +74,9 @@ impl Folding {
         }
         if self.current.has_chore() {
             self.work_on_chore();
+        }
+        if self.has_erasure_work() {
+            self.work_on_erasure();
         }
         if self.past.has_work() {
             let bytes = self.room(self.past.bytes());
@@ -103,7 +108,8 @@ impl Folding {
     /// Returns the bytes of all engines.
     fn bytes(&self) -> u64 {
         let others = [&self.build, &self.whole].into_iter().flatten().map(SecondEngine::bytes);
-        self.current.bytes() + self.past.bytes() + others.sum::<u64>()
+        let erased = self.erased_views().map_or(0, |it| it.windowed.bytes());
+        self.current.bytes() + self.past.bytes() + erased + others.sum::<u64>()
     }
 
     fn is_crowded(&self) -> bool {
@@ -111,7 +117,7 @@ impl Folding {
     }
 
     /// Returns the bytes that a second engine may take, which has so many now.
-    fn room(&self, own: u64) -> u64 {
+    pub(super) fn room(&self, own: u64) -> u64 {
         self.archive.budget.beside(self.bytes() - own)
     }
 

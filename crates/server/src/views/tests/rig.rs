@@ -19,7 +19,7 @@ use crate::log::{
     Draft, EventLog as _, LogError, LogKeys, LogReader, MemoryLog, Record, erased_json,
 };
 use crate::traces::Spans;
-use crate::views::{Archive, LogEngine, MemoryBudget, Views};
+use crate::views::{Archive, ErasurePlan, LogEngine, MemoryBudget, Preparation, Views};
 
 pub(super) const VIEWS: &str = r#"
 [upcasters.Old]
@@ -291,9 +291,15 @@ impl Rig {
         while self.whole.read(&mut *log, usize::MAX).unwrap() {}
     }
 
+    /// Lets the views prepare an erasure. The log must have one term, since the next history has.
+    pub(super) fn prepare_erasure(&self, stream: &str) -> Preparation {
+        let plan = ErasurePlan { slots: [(stream.into(), 0)].into() };
+        self.views.prepare_erasure(&plan.into(), Box::new(self.log.clone()))
+    }
+
     pub(super) fn erase(&mut self, stream: &str) {
         self.erase_in_log(stream);
         let log = self.log.0.lock().unwrap();
-        self.views.fold_again(log.history().clone(), log.head());
+        self.views.rewrite(log.history().clone(), log.head(), ["$erased-0".into()].into());
     }
 }

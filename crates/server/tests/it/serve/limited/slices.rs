@@ -206,6 +206,32 @@ fn doubtful_rights_are_closed_until_new_definitions_mend_them() {
 }
 
 #[test]
+fn an_erased_stream_leaves_its_slices_and_nobody_gets_an_event_again() {
+    for is_away in [false, true] {
+        let shop = start();
+        let [mut ann, mut bob] = ["ann", "bob"].map(|name| shop.follow("", user(name)));
+        let mut cy = shop.follow("", token(json!({ "role": "viewer", "streams": ["o-*"] })));
+        ann.reach(&["n", "n1", "i1"]);
+        bob.reach(&["s", "s2"]);
+        cy.reach(&["n1", "s2", "i1"]);
+        for follower in [&mut ann, &mut bob, &mut cy] {
+            follower.bytes.clear();
+            if is_away {
+                follower.go_away();
+            }
+        }
+
+        assert_eq!(shop.status(&admin(), "DELETE /streams/o-1"), 200);
+        shop.add(&["i2 ItemAdded o-2 1"]);
+
+        ann.reach(&["n"]);
+        bob.reach(&["s", "s2", "i2"]);
+        cy.reach(&["s2", "i2"]);
+        assert_eq!([ann, bob, cy].map(|it| it.bytes.matches("\"source\"").count()), [0, 1, 1]);
+    }
+}
+
+#[test]
 fn a_slice_is_whole_after_an_erasure_and_after_a_start_from_a_snapshot() {
     let shop = start();
     let mut ann = shop.follow("", user("ann"));

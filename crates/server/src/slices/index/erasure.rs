@@ -1,0 +1,122 @@
+//! The effects of an erasure on the index: the rights that it would add, and the streams that leave.
+
+use std::collections::BTreeMap;
+
+use everview_core::Delta;
+
+use super::{Index, Rows, count};
+use crate::log::ERASED_STREAM;
+use crate::slices::closing::{Closed, pair_of};
+
+/// A right that an erasure would add.
+#[derive(Debug, Clone, thiserror::Error)]
+pub(crate) enum GainedRight {
+    #[error("the user `{user}` would gain the group `{group}`")]
+    User { user: String, group: String },
+    #[error("the stream `{stream}` would gain the group `{group}`")]
+    Stream { stream: String, group: String },
+}
+
+/// The rights after an erasure, as changes of the two relations.
+pub(in crate::slices) struct RightsAfter<'a> {
+    pub(in crate::slices) streams: Vec<&'a Delta>,
+    pub(in crate::slices) members: Vec<&'a Delta>,
+    pub(in crate::slices) closed: &'a Closed,
+}
+
+impl Index {
+    /// Takes an erased stream from the followers that have it.
+    pub(in crate::slices) fn erase(&mut self, name: &str) {
+        let Some(&number) = self.numbers.get(name) else { return };
+        let stream = &mut self.streams[number];
+        for follower in self.followers.values_mut().filter(|it| it.has(stream)) {
+            follower.note(number, stream);
+            follower.lose();
+        }
+        stream.version = 0;
+    }
+
+    /// Returns a right that is new, or that is closed now and open afterwards. A new one counts also
+    /// while it is closed, since it would show when the data is mended.
+    pub(in crate::slices) fn gained_right(
+        &self,
+        after: &RightsAfter<'_>,
+        is_erased: impl Fn(&str) -> bool,
+    ) -> Option<GainedRight> {
+        self.gained_by_user(after).or_else(|| self.gained_by_stream(after, is_erased))
+    }
+
+    fn gained_by_user(&self, after: &RightsAfter<'_>) -> Option<GainedRight> {
+        let before = |user: &str| self.members.get(user).cloned().unwrap_or_default();
+        let mut users = changed_rows(&after.members, before);
+        let opens = |user: &str, group: &str| {
+            self.closed.has_member(user, group) && !after.closed.has_member(user, group)
+        };
+        if self.closed != *after.closed {
+            let opened = self
+                .members
+                .iter()
+                .filter(|(user, rows)| rows.iter().any(|(group, _)| opens(user, group)));
+            for (user, rows) in opened {
+                users.entry(user.clone()).or_insert_with(|| rows.clone());
+            }
+        }
+        // Nobody is an erased user. The group of an erased name has no streams, unless these gain it.
+        users.into_iter().filter(|(user, _)| !user.starts_with(ERASED_STREAM)).find_map(
+            |(user, rows)| {
+                let had = before(&user);
+                let (group, _) = rows.iter().find(|(group, _)| {
+                    let is_empty = group.starts_with(ERASED_STREAM)
+                        && self.in_group.get(group).next().is_none();
+                    !is_empty && (had.iter().all(|(it, _)| it != group) || opens(&user, group))
+                })?;
+                Some(GainedRight::User { user, group: group.to_string() })
+            },
+        )
+    }
+
+    fn gained_by_stream(
+        &self,
+        after: &RightsAfter<'_>,
+        is_erased: impl Fn(&str) -> bool,
+    ) -> Option<GainedRight> {
+        let before = |name: &str| self.stream(name).map(|it| it.rows.clone()).unwrap_or_default();
+        let changed = changed_rows(&after.streams, before);
+        let names = changed.keys().map(String::as_str).chain(self.reopened_streams(after.closed));
+        names.filter(|name| !is_erased(name) && !name.starts_with(ERASED_STREAM)).find_map(|name| {
+            let had = before(name);
+            let [(group, _)] = &changed.get(name).unwrap_or(&had)[..] else { return None };
+            let is_new = !matches!(&had[..], [(it, _)] if it == group);
+            let opens =
+                self.closed.has_stream(name, group) && !after.closed.has_stream(name, group);
+            (is_new || opens)
+                .then(|| GainedRight::Stream { stream: name.into(), group: group.to_string() })
+        })
+    }
+
+    /// Returns the streams that may be closed now and open afterwards.
+    fn reopened_streams<'a>(&'a self, after: &'a Closed) -> impl Iterator<Item = &'a str> {
+        let names = self.closed.names.difference(&after.names);
+        let rows = self.closed.streams.difference(&after.streams).map(|(stream, _)| stream);
+        let all = if self.closed.is_all && !after.is_all { 0..self.streams.len() } else { 0..0 };
+        let numbers = names.clone().flat_map(|group| self.in_group.get(group)).chain(all);
+        names.chain(rows).map(String::as_str).chain(numbers.map(|it| &*self.streams[it].name))
+    }
+}
+
+/// Returns the rows of each stream or user that some changes of a relation concern, after them.
+fn changed_rows(deltas: &[&Delta], before: impl Fn(&str) -> Rows) -> BTreeMap<String, Rows> {
+    let mut changed = BTreeMap::<String, Rows>::new();
+    for delta in deltas {
+        for (row, is_added) in [(&delta.before, false), (&delta.after, true)] {
+            if let Some((name, group)) = row.as_deref().and_then(pair_of) {
+                count(
+                    changed.entry(name).or_insert_with_key(|name| before(name)),
+                    &group,
+                    is_added,
+                );
+            }
+        }
+    }
+    changed
+}

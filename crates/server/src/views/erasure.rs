@@ -1,0 +1,99 @@
+//! Prepares the views for an erasure, so that nobody waits when it is committed.
+//!
+//! A second engine folds the log as it will be afterwards, beside the one that answers. It shows which
+//! rights would change, and takes the other one's place at the commit.
+
+pub(super) mod erased_views;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, mpsc};
+use std::time::Duration;
+
+use everview_core::Position;
+use tokio::sync::watch;
+
+use super::{Message, Views};
+use crate::log::LogReader;
+use crate::slices::GainedRight;
+
+/// The streams that are to be erased together.
+#[derive(Debug, Default)]
+pub(crate) struct ErasurePlan {
+    /// The slot of each stream's secret, which is the number in its later name.
+    pub(crate) slots: BTreeMap<String, u32>,
+}
+
+/// Why an erasure cannot be committed now.
+#[derive(Debug, Clone)]
+pub(crate) enum Objection {
+    /// The views are still at work.
+    Late,
+    /// Another erasure or new definitions came first, so it has to be prepared again.
+    Outdated,
+    Widens(GainedRight),
+    /// The rights afterwards cannot be computed, for this reason.
+    Unchecked(String),
+}
+
+/// A message to the thread of the views about a plan.
+pub(super) enum ErasureStep {
+    Prepare { log: Box<dyn LogReader>, is_ready: watch::Sender<bool> },
+    Check { head: Position, answer: mpsc::Sender<Result<(), Objection>> },
+    Abandon,
+}
+
+/// The work of the views for an erasure. Dropping this abandons it.
+pub(crate) struct Preparation {
+    views: Views,
+    plan: Arc<ErasurePlan>,
+    is_ready: watch::Receiver<bool>,
+}
+
+impl Preparation {
+    /// Waits until the erasure can be committed. Returns false if it has to be prepared again.
+    pub(crate) async fn ready(&mut self) -> bool {
+        self.is_ready.wait_for(|is_ready| *is_ready).await.is_ok()
+    }
+
+    /// Waits until the work is used or outdated, and the files that it leaves are removed.
+    pub(crate) async fn ended(&mut self) {
+        while self.is_ready.changed().await.is_ok() {}
+    }
+}
+
+impl Drop for Preparation {
+    fn drop(&mut self) {
+        self.views.send_step(&self.plan, ErasureStep::Abandon);
+    }
+}
+
+impl Views {
+    /// Begins to prepare an erasure, in place of any other.
+    pub(crate) fn prepare_erasure(
+        &self,
+        plan: &Arc<ErasurePlan>,
+        log: Box<dyn LogReader>,
+    ) -> Preparation {
+        let (sender, is_ready) = watch::channel(false);
+        self.send_step(plan, ErasureStep::Prepare { log, is_ready: sender });
+        Preparation { views: self.clone(), plan: Arc::clone(plan), is_ready }
+    }
+
+    /// Checks that an erasure is prepared, and widens no right in a log that ends at `head`. This
+    /// blocks the writer, so that no event comes between the check and the commit.
+    pub(crate) fn check_erasure(
+        &self,
+        plan: &Arc<ErasurePlan>,
+        head: Position,
+        timeout: Duration,
+    ) -> Result<(), Objection> {
+        let (answer, answered) = mpsc::channel();
+        self.send_step(plan, ErasureStep::Check { head, answer });
+        answered.recv_timeout(timeout).unwrap_or(Err(Objection::Late))
+    }
+
+    fn send_step(&self, plan: &Arc<ErasurePlan>, step: ErasureStep) {
+        // If the thread has ended, the node is stopping.
+        let _ = self.messages.send(Message::Erasure(Arc::clone(plan), step));
+    }
+}

@@ -1,0 +1,159 @@
+//! The views as they will be after an erasure, folded in short steps.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use everview_core::{Changeover, DefineError, Engine, EventParser, Position};
+
+use super::ErasurePlan;
+use crate::log::{LogError, LogReader, Record, erased_json};
+use crate::slices::closing::{Closed, Closing, has_rights, needs_past};
+use crate::views::Archive;
+use crate::views::second::{CATCHING_UP, has_more_failures, no_room};
+use crate::views::windowed::Windowed;
+
+/// The most events that a step folds, and the most rows that it compares. Each request waits for one step.
+pub(in crate::views) const STEP_EVENTS: usize = 512;
+const STEP_ROWS: u32 = 4_096;
+
+/// Why the log cannot be folded without some streams.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::views) enum PrepareError {
+    #[error(transparent)]
+    Define(#[from] DefineError),
+    #[error("{0}")]
+    Fold(String),
+}
+
+/// An engine without the data of some streams, and all that belongs to it.
+pub(in crate::views) struct ErasedViews {
+    pub(in crate::views) windowed: Windowed,
+    pub(in crate::views) archive: Archive,
+    pub(in crate::views) changeover: Changeover,
+    pub(in crate::views) closing: Closing,
+    /// The rights that were closed when it last reached the head.
+    pub(in crate::views) closed: Closed,
+    /// True if it forgets no events, because errors under the relations have to be traced.
+    keeps_all: bool,
+}
+
+impl ErasedViews {
+    pub(in crate::views) fn new(original: &Engine, archive: Archive) -> Result<Self, PrepareError> {
+        Ok(Self {
+            windowed: Windowed::new(original.blank()?, Some(CATCHING_UP)),
+            archive,
+            changeover: Changeover::default(),
+            closing: Closing::default(),
+            closed: Closed::default(),
+            keeps_all: needs_past(original),
+        })
+    }
+
+    pub(in crate::views) fn head(&self) -> Position {
+        self.windowed.engine().head()
+    }
+
+    /// Takes a step with at most so many bytes, and keeps the events after the cursor of reactions.
+    /// Returns true if it can take the place of the original.
+    pub(in crate::views) fn step(
+        &mut self,
+        original: &Engine,
+        bytes: u64,
+        cursor: Option<Position>,
+    ) -> Result<bool, PrepareError> {
+        // Without rights to check, the erasure can do without a second copy of the views.
+        let is_needed = has_rights(original);
+        let bytes = if is_needed { self.archive.budget.views() } else { bytes };
+        self.windowed.folded.engine.set_memory_budget(bytes);
+        self.windowed.kept_after = self.keeps_all.then_some(Position::START).or(cursor);
+        if self.windowed.has_chore() {
+            self.windowed.work(&mut self.archive);
+            self.windowed.retired = None;
+            return Ok(false);
+        }
+        self.fold_step(original)?;
+        let engine = self.windowed.engine();
+        if !is_needed && has_more_failures(engine, original) {
+            return Err(PrepareError::Fold(no_room(&self.archive)));
+        }
+        if engine.head() < original.head() {
+            return Ok(false);
+        }
+        if needs_past(engine) && engine.log().is_window() && !self.keeps_all {
+            self.windowed = Windowed::new(original.blank()?, Some(CATCHING_UP));
+            self.archive.clear();
+            self.closing = Closing::default();
+            self.keeps_all = true;
+            return Ok(false);
+        }
+        let is_compared = self.changeover.step(original, engine, STEP_ROWS);
+        self.closed = self.closing.update(&mut self.windowed.folded.engine, &mut *self.archive.log);
+        Ok(is_compared && !self.windowed.has_chore())
+    }
+
+    /// Folds the events that the original has got since the last step.
+    pub(in crate::views) fn catch_up(&mut self, original: &Engine) -> Result<(), PrepareError> {
+        while self.head() < original.head() {
+            self.fold_step(original)?;
+        }
+        Ok(())
+    }
+
+    fn fold_step(&mut self, original: &Engine) -> Result<(), PrepareError> {
+        let Self { windowed, archive, .. } = self;
+        if windowed.engine().head() < original.head() {
+            let read = windowed.folded.read_up_to(&mut *archive.log, original.head(), STEP_EVENTS);
+            read.and_then(|()| archive.follow(windowed.engine().log()))
+                .map_err(PrepareError::Fold)?;
+        }
+        if let Some(failure) = windowed.engine().failure() {
+            return Err(PrepareError::Fold(failure.to_string()));
+        }
+        windowed.folded.engine.warm_up_like(original);
+        windowed.tend(archive);
+        Ok(())
+    }
+}
+
+/// Reads a log as it will be after an erasure.
+#[derive(Debug)]
+pub(in crate::views) struct ErasedLog {
+    pub(in crate::views) log: Box<dyn LogReader>,
+    pub(in crate::views) plan: Arc<ErasurePlan>,
+}
+
+impl ErasedLog {
+    fn erase(&self, mut records: Vec<Record>) -> Result<Vec<Record>, LogError> {
+        let mut parser = EventParser::default();
+        for Record { position, json, .. } in &mut records {
+            let event = parser.parse(json).map_err(|error| LogError::Other(error.into()))?;
+            if let Some(slot) = self.plan.slots.get(&event.subject) {
+                *json = erased_json(position.get(), *slot, &event.event_type, event.time);
+            }
+        }
+        Ok(records)
+    }
+}
+
+impl LogReader for ErasedLog {
+    fn read(&mut self, after: Position, most: usize) -> Result<Vec<Record>, LogError> {
+        self.log.read(after, most).and_then(|records| self.erase(records))
+    }
+
+    fn stream(
+        &mut self,
+        stream: &str,
+        after: Position,
+        most: usize,
+    ) -> Result<Vec<Record>, LogError> {
+        self.log.stream(stream, after, most).and_then(|records| self.erase(records))
+    }
+
+    fn verify(&mut self) -> Result<(), LogError> {
+        self.log.verify()
+    }
+
+    fn back_up(&mut self, file: &Path) -> Result<(), LogError> {
+        self.log.back_up(file)
+    }
+}
