@@ -18,8 +18,15 @@ const OF_THIS_BUILD: [&str; 5] = [
 ];
 
 /// The sources of the dashboard.
-const SOURCES: [&str; 6] =
-    ["index.html", "web", "crates/core", "crates/cluster", "crates/heap", "crates/protocol"];
+const SOURCES: [&str; 7] = [
+    "index.html",
+    "web",
+    "crates/core",
+    "crates/cluster",
+    "crates/heap",
+    "crates/protocol",
+    "crates/thread",
+];
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=page");

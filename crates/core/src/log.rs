@@ -82,6 +82,8 @@ pub const DUPLICATE_WINDOW: usize = 1 << 24;
 pub struct Log {
     /// Shared by all copies of this log, and by no other log.
     origin: Rc<LogIdentity>,
+    /// Lets a `const fn` bind a reference to the thread of the log.
+    pub(crate) thread: everview_thread::CurrentThread,
     /// The position before the first event kept. A restored log begins after its snapshot.
     base: Position,
     /// True if it has forgotten the streams of the events before `base`.

@@ -3,12 +3,20 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::fmt;
+use core::panic::{RefUnwindSafe, UnwindSafe};
+use core::sync::atomic::{AtomicBool, Ordering};
 
-use super::rows::Questions;
+use everview_thread::LocalRef;
+
+use super::rows::{OTHER_THREAD, Questions};
 use super::{Command, DispatchError, Draft, EventStore, FoundRow};
 use crate::{Engine, Event, Timestamp, UpcastError, Value};
 
 /// The circumstances in which a command is decided.
+///
+/// It is `Send` and `Sync` on Unix, on Windows and in browsers. An engine is neither, so
+/// [`Context::row`] and [`Context::upcast`] answer only on the thread that got the context. If
+/// another one calls them, the command is [`DispatchError::Undecided`].
 #[derive(Clone, Copy)]
 pub struct Context<'a> {
     /// The name of the stream.
@@ -21,10 +29,16 @@ pub struct Context<'a> {
     /// The number of the stream's events before `events`.
     pub(super) skipped: u64,
     pub(super) metadata: &'a [(String, String)],
-    pub(super) log: Option<&'a dyn EventStore>,
+    pub(super) log: Option<LocalRef<'a, dyn EventStore + 'a>>,
     /// None outside a bus.
-    pub(super) questions: Option<&'a Questions>,
+    pub(super) questions: Option<LocalRef<'a, Questions>>,
+    /// The part of `questions` that other threads can reach.
+    pub(super) is_off_thread: Option<&'a AtomicBool>,
 }
+
+// A context only reads the log, so a panic leaves no change of it half done.
+impl UnwindSafe for Context<'_> {}
+impl RefUnwindSafe for Context<'_> {}
 
 impl fmt::Debug for Context<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -40,7 +54,16 @@ impl fmt::Debug for Context<'_> {
 impl<'a> Context<'a> {
     /// Creates a context without events and metadata, as for a test of rules.
     pub const fn new(stream: &'a str, time: Timestamp) -> Self {
-        Self { stream, time, events: &[], skipped: 0, metadata: &[], log: None, questions: None }
+        Self {
+            stream,
+            time,
+            events: &[],
+            skipped: 0,
+            metadata: &[],
+            log: None,
+            questions: None,
+            is_off_thread: None,
+        }
     }
 
     /// Returns the context with this metadata, as names and values.
@@ -56,7 +79,7 @@ impl<'a> Context<'a> {
 
     /// Returns the context with the rows and upcasters of an engine, as for a test of rules.
     pub const fn with_views(self, engine: &'a Engine) -> Self {
-        Self { log: Some(engine), ..self }
+        Self { log: Some(LocalRef::new(engine, engine.log().thread)), ..self }
     }
 
     /// Returns the number of events in the stream.
@@ -81,20 +104,37 @@ impl<'a> Context<'a> {
     /// assert!(!may_comment(&Context::new("issue-1", Timestamp::from_millis(0)), "web"));
     /// ```
     pub fn row(&self, view: &str, key: &[Value]) -> Option<FoundRow> {
-        self.questions.unwrap_or(&Questions::default()).row(self.log?, view, key)
+        self.questions().unwrap_or(&Questions::default()).row(self.log()?, view, key)
     }
 
     /// Returns the type and data that upcasters give an event, or none if no upcaster applies.
     ///
     /// # Errors
     ///
-    /// Returns [`DispatchError::UnreadableEvent`] if an upcaster refuses the event.
+    /// Returns [`DispatchError::UnreadableEvent`] if an upcaster refuses the event, or on another
+    /// thread.
     pub fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, DispatchError> {
+        if self.log.is_some() && self.log().is_none() {
+            return Err(unreadable(event, &OTHER_THREAD));
+        }
         self.lift(event).map_err(|error| unreadable(event, &error))
     }
 
     pub(super) fn lift(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
-        self.log.map_or(Ok(None), |log| log.upcast(event))
+        self.log().map_or(Ok(None), |log| log.upcast(event))
+    }
+
+    /// Returns the log. On another thread it returns none, and tells the bus.
+    fn log(&self) -> Option<&'a dyn EventStore> {
+        let log = self.log?.get();
+        if let (None, Some(is_off_thread)) = (log, self.is_off_thread) {
+            is_off_thread.store(true, Ordering::Relaxed);
+        }
+        log
+    }
+
+    pub(super) fn questions(&self) -> Option<&'a Questions> {
+        self.questions?.get()
     }
 
     /// Returns the context for a caller that knows only the events: that of the last one.

@@ -9,6 +9,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use everview_thread::{CurrentThread, LocalRef};
+
 use super::receipt::{Receipts, fingerprint, identity};
 use super::rows::Questions;
 use super::store::{EventStore, StoreError};
@@ -53,14 +55,16 @@ impl Desk<'_> {
         };
         let (skipped, stream) = self.events(decider, command, &known);
         let (version, questions) = (self.log.version(&command.stream), Questions::default());
+        let thread = CurrentThread::default();
         let context = Context {
             stream: &command.stream,
             time: self.now,
             events: &stream,
             skipped,
             metadata: self.metadata,
-            log: Some(&*self.log),
-            questions: Some(&questions),
+            log: Some(LocalRef::new(&*self.log, thread)),
+            questions: Some(LocalRef::new(&questions, thread)),
+            is_off_thread: Some(&questions.is_off_thread),
         };
         if let Some(key) = key
             && let Some(outcome) = first_outcome((decider, key, command), &context, version, known)?
@@ -70,7 +74,7 @@ impl Desk<'_> {
         check_whole(&command.stream, &stream, version - skipped.min(version))?;
         check_version(command, version)?;
         let decision = decider.decide_in(&context, &command.command_type, data_of(command)?);
-        if let Some(problem) = questions.failure.get().cloned() {
+        if let Some(problem) = questions.failure() {
             let command_type = command.command_type.clone();
             return Err(DispatchError::Undecided { command_type, problem });
         }
@@ -270,7 +274,7 @@ fn is_cause(
     let then = Context { time, events: before, ..*context };
     let decision = decider.decide_in(&then, &command.command_type, data_of(command)?);
     // The rows of that time are gone, so only the key can tell.
-    if context.questions.is_some_and(|questions| questions.has_read.get()) {
+    if context.questions().is_some_and(|questions| questions.has_read.get()) {
         return Ok(true);
     }
     let Ok(drafts) = decision? else { return Ok(false) };

@@ -5,6 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cell::{Cell, OnceCell};
+use core::sync::atomic::{AtomicBool, Ordering};
 
 use super::EventStore;
 use crate::{Engine, Row, Value};
@@ -30,18 +31,29 @@ impl FoundRow {
 /// The row with a key, none if there is no such row, or the reason why nobody can tell.
 pub type RowAnswer = Result<Option<FoundRow>, String>;
 
+/// The reason why a context has no views on another thread.
+pub(super) const OTHER_THREAD: &str =
+    "expected rows and upcasters to be read on the thread that got the context, found another one";
+
 /// The questions of one decision to the views.
 #[derive(Default)]
 pub(super) struct Questions {
     pub(super) has_read: Cell<bool>,
-    /// The first reason why a row could not be read. A decision that follows must not count.
-    pub(super) failure: OnceCell<String>,
+    /// The first reason why a row could not be read.
+    failure: OnceCell<String>,
+    pub(super) is_off_thread: AtomicBool,
 }
 
 impl Questions {
     pub(super) fn row(&self, log: &dyn EventStore, view: &str, key: &[Value]) -> Option<FoundRow> {
         self.has_read.set(true);
         log.row(view, key).map_err(|problem| self.failure.set(problem)).ok()?
+    }
+
+    /// Returns the reason why a question got no answer. A decision that follows must not count.
+    pub(super) fn failure(&self) -> Option<String> {
+        let off_thread = || self.is_off_thread.load(Ordering::Relaxed).then(|| OTHER_THREAD.into());
+        self.failure.get().cloned().or_else(off_thread)
     }
 }
 

@@ -12,7 +12,8 @@ use crate::{project, shell};
 
 /// The crates on which each crate may depend: arrows point from the leaves to the core.
 const ARROWS: &[(&str, &[&str])] = &[
-    ("everview-core", &[]),
+    ("everview-core", &["everview-thread"]),
+    ("everview-thread", &[]),
     ("everview-heap", &[]),
     ("everview-derive", &[]),
     ("everview-cluster", &["everview-core"]),

@@ -186,3 +186,27 @@ fn a_decider_that_keeps_a_state_gets_only_the_last_events() {
         node.post_with("/commands/Tell?stream=s", "{}", |it| it.header("idempotency-key", "k"));
     assert_eq!(again.1["code"], "key-reused");
 }
+
+#[test]
+fn a_context_goes_to_other_threads_but_a_row_that_they_ask_for_decides_nothing() {
+    let (node, mut everview) = start();
+    let decide = |context: &Context<'_>, data: serde_json::Value| {
+        let elsewhere = || {
+            let name = [Value::text(context.stream)];
+            if data["reads"] == true && context.row("names", &name).is_some() {
+                return Err("taken".to_owned());
+            }
+            let data = json!({ "name": context.stream }).to_string();
+            Ok(vec![Draft { event_type: "Claimed".into(), data }])
+        };
+        thread::scope(|scope| scope.spawn(elsewhere).join().unwrap())
+    };
+    everview.on("Share", decide).unwrap();
+
+    node.post("/commands/Share?stream=kim", "{}");
+    let (_, problem) = node.post("/commands/Share?stream=kim", r#"{"reads":true}"#);
+
+    assert_eq!(problem["code"], "command-undecided");
+    assert!(problem["detail"].as_str().unwrap().contains("on the thread"), "{problem}");
+    assert_eq!(node.text("/events").lines().count(), 1);
+}
