@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::body::{Body, HttpBody as _};
 use axum::extract::{Request, State};
-use axum::http::{StatusCode, header};
+use axum::http::{StatusCode, Version, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use bytes::{Bytes, BytesMut};
@@ -63,7 +63,12 @@ pub(super) async fn receive(
     }
     let (bytes, place) = match tokio::time::timeout(BODY_TIMEOUT, read(body, &memory)).await {
         Ok(Ok(received)) => received,
-        Ok(Err(problem)) => return problem.into_response(),
+        Ok(Err(problem)) => {
+            // The rest of the body is in the way of a further request.
+            let close =
+                (about.version < Version::HTTP_2).then_some([(header::CONNECTION, "close")]);
+            return (close, problem).into_response();
+        }
         Err(_) => {
             let detail = format!("expected the whole body within {} s", BODY_TIMEOUT.as_secs());
             return Problem::new(StatusCode::REQUEST_TIMEOUT, "body-late", detail).into_response();

@@ -4,7 +4,7 @@ mod http2;
 
 use std::io;
 use std::net::SocketAddr;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use axum::Router;
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, watch};
 use tokio_io_timeout::TimeoutStream;
@@ -31,6 +31,10 @@ const WRITE_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// How long current requests may take after the node was told to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How long a client may go on sending after the last answer, and how long it may pause meanwhile.
+const LINGER_TIMEOUT: Duration = Duration::from_secs(30);
+const LINGER_PAUSE: Duration = Duration::from_secs(5);
 
 /// A socket that accepts connections.
 #[derive(Debug)]
@@ -130,11 +134,31 @@ async fn serve_http1(
         .header_read_timeout(HEADER_TIMEOUT)
         .max_buf_size(MAX_HEADER_BYTES.into());
     let service = TowerToHyperService::new(routes);
-    let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), service));
-    // An error means that the client is gone.
-    tokio::select! {
-        _ = connection.as_mut() => return,
-        _ = stop.changed() => connection.as_mut().graceful_shutdown(),
+    let mut connection = builder.serve_connection(TokioIo::new(stream), service);
+    let mut serving = Pin::new(&mut connection);
+    let served = tokio::select! {
+        served = serving.as_mut() => served,
+        _ = stop.changed() => {
+            serving.as_mut().graceful_shutdown();
+            // An error means that the client is gone.
+            let _ = serving.await;
+            return;
+        }
+    };
+    // After other errors there is no answer that could get lost.
+    if served.err().is_none_or(|error| error.is_parse()) {
+        let stream = connection.into_parts().io.into_inner();
+        tokio::select! {
+            // In a box, so that open connections do not take its memory too.
+            _ = Box::pin(tokio::time::timeout(LINGER_TIMEOUT, linger(stream))) => {}
+            _ = stop.changed() => {}
+        }
     }
-    let _ = connection.await;
+}
+
+/// Discards what a client still sends, such as the body of a refused request. Closing a socket with
+/// unread bytes resets it, and the client would get a broken pipe in place of its answer.
+async fn linger(mut stream: impl AsyncRead + Unpin) {
+    let mut buffer = vec![0; 16 << 10];
+    while let Ok(Ok(1..)) = tokio::time::timeout(LINGER_PAUSE, stream.read(&mut buffer)).await {}
 }

@@ -79,6 +79,33 @@ fn a_body_that_is_too_large_is_refused_before_it_is_sent() {
 }
 
 #[test]
+fn a_client_that_sends_its_whole_body_before_it_reads_gets_the_refusal() {
+    use std::io::{Read as _, Write as _};
+
+    let node = Node::start();
+    let body = " ".repeat(32 << 20);
+    let sized = format!("Content-Length: {}\r\n\r\n{body}", body.len());
+    for (rest, status) in [
+        (
+            format!("Transfer-Encoding: chunked\r\n\r\n{:x}\r\n{body}\r\n0\r\n\r\n", body.len()),
+            "413",
+        ),
+        (format!("Origin: https://elsewhere.example\r\n{sized}"), "403"),
+        (format!("Cookie: {}\r\n{sized}", "c".repeat(100_000)), "431"),
+        (sized, "413"),
+    ] {
+        let address = node.running.as_ref().unwrap().address();
+        let mut stream = std::net::TcpStream::connect(address).unwrap();
+        write!(stream, "POST /events HTTP/1.1\r\nHost: localhost\r\n{rest}").unwrap();
+
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).unwrap();
+        assert_eq!(answer.split(' ').nth(1), Some(status), "{answer}");
+        assert!(status != "413" || answer.contains("connection: close"), "{answer}");
+    }
+}
+
+#[test]
 fn markup_in_an_event_stays_text() {
     let node = Node::start();
     let markup = "<script>alert(1)</script>";
