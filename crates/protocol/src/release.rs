@@ -6,6 +6,7 @@
 mod comparison;
 mod mistake;
 mod refusals;
+mod removal;
 #[cfg(test)]
 mod tests;
 
@@ -16,6 +17,7 @@ use serde::{Deserialize, Serialize};
 
 pub use comparison::Comparison;
 pub use mistake::{Mistake, check, check_keeps_rules};
+pub use removal::{HiddenPart, check_keeps_hidden, removed_parts};
 
 /// The effect that a draft would have on the views. Nothing was changed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +37,9 @@ pub struct DryRun {
     pub refused: Vec<RefusedEvent>,
     /// The names in the draft that no event has.
     pub warnings: Vec<Mistake>,
+    /// The [`removed_parts`]. A [`Comparison`] leaves them to its caller, who has the text in use.
+    #[serde(default)]
+    pub removed: Vec<String>,
 }
 
 /// The effect of a draft on a view.

@@ -33,7 +33,9 @@ use crate::writer::{LogChange, NodeLog, Publish, Writer, WriterSetup};
 pub use ahead::TimeAhead;
 pub(crate) use app::module_of;
 pub(crate) use audit::{Action, Audit, RefusedRequest};
-pub(crate) use definitions::{DefinitionsText, ReplaceError, check_for_regions, for_viewers};
+pub(crate) use definitions::{
+    DefinitionsText, ReplaceError, check_for_regions, for_viewers, hides_reactions,
+};
 use erasure::ErasureQueue;
 pub(crate) use erasure::{ErasureError, ErasureReport, MAX_ERASED_STREAMS};
 pub(crate) use readers::{BlockingReader, Readers};

@@ -42,6 +42,20 @@ fn staying(run: &DryRun) -> impl Iterator<Item = &ViewChange> {
     run.views.iter().filter(|view| !matches!(view.change, ViewFate::Added | ViewFate::Removed))
 }
 
+/// Returns the removed parts that are not among the views, such as `reactions late, notify`, each
+/// kind with its number.
+fn removed_beside_views(run: &DryRun) -> Vec<(String, u64)> {
+    let of_kind = |[one, several]: [&'static str; 2]| {
+        let names = run.removed.iter().filter_map(|it| it.strip_prefix(several)?.strip_prefix('.'));
+        let names: Vec<&str> = names.collect();
+        let count = names.len() as u64;
+        (0 < count).then(|| (format!("{} {}", verb(count, one, several), names.join(", ")), count))
+    };
+    let module = run.removed.iter().any(|it| it == "app").then(|| ("module of rules".into(), 1));
+    let kinds = [["reaction", "reactions"], ["upcaster", "upcasters"]];
+    kinds.into_iter().filter_map(of_kind).chain(module).collect()
+}
+
 /// Returns the answer of a dry run.
 pub(crate) fn headline(run: &DryRun) -> Vec<Statement> {
     let views = |fate| run.views.iter().filter(|view| view.change == fate).count() as u64;
@@ -56,6 +70,9 @@ pub(crate) fn headline(run: &DryRun) -> Vec<Statement> {
     };
     let mut all: Vec<_> =
         counts.into_iter().filter(|(count, ..)| 0 < *count).map(statement).collect();
+    for (parts, count) in removed_beside_views(run) {
+        all.push((format!("The {parts}"), format!(" {} removed.", verb(count, "is", "are"))));
+    }
     match staying(run).map(differing).sum::<u64>() {
         0 if 0 < views(ViewFate::Added) + views(ViewFate::Removed) => {}
         0 => all.push(("No row".into(), " differs.".into())),
@@ -225,8 +242,10 @@ pub(crate) fn suggested_reason(run: &DryRun) -> String {
     };
     let fates =
         [(ViewFate::Edited, "Change"), (ViewFate::Added, "Add"), (ViewFate::Removed, "Remove")];
-    let reason =
-        repair.into_iter().chain(fates.into_iter().filter_map(of)).collect::<Vec<_>>().join(". ");
+    let others =
+        removed_beside_views(run).into_iter().map(|(parts, _)| format!("Remove the {parts}"));
+    let changes = repair.into_iter().chain(fates.into_iter().filter_map(of)).chain(others);
+    let reason = changes.collect::<Vec<_>>().join(". ");
     reason.chars().take(200).collect()
 }
 

@@ -7,7 +7,7 @@ use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use everview_core::Progress;
-use everview_protocol::release::{Mistake, Release};
+use everview_protocol::release::{Mistake, Release, removed_parts};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use utoipa::IntoParams;
@@ -17,7 +17,7 @@ use super::guard::{Caller, Limited, NoOperator};
 use super::views::progress;
 use super::{Problem, to_its_end};
 use crate::logging;
-use crate::node::{Node, Publication, ReplaceError, for_viewers};
+use crate::node::{Node, Publication, ReplaceError, for_viewers, hides_reactions};
 use crate::rules::{AppModule, RulesError};
 use crate::writer::WriteError;
 
@@ -39,7 +39,7 @@ pub(super) struct DefinitionsQuery {
 }
 
 /// Returns the text of the definitions as it was sent, or as the node proposed it. If it has slices,
-/// they are written as the views that they become.
+/// they are written as the views that they become. Reactions are left out: to edit, ask for `original`.
 #[utoipa::path(
     get,
     path = "/definitions",
@@ -60,7 +60,17 @@ pub(super) async fn definitions(
 pub(super) fn as_file(text: String, version: Option<u64>) -> Response {
     let is_json = text.trim_start().starts_with('{');
     let kind = if is_json { "application/json" } else { "application/toml" };
-    ([(header::CONTENT_TYPE, kind)], tag(version), text).into_response()
+    let partial = |version| [(header::ETAG, format!("\"0{version}\""))];
+    let tag = if hides_reactions(&text) { version.map(partial) } else { tag(version) };
+    ([(header::CONTENT_TYPE, kind)], tag, text).into_response()
+}
+
+/// Returns true if `If-Match` has the tag of a text without its reactions. That is the version with a
+/// leading zero, which programs and nodes of earlier releases read as the same number.
+fn has_partial_tag(headers: &HeaderMap) -> bool {
+    let values = headers.get_all(header::IF_MATCH).iter().filter_map(|value| value.to_str().ok());
+    let mut numbers = values.flat_map(|value| value.split(|sign: char| !sign.is_ascii_digit()));
+    numbers.any(|number| number.starts_with('0') && number != "0")
 }
 
 fn tag(version: Option<u64>) -> Option<[(header::HeaderName, String); 1]> {
@@ -111,7 +121,7 @@ fn publication(
         (status = 202, description = "The new views are built as `version`, or being built. `/views` has their progress", body = Value),
         (status = 412, description = "Another version is in use or being built"),
         (status = 413, description = "The body is too large"),
-        (status = 422, description = "The definitions are invalid, or a view outgrows its budget: `detail` says where and why"),
+        (status = 422, description = "The definitions are invalid, remove parts that their sender was not shown, or a view outgrows its budget: `detail` says where and why"),
     )
 )]
 pub(super) async fn define(
@@ -123,10 +133,13 @@ pub(super) async fn define(
 ) -> Result<Response, Problem> {
     // Browsers name the origin of the page.
     let via = if headers.contains_key(header::ORIGIN) { "dashboard" } else { "http" };
-    let publication = publication(by, via, &reason, &headers)?;
+    let mut publication = publication(by, via, &reason, &headers)?;
+    publication.has_read_part = has_partial_tag(&headers);
     let replaced = to_its_end(replace(node, text.clone(), publication)).await?;
-    let (building, version) = replaced.map_err(|error| placed(error, &text))?;
-    let body = json!({ "building": building.map(progress), "version": version });
+    let Replacement { building, version, removed } =
+        replaced.map_err(|error| placed(error, &text))?;
+    let body =
+        json!({ "building": building.map(progress), "version": version, "removed": removed });
     Ok((StatusCode::ACCEPTED, tag(version), axum::Json(body)).into_response())
 }
 
@@ -164,19 +177,29 @@ pub(super) async fn replace_app(
         let definitions = node.prepare_app(module).await?;
         replace(node, definitions, publication).await
     };
-    let (building, version) = to_its_end(replacing).await??;
-    let body = json!({ "app": app, "building": building.map(progress), "version": version });
+    let Replacement { building, version, removed } = to_its_end(replacing).await??;
+    let building = building.map(progress);
+    let body = json!({ "app": app, "building": building, "version": version, "removed": removed });
     Ok((StatusCode::ACCEPTED, axum::Json(body)))
 }
 
-/// Replaces the definitions. Returns the progress of their views, and their version if these are
-/// built soon. Otherwise the build goes on.
+/// The state of new definitions when their request is answered.
+struct Replacement {
+    building: Option<Progress>,
+    /// None until the views are built.
+    version: Option<u64>,
+    /// The parts that only the old definitions have.
+    removed: Vec<String>,
+}
+
+/// Replaces the definitions. If their views are not built soon, it returns, and the build goes on.
 async fn replace(
     node: Arc<Node>,
     text: String,
     publication: Publication,
-) -> Result<(Option<Progress>, Option<u64>), ReplaceError> {
+) -> Result<Replacement, ReplaceError> {
     let begun = node.begin_define(&text, &publication).await?;
+    let removed = removed_parts(&node.definitions().await, &text);
     let views = node.views.clone();
     let mut finishing = Box::pin(async move { node.finish_define(text, publication).await });
     let finished = match tokio::time::timeout(BUILD_TIMEOUT, &mut finishing).await {
@@ -187,11 +210,16 @@ async fn replace(
             Some(Progress { done, total }) => {
                 tokio::spawn(finish_later(finishing));
                 let done = done.min(total.saturating_sub(1));
-                return Ok((Some(Progress { done, total }), None));
+                return Ok(Replacement {
+                    building: Some(Progress { done, total }),
+                    version: None,
+                    removed,
+                });
             }
         },
     };
-    Ok((begun.map(|Progress { total, .. }| Progress { done: total, total }), finished?))
+    let building = begun.map(|Progress { total, .. }| Progress { done: total, total });
+    Ok(Replacement { building, version: finished?, removed })
 }
 
 /// Finishes a replacement whose request is answered.

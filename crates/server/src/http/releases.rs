@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
-use everview_protocol::release::{DryRun, Releases};
+use everview_protocol::release::{DryRun, Releases, removed_parts};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
@@ -36,7 +36,7 @@ pub(super) struct DryRunQuery {
         example = "app = \"none\"\n[views.orders]\nkey = \"subject\"\n[views.orders.on.OrderPlaced]\nset = { customer = \"data.customer\" }\n",
     ),
     responses(
-        (status = 200, description = "The views, rows, cells and refused events that would differ", body = serde_json::Value),
+        (status = 200, description = "The views, rows, cells and refused events that would differ, and the parts that would be removed", body = serde_json::Value),
         (status = 413, description = "The draft has more than 1 MiB"),
         (status = 422, description = "The draft is invalid at `line` and `column`, or a view outgrows its budget"),
         (status = 503, description = "Another dry run is under way, or this one needs too much time or memory"),
@@ -60,11 +60,15 @@ pub(super) async fn dry_run(
     let unavailable = |code, error: DryRunError| {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, code, error.to_string())
     };
-    node.views.dry_run(text, event).await?.map(Json).map_err(|error| match error {
+    let in_use = node.definitions().await;
+    let removed = removed_parts(&if is_no_operator { for_viewers(in_use) } else { in_use }, &text);
+    let mut run = node.views.dry_run(text, event).await?.map_err(|error| match error {
         DryRunError::Mistake(mistake) => mistake.into(),
         DryRunError::Busy => unavailable("dry-run-busy", error),
         DryRunError::GivenUp(_) => unavailable("dry-run-given-up", error),
-    })
+    })?;
+    run.removed = removed;
+    Ok(Json(run))
 }
 
 /// The query of the list of versions.

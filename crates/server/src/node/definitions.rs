@@ -11,7 +11,7 @@ use everview_core::{DefineError, Definitions, Digest, Position, Progress, text_o
 use everview_protocol::definitions::slices::is_about_rights;
 use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError, reactions, to_toml};
 use everview_protocol::proposal::propose;
-use everview_protocol::release::Release;
+use everview_protocol::release::{HiddenPart, Release, check_keeps_hidden, removed_parts};
 
 use super::{Action, Node, Publication, module_of};
 use crate::cluster::Cluster;
@@ -63,10 +63,17 @@ impl DefinitionsText {
         let mut parsed = definitions::parse(&text).unwrap_or_default();
         // The first release refuses the fields for slices, but folds the views that they become.
         let has_slices = parsed.views.iter().any(|(name, _)| is_about_rights(name));
-        let whole =
-            if has_slices || is_for_operators(&text) { to_toml(&parsed) } else { text.clone() };
+        let whole = if has_slices || is_for_operators(&text) {
+            rewritten(&text, &parsed)
+        } else {
+            text.clone()
+        };
         parsed.views.retain(|(name, _)| !is_about_rights(name));
-        let told = [whole, to_toml(&parsed)].map(|text| {
+        let mut limited = rewritten(&text, &parsed);
+        if has_slices {
+            limited = [HiddenPart::Rights.placeholder(), &limited].join("\n");
+        }
+        let told = [whole, limited].map(|text| {
             let digest = Digest::of(text.as_bytes());
             (text, digest)
         });
@@ -136,7 +143,22 @@ pub(crate) fn for_viewers(text: String) -> String {
     if !is_for_operators(&text) {
         return text;
     }
-    to_toml(&definitions::parse(&text).unwrap_or_default())
+    rewritten(&text, &definitions::parse(&text).unwrap_or_default())
+}
+
+/// Returns the views and upcasters of a text as TOML, with a placeholder if it has reactions.
+fn rewritten(text: &str, parsed: &Definitions) -> String {
+    let toml = to_toml(parsed);
+    if has_reactions(text) { [HiddenPart::Reactions.placeholder(), &toml].join("\n") } else { toml }
+}
+
+fn has_reactions(text: &str) -> bool {
+    reactions::parse(text).ok().flatten().is_some_and(|all| !all.is_empty())
+}
+
+/// Returns true if a text has a placeholder instead of its reactions.
+pub(crate) fn hides_reactions(text: &str) -> bool {
+    text.contains(HiddenPart::Reactions.placeholder()) && !has_reactions(text)
 }
 
 /// Returns an error for definitions that two regions cannot have.
@@ -196,6 +218,7 @@ impl Node {
         if self.region.is_some() {
             check_for_regions(&parsed)?;
         }
+        check_keeps_hidden(current, text)?;
         self.check_module(current, text).await?;
         Ok(self.check_reactions(text).await??)
     }
@@ -210,6 +233,7 @@ impl Node {
         let mut current = self.definitions.lock().await;
         self.check_version(&current, publication).await?;
         self.check_beside_views(&current.text, text).await?;
+        publication.check_seen(&current.text, text)?;
         if publication.is_conditional() {
             // Its author has not seen the definitions whose build it would end.
             let coming = self.views.run_on_latest(|engine| engine.coming().cloned()).await?;
@@ -272,7 +296,14 @@ impl Node {
             self.record_release(version, &text, publication).await;
         }
         let app = module_of(&text);
-        logging::info!(digest = &definitions[..16], "the definitions are replaced");
+        // The names of proposed views come from events, which no line may quote.
+        let removed = removed_parts(current.chosen().unwrap_or_default(), &text);
+        let removed = (!removed.is_empty()).then(|| removed.join(", "));
+        logging::info!(
+            digest = &definitions[..16],
+            removed = removed.as_deref(),
+            "the definitions are replaced"
+        );
         self.audit.record(&Action::DefinitionsReplaced { by, definitions, app }).await;
         stored?;
         self.declare_reactions(&text).await;

@@ -7,7 +7,8 @@
 use std::time::Duration;
 
 use everview_core::Position;
-use everview_protocol::release::{Release, Releases};
+use everview_protocol::definitions::DefinitionsError;
+use everview_protocol::release::{Release, Releases, check_keeps_hidden, removed_parts};
 
 use super::{DefinitionsText, Node, ReplaceError};
 use crate::clock;
@@ -35,12 +36,27 @@ pub(crate) struct Publication {
     pub(crate) via: &'static str,
     pub(crate) reason: String,
     pub(crate) expected: Option<Versions>,
+    /// True if its author has read the expected version without the reactions.
+    pub(crate) has_read_part: bool,
 }
 
 impl Publication {
     /// Creates one that may replace any version.
     pub(crate) fn new(by: Option<String>, via: &'static str, reason: impl Into<String>) -> Self {
-        Self { by, via, reason: reason.into(), expected: None }
+        Self { by, via, reason: reason.into(), expected: None, has_read_part: false }
+    }
+
+    /// Returns an error if a text removes something that its author was not shown.
+    pub(super) fn check_seen(&self, current: &str, next: &str) -> Result<(), DefinitionsError> {
+        check_keeps_hidden(current, next)?;
+        let mut lost = if self.has_read_part { removed_parts(current, next) } else { Vec::new() };
+        lost.retain(|place| place.starts_with("reactions."));
+        if lost.is_empty() {
+            return Ok(());
+        }
+        let problem = "would be lost, and If-Match has the ETag of a text that leaves reactions out. \
+                       Make your change to /definitions?original=true, and send it with that ETag";
+        Err(DefinitionsError::Meaning { place: lost.join(", "), problem: problem.into() })
     }
 
     /// Returns true if it may replace only some versions.
@@ -176,6 +192,8 @@ impl Node {
             self.writer.in_cluster(ClusterJob::CatchUp).await?;
             let in_use = self.in_use(own.chosen()).await?;
             self.check_expected(&in_use, publication).await?;
+            // This node may not have had the latest text when the build began.
+            publication.check_seen(in_use.text.as_deref().unwrap_or_default(), text)?;
             let is_same = in_use.text.as_deref() == Some(text);
             if let Some(unrecorded) = in_use.unrecorded().filter(|_| !is_same) {
                 if !std::mem::replace(&mut has_waited, true) {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use everview_core::{Concern, Warning};
-use everview_protocol::release::check_keeps_rules;
+use everview_protocol::release::{check_keeps_hidden, check_keeps_rules};
 use tokio::runtime::Runtime;
 use tokio::sync::{oneshot, watch};
 
@@ -75,9 +75,13 @@ impl ViewsFile {
             }
         };
         if !is_outdated {
-            check_keeps_rules(file.replaced.as_deref().unwrap_or_default(), &file.text).map_err(
-                |error| ServeError::Definitions { file: file.path.display().to_string(), error },
-            )?;
+            let last = file.replaced.as_deref().unwrap_or_default();
+            check_keeps_hidden(last, &file.text)
+                .and_then(|()| check_keeps_rules(last, &file.text))
+                .map_err(|error| ServeError::Definitions {
+                    file: file.path.display().to_string(),
+                    error,
+                })?;
             return Ok(Some(file));
         }
         logging::warn!(

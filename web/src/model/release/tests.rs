@@ -61,3 +61,16 @@ fn a_mistake_of_a_node_keeps_its_place() {
     assert_eq!(mistake_in(words).to_string(), words);
     assert_eq!(mistake_in("no place").to_string(), "line 1, column 1: no place");
 }
+
+#[test]
+fn parts_that_go_are_named_although_no_row_differs() {
+    let mut run = run([0; 3], &[]);
+    run.removed = ["app", "reactions.late", "reactions.notify"].map(String::from).into();
+
+    let [answer, _, reason] = words(&run);
+    assert_eq!(
+        answer,
+        "The reactions late, notify are removed. The module of rules is removed. No row differs."
+    );
+    assert_eq!(reason, "Remove the reactions late, notify. Remove the module of rules");
+}

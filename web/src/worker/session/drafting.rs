@@ -2,7 +2,9 @@
 
 use everview_core::{DefineError, Definitions, Engine};
 use everview_protocol::definitions::{self, with_toml};
-use everview_protocol::release::{Comparison, Mistake, check, check_keeps_rules};
+use everview_protocol::release::{
+    Comparison, Mistake, check, check_keeps_hidden, check_keeps_rules, removed_parts,
+};
 use everview_protocol::session::{DraftRequest, Reply};
 
 use super::Session;
@@ -17,6 +19,7 @@ pub(super) struct DraftReplay {
     id: u32,
     text: String,
     event: Option<u64>,
+    removed: Vec<String>,
     before: Engine,
     after: Engine,
     comparison: Option<Comparison>,
@@ -58,12 +61,16 @@ impl Session {
         let engine = self.futures.root_mut();
         let draft = check(engine, &text).map_err(wrong)?;
         if self.server.is_some() {
-            check_keeps_rules(in_use, &text)
+            check_keeps_hidden(in_use, &text)
+                .and_then(|()| check_keeps_rules(in_use, &text))
                 .map_err(|it| wrong(Mistake::of_reading(&text, &it)))?;
         }
+        let removed = removed_parts(in_use, &text);
         let in_use = definitions::parse(in_use).map_err(|error| impossible(&error))?;
         if draft == in_use && draft == *engine.definitions() && engine.position() == engine.head() {
-            return Err(Reply::DryRun(Ok(Comparison::of_same(engine, &text, event).into())).into());
+            let mut run = Comparison::of_same(engine, &text, event);
+            run.removed = removed;
+            return Err(Reply::DryRun(Ok(run.into())).into());
         }
         let mut fork = |definitions: &Definitions| {
             let mut fork = engine.fork(&[]).map_err(|error| impossible(&error))?;
@@ -75,7 +82,7 @@ impl Session {
         };
         let (before, after) = (fork(&in_use)?, fork(&draft)?);
         self.dry_run =
-            Some(DraftReplay { id, text, event, before, after, comparison: None }.into());
+            Some(DraftReplay { id, text, event, removed, before, after, comparison: None }.into());
         Ok(())
     }
 
@@ -116,6 +123,8 @@ impl DraftReplay {
             self.comparison = Some(comparison);
             return None;
         }
-        Some(Reply::DryRun(Ok(comparison.finish((before, after), text, self.event).into())))
+        let mut run = comparison.finish((before, after), text, self.event);
+        run.removed = std::mem::take(&mut self.removed);
+        Some(Reply::DryRun(Ok(run.into())))
     }
 }

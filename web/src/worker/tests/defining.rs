@@ -100,3 +100,22 @@ fn a_dry_run_replays_the_whole_log_and_leaves_the_views_and_the_playhead() {
     let wrong = reply(&mut session, dry_run(&in_use.replace("10", ")")));
     assert!(matches!(&wrong, Reply::DryRun(Err(it)) if it.column == 55), "{wrong:?}");
 }
+
+#[test]
+fn a_dry_run_lists_a_removed_reaction_with_or_without_a_replay() {
+    let mut session = file(&orders(6));
+    let views = "views.sums = { key = 'subject', on.ItemAdded.add.n = '1' }";
+    let in_use = format!("{views}\nreactions.r = {{ view = 'sums', command = 'C' }}");
+    assert_eq!(reply(&mut session, Request::Define { text: in_use.clone() }), Reply::Done);
+
+    for text in [views.into(), views.replace('1', "2")] {
+        let request = DraftRequest::DryRun { in_use: in_use.clone(), text, event: None };
+        session.answer(1, Request::Draft(request));
+        session.work(&mut || false);
+        let told = session.drain();
+        let [Told::Reply { reply: Reply::DryRun(Ok(run)), .. }] = &told[..] else {
+            panic!("{told:?}")
+        };
+        assert_eq!(run.removed, ["reactions.r"]);
+    }
+}

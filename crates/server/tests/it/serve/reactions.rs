@@ -2,6 +2,7 @@
 
 mod commands;
 mod posts;
+mod removal;
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
