@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 
+import { known, parsed } from "./answers.mjs";
 import { everview } from "./cluster.mjs";
 import { freePort, Machine, until } from "./machine.mjs";
 import { Postgres } from "./stores.mjs";
@@ -33,23 +34,6 @@ const writes = {
   "an old version": ["/streams/o-1/events", item('"id":"late"', 104), { "if-match": '"1"' }],
   [COMMAND]: ["/commands/PlaceOrder?stream=o-900", '{"customer":"c-1","region":"north"}', { "idempotency-key": "k-1" }],
 };
-
-/** Returns the value of JSON, the values of NDJSON, or else the text. */
-function parsed(text) {
-  for (const json of [text, `[${text.trim().replaceAll("\n", ",")}]`]) {
-    try {
-      return JSON.parse(json);
-    } catch {}
-  }
-  return text;
-}
-
-/** Returns a value without the fields that the release did not have: answers may get new ones. */
-function known(found, wanted) {
-  if (Array.isArray(found)) return found.map((item, index) => known(item, wanted?.[index]));
-  if (found?.constructor !== Object || wanted?.constructor !== Object) return found;
-  return Object.fromEntries(Object.keys(wanted).map((name) => [name, known(found[name], wanted[name])]));
-}
 
 /** Starts a node, and compares its answers with those of the release. */
 async function compare(answers, options, key) {

@@ -59,6 +59,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "pooler.test.mjs",
         "reactions.test.mjs",
         "released.test.mjs",
+        "released-app.test.mjs",
         "rights.test.mjs",
         "slices.test.mjs",
         "rules.test.mjs",
