@@ -2,8 +2,10 @@
 //!
 //! `crates/xtask/api` has a list of what the last release offered for each crate, and for the npm
 //! package, the command line and the routes. Everything listed must still exist, and mean the same.
-//! The lists of the crates are made from the source, so they do not depend on the compiler.
+//! The lists of the crates are made from the source, so they do not depend on the compiler. Only
+//! auto traits, such as `Send`, are asked of it.
 
+mod auto_traits;
 mod lines;
 mod program;
 mod source;
@@ -20,9 +22,6 @@ use crate::{node, npm, project, shell, test};
 
 /// The crates that programs use.
 const CRATES: [&str; 6] = ["core", "cluster", "protocol", "derive", "server", "everview"];
-
-/// The protocol between the two halves of one program. Both have the same version, so it may grow.
-const GROWING: &str = "everview_protocol::session::";
 
 /// The name of the npm package's list.
 const NPM: &str = "npm";
@@ -89,9 +88,10 @@ fn offers() -> Result<BTreeMap<String, Offer>> {
         let features = manifest.get("features").and_then(toml::Value::as_table);
         let features = features.into_iter().flat_map(toml::Table::keys);
         offer.lines.extend(features.map(|feature| format!("{library}: feature {feature}")));
-        offer.lines.retain(|line| !line.starts_with(GROWING) || !line.contains(": only "));
         offers.insert(name.to_owned(), offer);
     }
+    let of_crates = CRATES.iter().flat_map(|name| &offers[*name].lines).cloned().collect();
+    offers.insert("auto-traits".to_owned(), auto_traits::offer(&of_crates)?);
     Ok(offers)
 }
 

@@ -7,11 +7,13 @@ import { dirname, join } from "node:path";
 import { parseAst } from "vite";
 
 const [folder] = process.argv.slice(2);
-const { name, exports } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+const { name, exports, bin } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
 
 const lines = Object.entries(exports).filter(([, { types }]) => types).flatMap(([path, { types }]) => {
   return ofModule(declared(join(folder, types))).map((line) => `${join(name, path)}: ${line}`);
 });
+lines.push(...Object.keys(exports).map((path) => `${join(name, path)}: entry point`));
+lines.push(...Object.keys(bin).map((command) => `${name}: command ${command}`));
 console.log([...new Set(lines)].sort().join("\n"));
 
 /** Returns the exports of a file, each with a function that gives the code of a node on one line. */
@@ -21,16 +23,31 @@ function declared(file) {
     const written = node ? code.slice(node.start, node.end).replace(/\/\*.*?\*\//gs, "") : "";
     return written.replace(/\s+/g, " ").replace(/^: |;$/g, "");
   };
-  return parseAst(code, { lang: "dts" }).body.flatMap(({ type, declaration, source, specifiers }) => {
-    if (!/^Export(All|Named)/.test(type)) return [];
-    if (!source) return declaration?.id ? [{ node: declaration, text }] : [];
-    const names = specifiers?.map(({ local }) => local.name);
-    const there = declared(join(dirname(file), source.value.replace(/\.js$/, ".d.ts")));
-    return there.filter(({ node }) => !names || names.includes(node.id.name));
+  const { body } = parseAst(code, { lang: "dts" });
+  const of = (source) => declared(join(dirname(file), source.value.replace(/\.js$/, ".d.ts")));
+  const named = (name, source) => {
+    const from = source ?? body.find((it) => it.source && it.specifiers?.some(({ local }) => local.name === name))?.source;
+    const all = from ? of(from) : body.map((it) => ({ node: it.declaration ?? it, text }));
+    return all.filter(({ node }) => node.id?.name === name);
+  };
+  return body.flatMap(({ type, declaration, source, specifiers }) => {
+    if (type === "ExportAllDeclaration") return of(source);
+    if (type !== "ExportNamedDeclaration") return [];
+    if (!declaration) return specifiers.flatMap(({ local }) => named(local.name, source));
+    return (declaration.declarations ?? [declaration]).map((node) => {
+      // Programs have the members of a parent that is not exported, but not its name.
+      const parents = body.filter(({ id }) => id && node.extends?.some(({ expression }) => expression.name === id.name));
+      node.body?.body.push(...parents.flatMap((parent) => parent.body.body));
+      node.extends &&= node.extends.filter(({ expression }) => !parents.some(({ id }) => id.name === expression.name));
+      // So it is with the other interfaces of its file that it names, such as those of options.
+      const isNamed = (it) => it.type === "TSInterfaceDeclaration" && !parents.includes(it) && text(node).split(/\W/).includes(it.id.name);
+      return { node, text, inner: body.filter(isNamed).map((node) => ({ node, text })) };
+    });
   });
 }
 
-function ofModule(all) {
+function ofModule(exported) {
+  const all = exported.flatMap((one) => [one, ...(one.inner ?? [])]);
   const lines = all.flatMap(({ node, text }) => {
     const name = text(node.id);
     const members = node.body?.body?.filter(({ accessibility, key }) => accessibility !== "private" && key?.type !== "PrivateIdentifier");
@@ -39,7 +56,8 @@ function ofModule(all) {
     }
     const kind = node.type === "ClassDeclaration" ? "class" : "interface";
     const itself = `${kind} ${name}${text(node.typeParameters)}`;
-    return [itself, ...members.map((member) => `${name}.${signature(member, text)}`)];
+    const parents = (node.extends ?? []).map((parent) => `${name} extends ${text(parent)}`);
+    return [itself, ...parents, ...members.map((member) => `${name}.${signature(member, text)}`)];
   });
   return [...lines, ...needed(all)];
 }

@@ -13,7 +13,7 @@ use super::lines::Offer;
 use crate::{http, project, shell};
 
 /// The routes for browsers, which the `OpenAPI` document does not have.
-const PAGES: [&str; 2] = ["GET /", "POST /login"];
+const PAGES: [&str; 3] = ["GET /", "POST /login", "DELETE /login"];
 
 /// Returns the arguments of all subcommands, from their help.
 pub(super) fn command_line(everview: &Path) -> Result<Offer> {
@@ -31,6 +31,11 @@ pub(super) fn command_line(everview: &Path) -> Result<Offer> {
             let argument = line.trim_start().split("  ").next().unwrap_or_default();
             if argument.starts_with(['-', '<', '[']) {
                 offer.lines.insert(format!("{command} {argument}"));
+                let values = line.split_once("[possible values: ");
+                let values = values.and_then(|(_, rest)| rest.split(']').next());
+                for value in values.into_iter().flat_map(|values| values.split(", ")) {
+                    offer.lines.insert(format!("{command} {argument}: takes {value}"));
+                }
             }
         }
     }
