@@ -54,7 +54,7 @@ const MODULES: [PackageModule; 2] = [
             "worker.ts",
             "app.ts",
             "bin.ts",
-            "whole.ts",
+            "bundled.ts",
             "zones.ts",
             "everview.node.ts",
             "rows/index.ts",

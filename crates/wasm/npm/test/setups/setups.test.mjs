@@ -172,10 +172,10 @@ const splitting = {
     await new Promise((resolve, reject) => webpack(options, (error) => (error ? reject(error) : resolve())));
     writeFileSync(join(context, "dist/index.html"), page("text/javascript"));
   },
-  async rollup(root, browser = true, format = "es") {
+  async rollup(root) {
     const [{ rollup }, { default: resolve }] = [await import("rollup"), await import("@rollup/plugin-node-resolve")];
-    const bundle = await rollup({ input: join(root, "main.js"), plugins: [resolve({ browser })] });
-    await bundle.write({ dir: join(root, "dist"), format, name: "page" });
+    const bundle = await rollup({ input: join(root, "main.js"), plugins: [resolve({ browser: true, exportConditions: ["everview-split"] })] });
+    await bundle.write({ dir: join(root, "dist"), format: "es" });
     writeFileSync(join(root, "dist/index.html"), page("module"));
   },
 };
@@ -197,10 +197,24 @@ for (const [name, build] of Object.entries(splitting)) {
   });
 }
 
-test("a program with only `Everview` fits into one file of Rollup, and into a worker of Vite", async () => {
-  const root = project("first-whole", "first");
-  await splitting.rollup(root, false, "iife");
-  assert.deepEqual(await resultOf(join(root, "dist")), visited);
+for (const options of [{}, { browser: true }, { exportConditions: ["worker"] }, { exportConditions: ["node"] }]) {
+  test(`Rollup writes one file without an option, if it resolves with ${JSON.stringify(options)}`, async () => {
+    const { rollup } = await import("rollup");
+    const { default: resolve } = await import("@rollup/plugin-node-resolve");
+    const root = project("first-whole", "first");
+    writeFileSync(join(root, "connect.js"), 'import { connect, init } from "everview"; globalThis.result = init().then(() => typeof connect);');
+    for (const [input, result] of [["main.js", visited], ["connect.js", "function"]]) {
+      const bundle = await rollup({ input: join(root, input), plugins: [resolve(options)] });
+      for (const [format, type] of [["es", "module"], ["iife", "text/javascript"]]) {
+        await bundle.write({ file: join(root, "dist/main.js"), format });
+        writeFileSync(join(root, "dist/index.html"), page(type));
+        assert.deepEqual(await resultOf(join(root, "dist")), result);
+      }
+    }
+  });
+}
+
+test("a program with only `Everview` fits into a worker of Vite", async () => {
   for (const version of sample(["vite8", "vite7", "vite5"])) {
     const root = project(`first-worker-${version}`, "first");
     writeFileSync(join(root, "worker.js"), `${readFileSync(join(root, "main.js"))}globalThis.result.then(postMessage);`);
@@ -321,6 +335,18 @@ for (const bundler of sample(["webpack", "turbopack"])) {
     } finally {
       server.kill();
     }
+  });
+
+  test(`Next.js with ${bundler} leaves the engine out of the scripts of a page`, () => {
+    const cwd = project(`next-first-${bundler}`, "next");
+    rmSync(join(cwd, "app/api"), { recursive: true });
+    writeFileSync(join(cwd, "exercise.js"), 'import { Everview } from "everview"; export const exercise = () => Everview.open();');
+    const env = { ...process.env, NEXT_TELEMETRY_DISABLED: "1", NODE_ENV: "production" };
+    execFileSync(process.execPath, [join(here, "node_modules/next/dist/bin/next"), "build", `--${bundler}`], { cwd, env, stdio: "pipe" });
+    const scripts = readFileSync(join(cwd, ".next/server/app/index.html"), "utf8").match(/static\/[^"]+?\.js/g);
+    const code = scripts.map((file) => readFileSync(join(cwd, ".next", file), "utf8")).join();
+    assert.deepEqual(["this Everview was closed", "add-refused"].map((text) => code.includes(text)), [true, false]);
+    assert.ok(!/lanes"?:\[\{/.test(code));
   });
 }
 
