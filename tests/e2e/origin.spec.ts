@@ -143,6 +143,32 @@ test("a login leads to its link, names the user, and ends with logging out", { t
   }
 });
 
+test("a command does not leave with the cookie of somebody who has logged in elsewhere", async ({ page }) => {
+  const shop = new Shop();
+  try {
+    const [node] = (await shop.open(new Disk())).nodes;
+    const logIn = (user: string) =>
+      page.context().addCookies([{ name: "everview", value: token(user, { role: "writer" }), url: node.url }]);
+    await logIn("ann");
+    await page.goto(`${node.url}/#/commands`);
+    await page.getByRole("button", { name: "PlaceOrder", exact: true }).click();
+    for (const field of ["Stream", "customer", "region"]) await page.getByLabel(field, { exact: true }).fill("north");
+    const send = page.getByRole("button", { name: "Send PlaceOrder" });
+    const results = page.getByRole("region", { name: "Commands sent" });
+    await send.click();
+    await expect(results).toContainText("accepted, #");
+    await page.context().route("**/commands/**", (route) => route.fulfill({ status: 404 }));
+    await page.getByLabel("Stream", { exact: true }).fill("south");
+    await Promise.all([page.context().waitForEvent("response", (answer) => answer.status() === 404), send.click()]);
+
+    await logIn("bob");
+
+    await expect(page.getByRole("main")).toContainText("the user who sent the command");
+  } finally {
+    await shop.end();
+  }
+});
+
 test("the page names no tool of its developers, and no page that it lacks", { tag: "@quick" }, () => {
   const programs = readdirSync(dashboard, { recursive: true, encoding: "utf8" }).filter((name) =>
     name.endsWith(".wasm"),

@@ -6,6 +6,7 @@
 
 mod address;
 mod agreement;
+mod decision;
 mod exchange;
 mod following;
 mod keeping;

@@ -108,7 +108,7 @@ impl Client {
             retry_ms: None,
             body: Vec::new(),
         });
-        let check = self.check_address(purpose, node);
+        let check = self.check_address(purpose, node).filter(|_| body.is_some());
         let fetch = Fetch { request: self.requests, address, headers, body, check };
         self.outputs.push_back(ClientOutput::Fetch(fetch));
     }
@@ -159,10 +159,15 @@ impl Client {
         let Some(at) = self.place_of(request) else { return };
         self.exchanges[at].alive = self.now;
         if head.get(USER_HEADER).is_some() {
-            return self.check_user(head, false);
+            if self.keeping.is_on {
+                return self.check_user(head, false);
+            }
+            self.hear_identity(head);
+            return self.check_sender();
         }
         let exchange = self.take_away(at);
-        self.conclude(&exchange, Some("it names no user for the token, which may have expired"));
+        let reason = format!("an answer with {} names no user for the token", head.status);
+        self.conclude(&exchange, Some(&reason));
     }
 
     pub(super) fn hear_head(&mut self, request: u64, head: AnswerHead<'_>) {
@@ -173,6 +178,10 @@ impl Client {
         self.check_user(head, is_stream && self.mirror.is_some());
         if self.phase == Phase::Closed {
             return;
+        }
+        if is_stream && self.mirror.is_some() {
+            // A node that no longer asks for keys names nobody, and would pass no check.
+            self.identity.name = None;
         }
         self.hear_identity(head);
         let exchange = &mut self.exchanges[at];

@@ -203,8 +203,7 @@ impl Client {
 
     /// Returns the address at which a node names the user of a token, if commands need that.
     pub(super) fn check_address(&self, purpose: Purpose, node: usize) -> Option<String> {
-        let is_needed = self.keeping.is_on && self.identity.name.is_some();
-        (is_needed && matches!(purpose, Purpose::Command(_)))
+        (self.identity.name.is_some() && matches!(purpose, Purpose::Command(_)))
             .then(|| [&self.nodes[node], "/cluster"].concat())
     }
 }

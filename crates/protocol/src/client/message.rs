@@ -171,8 +171,9 @@ pub struct Fetch {
     /// The body of a `POST`, which must not follow redirects: they would lose the token. None for a
     /// `GET`.
     pub body: Option<String>,
-    /// An address to `GET` first with the same token, unless that token has passed such a check.
-    /// See [`ClientInput::Checked`].
+    /// An address to `GET` first with the same token, for [`ClientInput::Checked`]. Without that, a
+    /// command may leave under the name of the next user. An earlier answer that names the user of
+    /// this token will do.
     pub check: Option<String>,
 }
 

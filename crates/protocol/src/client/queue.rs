@@ -11,6 +11,7 @@ use everview_core::json::Json;
 use everview_core::{Command, Outcome, Position};
 
 use super::address::encoded;
+use super::decision::{is_problem, is_refusal, outcome_in};
 use super::exchange::{ANSWER_MS, Purpose, Setback, text_at};
 use super::opening::position_in;
 use super::{Client, ClientError, ClientOutput, Phase, STALE_MS, Status};
@@ -23,6 +24,9 @@ const THINNEST: usize = 8;
 
 /// The number of rounds over all nodes after which pauses double. A failover takes fewer.
 const QUICK_ROUNDS: usize = 16;
+
+/// The longest pause before a command is sent again that was too large for a proxy, in milliseconds.
+const TOO_LARGE_MS: i64 = 30_000;
 
 /// The commands that are not decided, or whose events have not arrived.
 #[derive(Debug, Default)]
@@ -46,6 +50,8 @@ pub(super) struct Queue {
 struct Queued {
     ticket: u64,
     command: Option<Command>,
+    /// The user whom the nodes had last named when it was sent.
+    user: Option<String>,
     /// True until the driver has written it.
     is_held: bool,
     /// The time since which it waits.
@@ -76,7 +82,8 @@ impl Client {
             self.begin_next();
         }
         let (is_held, since) = (self.keeping.is_on && command.is_some(), self.now);
-        self.queue.all.push_back(Queued { ticket, command, is_held, since, accepted: None });
+        let user = self.identity.name.clone();
+        self.queue.all.push_back(Queued { ticket, command, user, is_held, since, accepted: None });
         if self.phase == Phase::Closed {
             self.end_queue();
         }
@@ -93,6 +100,16 @@ impl Client {
             self.begin_next();
         }
         self.queue.all.retain(|queued| queued.ticket != ticket);
+    }
+
+    /// Ends the command that is being sent if a node has just named another user than its own.
+    pub(super) fn check_sender(&mut self) {
+        let is_foreign = |it: &&Queued| it.user.is_some() && it.user != self.identity.name;
+        let Some(&Queued { ticket, .. }) = self.queue.current().filter(is_foreign) else { return };
+        self.cancel(ticket);
+        let message = "expected the token of the user who sent the command, found another";
+        let outcome = Err(ClientError::new("user-changed", message.into()));
+        self.outputs.push_back(ClientOutput::Decided { ticket, outcome });
     }
 
     /// Tells the outcomes that are known. For the other commands there will be none.
@@ -201,19 +218,23 @@ impl Client {
         &mut self,
         (ticket, node): (u64, usize),
         json: Json<'_>,
-        setback: Setback,
+        mut setback: Setback,
     ) {
         let Some(at) = self.queue.all.iter().position(|it| it.ticket == ticket) else { return };
-        let outcome = if self.queue.all[at].command.is_some() {
-            outcome_in(json)
+        let has_command = self.queue.all[at].command.is_some();
+        let outcome = if has_command {
+            setback.status.and_then(|status| outcome_in(status, json))
         } else {
             position_in(json).map(|last| Outcome::Accepted { positions: vec![last], version: 0 })
         };
-        // A decider that fails would do so again, and keep all later commands waiting.
-        let is_final = setback.is_final() || setback.error.code == "command-undecided";
+        let is_final = if has_command { is_refusal(json, &setback) } else { setback.is_final() };
         // A kept command waits for the next login.
         let is_expired = self.keeping.is_on && setback.status == Some(401);
         if outcome.is_none() && (!is_final || is_expired) {
+            if let Some(status) = setback.status.filter(|_| !is_problem(json)) {
+                let name = self.name_of(node);
+                setback.error.message = format!("{name} answers {status}, but not as a node");
+            }
             return self.try_again(node, setback);
         }
         self.begin_next();
@@ -241,21 +262,14 @@ impl Client {
         queue.failures += 1;
         queue.problem = Some(setback.error.message);
         let (rounds, rest) = (queue.failures / self.nodes.len(), queue.failures % self.nodes.len());
-        let pause =
-            if rest == 0 { self.line.pause_ms(rounds / QUICK_ROUNDS, ANSWER_MS) } else { 0 };
+        let pause = if rest > 0 {
+            0
+        } else if setback.status == Some(413) {
+            // Each attempt uploads the body again.
+            self.line.pause_ms(rounds, queue.upload_ms().clamp(ANSWER_MS, TOO_LARGE_MS))
+        } else {
+            self.line.pause_ms(rounds / QUICK_ROUNDS, ANSWER_MS)
+        };
         queue.due = self.now + pause;
-    }
-}
-
-fn outcome_in(answer: Json<'_>) -> Option<Outcome> {
-    let count = |json: Json<'_>| u64::try_from(json.as_i64()?).ok();
-    match &*text_at(answer, "outcome")? {
-        "accepted" => {
-            let positions = answer.get("positions")?.elements().filter_map(count);
-            let version = count(answer.get("version")?)?;
-            Some(Outcome::Accepted { positions: positions.map(Position::new).collect(), version })
-        }
-        "rejected" => text_at(answer, "reason").map(Outcome::Rejected),
-        _ => None,
     }
 }

@@ -1,5 +1,6 @@
 //! A client on a made-up clock, whose requests the tests answer.
 
+mod commands;
 mod keeping;
 mod phases;
 mod pieces;
@@ -138,11 +139,22 @@ impl Driver {
         }
     }
 
+    /// Answers the check before a command. Returns true if the command may leave.
+    fn passes_check(&mut self, headers: &str) -> bool {
+        let request = self.request("/commands");
+        self.step(ClientInput::Checked { request, head: AnswerHead { status: 200, headers } });
+        self.open.iter().any(|it| it.request == request && it.check.is_some())
+    }
+
     fn send(&mut self, ticket: u64) {
+        self.send_with(ticket, "{}");
+    }
+
+    fn send_with(&mut self, ticket: u64, data: &str) {
         let command = Command {
             command_type: "Add".into(),
             stream: format!("s/{ticket}"),
-            data: "{}".into(),
+            data: data.into(),
             idempotency_key: Some(format!("k-{ticket}")),
             expected_version: None,
         };
@@ -189,6 +201,10 @@ fn heartbeat(head: u64, digest: Digest, notes: PulseNotes) -> String {
     let (node, role, epoch) = ("A".into(), Role::Leader, Epoch::new(1));
     notes.write(&Pulse { node, role, epoch, lineage, head, position: head, digest }, &mut text);
     text
+}
+
+fn problem(code: &str) -> String {
+    format!(r#"{{"type":"urn:everview:problem:{code}","code":"{code}"}}"#)
 }
 
 fn accepted(position: u64) -> String {
@@ -253,7 +269,7 @@ fn commands_go_one_by_one_and_end_when_their_events_have_arrived() {
     driver.answer("a/commands", 200, "", "<html>");
     assert!(driver.times("s%2F2").is_empty());
     driver.answer("b/commands/Add?stream=s%2F1", 200, "", &accepted(1));
-    driver.answer("b/commands/Add?stream=s%2F2", 500, "", r#"{"code":"command-undecided"}"#);
+    driver.answer("b/commands/Add?stream=s%2F2", 500, "", &problem("command-undecided"));
     assert_eq!(driver.decided(), [(2, Err("command-undecided".into()))]);
 
     driver.more(&event(1));

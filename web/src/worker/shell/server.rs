@@ -17,7 +17,7 @@ use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::spawn_local;
 use web_sys::{
     AbortController, AbortSignal, DedicatedWorkerGlobalScope, Headers, RequestCache, RequestInit,
-    RequestRedirect,
+    RequestRedirect, Response,
 };
 
 use super::inquiry::inquire;
@@ -272,25 +272,40 @@ async fn ask(shell: Rc<Shell>, connection: Rc<Connection>, fetch: Fetch, signal:
     flush(&shell);
 }
 
-async fn read(
+/// Returns the answer to a request. Before a command, it asks whose the cookie is now.
+async fn send(
     shell: &Rc<Shell>,
     connection: &Rc<Connection>,
     fetch: Fetch,
     signal: &AbortSignal,
-) -> Result<(), StreamError> {
-    let Fetch { request, address, headers, body, .. } = fetch;
-    let (init, sent) = (RequestInit::new(), Headers::new()?);
-    headers.iter().try_for_each(|(name, value)| sent.set(name, value))?;
-    init.set_headers(&sent);
+) -> Result<Response, JsValue> {
+    let Fetch { request, address, headers, body, check, .. } = fetch;
+    let init = RequestInit::new();
     init.set_cache(RequestCache::NoStore);
     init.set_signal(Some(signal));
+    if let Some(check) = check {
+        let response = stream::fetch(&check, &init).await?;
+        // The command would get the same.
+        if response.status() == 401 {
+            return Ok(response);
+        }
+        let head = AnswerHead { status: response.status(), headers: &header_lines(&response) };
+        // If the command must not leave, this aborts the signal.
+        step(shell, connection, ClientInput::Checked { request, head });
+    }
+    let sent = Headers::new()?;
+    headers.iter().try_for_each(|(name, value)| sent.set(name, value))?;
+    init.set_headers(&sent);
     if let Some(body) = body {
         init.set_method("POST");
         init.set_redirect(RequestRedirect::Manual);
         init.set_body(&body.into());
     }
-    step(shell, connection, ClientInput::Sent { request });
-    let response = stream::fetch(&address, &init).await?;
+    stream::fetch(&address, &init).await
+}
+
+/// Returns the headers that the client reads, as [`AnswerHead`] has them.
+fn header_lines(response: &Response) -> String {
     let header = |name| response.headers().get(name).ok().flatten().unwrap_or_default();
     let retry = header("retry-after");
     let seconds = retry.parse().unwrap_or(((Date::parse(&retry) - Date::now()) / 1e3).ceil());
@@ -300,6 +315,19 @@ async fn read(
             headers.extend(["\n", name, ": ", &value]);
         }
     }
+    headers
+}
+
+async fn read(
+    shell: &Rc<Shell>,
+    connection: &Rc<Connection>,
+    fetch: Fetch,
+    signal: &AbortSignal,
+) -> Result<(), StreamError> {
+    let request = fetch.request;
+    step(shell, connection, ClientInput::Sent { request });
+    let response = send(shell, connection, fetch, signal).await?;
+    let headers = header_lines(&response);
     let head = AnswerHead { status: response.status(), headers: &headers };
     step(shell, connection, ClientInput::Head { request, head });
     let Some(body) = response.body() else { return Ok(()) };

@@ -160,17 +160,12 @@ fn a_command_leaves_once_it_is_written_and_only_with_a_token_of_its_user() {
     driver.wait(2_000);
     assert_eq!(driver.times("/commands"), [0; 0]);
     driver.step(ClientInput::Written { ticket: 1 });
-    let check = |driver: &mut Driver, headers| {
-        let request = driver.request("/commands");
-        driver.step(ClientInput::Checked { request, head: AnswerHead { status: 200, headers } });
-        driver.open.iter().any(|it| it.request == request && it.check.is_some())
-    };
 
-    assert!(!check(&mut driver, ""));
-    assert!(check(&mut driver, ANN));
-    driver.answer("/commands", 401, "", "{}");
+    assert!(!driver.passes_check(""));
+    assert!(driver.passes_check(ANN));
+    driver.answer("/commands", 401, "", &problem("identity-unknown"));
     assert_eq!(driver.decided(), []);
-    assert!(!check(&mut driver, BOB));
+    assert!(!driver.passes_check(BOB));
     assert_eq!(driver.decided(), [(1, Err("closed".into()))]);
 }
 
