@@ -37,7 +37,7 @@ function linesOf(headers) {
 }
 
 /** Checks the arguments of `connect`, and returns them as the options of `follow`. */
-export function target(url, options, prepare) {
+export function target(url, options, hooks) {
   const addresses = (Array.isArray(url) && url.length > 0 ? url : [url]).map(addressOf);
   if (options != null && (typeof options !== "object" || Array.isArray(options) || ArrayBuffer.isView(options))) {
     throw invalid("object", "options", typeof options);
@@ -47,7 +47,7 @@ export function target(url, options, prepare) {
   if (unknown !== undefined) throw invalid("only `views`, `token`, `signal`, `watch` and `start`", "options", unknown);
   if (views !== undefined && typeof views !== "string") throw invalid("string", "views", typeof views);
   if (!["undefined", "string", "function"].includes(typeof token)) throw invalid("string or function", "token", typeof token);
-  return { addresses, views, hasViews: views !== undefined, token, signal, watch, start, prepare };
+  return { addresses, views, hasViews: views !== undefined, token, signal, watch, start, ...hooks };
 }
 
 /** Gives an engine the members of `Live`. Resolves to it once it has every event of the server. */
@@ -94,8 +94,10 @@ class Connection {
   #parts = [];
   /** The last error of `fetch`. */
   #cause;
-  /** The last token for which a node has named the user of the commands. */
-  #checked;
+  /** The last token whose user a node has named, with the headers of that answer. */
+  #named;
+  /** The commands that wait, by their tickets: each with its key, its login, and the token that was named last before it. */
+  #senders = new Map();
   /** True if kept events were there at the start, so that it needs no token to begin. */
   #isResumed = false;
   wake = () => this.#step("wake");
@@ -160,7 +162,13 @@ class Connection {
     if (!/^[!-~]+$/.test(command?.key)) throw invalid("letters, digits and signs of ASCII", "key", command?.key);
     const ticket = (this.#tickets += 1);
     if (this.#options.keeping) options.written.then(() => this.#step("written", ticket));
-    return this.#wait(ticket, options?.signal, "send", expected, command);
+    const login = options?.login ?? this.#options.currentLogin?.(this.#options.token);
+    this.#senders.set(ticket, { ticket, key: command.key, login, named: this.#named?.token });
+    try {
+      return await this.#wait(ticket, options?.signal, "send", expected, command);
+    } finally {
+      this.#senders.delete(ticket);
+    }
   }
 
   /** Waits for the events that the server has now, among which should be those of the command with this key. */
@@ -245,20 +253,32 @@ class Connection {
     const wasOnline = globalThis.navigator?.onLine;
     let reason;
     try {
+      let token;
+      const hear = (kind, { headers, status }) => {
+        const lines = linesOf(headers);
+        if (headers.has("everview-user") && !request.signal.aborted) this.#named = { token, lines };
+        this.#step(kind, number, lines, status);
+      };
       const attempt = async () => {
-        const token = await this.#token();
+        token = await this.#token();
         const all = token ? [...sent, ["authorization", `Bearer ${token}`]] : sent;
         const options = { headers: Object.fromEntries(all), ...(data !== undefined && { method: "POST", body: data, redirect: "manual" }) };
         if (NEAR.test(address)) options.headers["accept-encoding"] = "identity";
         this.#step("sent", number);
-        // Without a token, a cookie may say who the user is.
-        if (check && !(token && token === this.#checked)) {
-          const answer = await fetch(check, { headers: all.slice(sent.length), cache: "no-store", signal: request.signal });
-          await answer.arrayBuffer();
-          this.#step("checked", number, linesOf(answer.headers), answer.status);
-          request.signal.throwIfAborted();
-          this.#checked = token;
+        if (check && (await this.#needsCheck(options.headers["idempotency-key"], token))) {
+          // Without a token, a cookie may say who the user is.
+          if (token && token === this.#named?.token) {
+            this.#step("checked", number, this.#named.lines, 200);
+          } else {
+            const answer = await fetch(check, { headers: all.slice(sent.length), cache: "no-store", signal: request.signal });
+            // The command would get the same.
+            if (answer.status === 401) return answer;
+            // Only the headers matter. Reading the rest frees the connection.
+            answer.arrayBuffer().catch(() => undefined);
+            hear("checked", answer);
+          }
         }
+        request.signal.throwIfAborted();
         return fetch(address, { ...options, cache: "no-store", signal: request.signal });
       };
       const mayBeOld = ({ status }) => status === 401 && typeof this.#options.token === "function";
@@ -267,7 +287,7 @@ class Connection {
       const { headers, body } = answer;
       // Once the function has given a good token, it may do so again. So the follower gets a status that is not final.
       const status = mayBeOld(answer) && !this.#waits.has(0) ? 503 : answer.status;
-      this.#step("head", number, linesOf(headers), status);
+      hear("head", { headers, status });
       const reader = body?.getReader();
       const decoder = !this.#options.hasViews && status === 200 && address.endsWith("/definitions") && new TextDecoder();
       let [offline, definitions] = [undefined, ""];
@@ -290,6 +310,23 @@ class Connection {
     }
     this.#requests.delete(number);
     if (!request.signal.aborted) this.#step("end", number, reason);
+  }
+
+  /**
+   * The follower takes a command for one of the user whom a node had named last. If somebody else had logged in since,
+   * their login decides instead: this returns false if a token is theirs, and ends the command if it is not.
+   */
+  async #needsCheck(key, token) {
+    const { loginOf, keeping } = this.#options;
+    const sender = [...this.#senders.values()].find((one) => one.key === key);
+    const login = await sender?.login;
+    if (!login || login === loginOf(sender.named)) return true;
+    // Kept events are bound to a name, whoever has sent the command.
+    if (login === loginOf(token)) return Boolean(keeping);
+    if (!token) throw new Error("the user who sent the command has no token");
+    this.#waits.get(sender.ticket)?.reject(coded("user-changed", "expected the token of the user who sent the command, found another"));
+    this.#step("cancel", sender.ticket);
+    return false;
   }
 
   async #token() {

@@ -90,7 +90,7 @@ export interface Live extends Engine {
      * While the server does not answer, the command is sent again with the same key, so that it is
      * done only once.
      *
-     * Throws `closed`, or the code of the server's answer if there is no decision.
+     * Throws `closed`, `user-changed`, or the code of the server's answer if there is no decision.
      */
     send(command: Command): Promise<Outcome>;
     /** The same until `signal` makes it throw `aborted`. A command that was sent may still be done. */
@@ -121,19 +121,20 @@ export function connect(url: string | readonly string[], options?: ConnectOption
 #[wasm_bindgen(module = "/src/live.js")]
 extern "C" {
     #[wasm_bindgen(catch)]
-    fn target(url: &JsValue, options: &JsValue, prepare: &JsValue) -> Result<JsValue, JsValue>;
+    fn target(url: &JsValue, options: &JsValue, hooks: &JsValue) -> Result<JsValue, JsValue>;
 
     // Without `catch` the module would import this file itself, which `load.ts` has no way to give it.
     #[wasm_bindgen(catch)]
     fn follow(engine: JsValue, follower: JsValue, target: JsValue) -> Result<Promise, JsValue>;
 }
 
-/// Returns an engine that follows a server. `TYPES` has its documentation. `prepare` is awaited
-/// with the server's definitions, before they are used.
+/// Returns an engine that follows a server. `TYPES` has its documentation. `hooks` has the
+/// functions of `login.ts`, and `prepare`, which is awaited with the server's definitions before
+/// they are used.
 #[expect(clippy::needless_pass_by_value, reason = "wasm-bindgen hands arguments over")]
 #[wasm_bindgen(skip_typescript)]
-pub fn connect(url: &JsValue, options: JsValue, prepare: &JsValue) -> Result<Promise, JsValue> {
-    let target = target(url, &options, prepare)?;
+pub fn connect(url: &JsValue, options: JsValue, hooks: &JsValue) -> Result<Promise, JsValue> {
+    let target = target(url, &options, hooks)?;
     let (engine, follower) = (Engine::new(None)?, Follower::new());
     follow(engine.into(), follower.into(), target)
 }

@@ -8,14 +8,16 @@ import { type SavedRows, firstOf } from "./first.js";
 import type { Added, Connection, Expected, News } from "./host.js";
 import { partsOf } from "./input.js";
 import type { History, Inquiries, Key, RowChange, StreamEvent, Values } from "./inquiries.js";
+import { Handover } from "./keep/handover.js";
 import type { Keep } from "./keep/option.js";
-import type { Keeping, PendingCommand, RejectedCommand, StorageState } from "./keep/state.js";
-import { Store } from "./keep/store.js";
+import type { Keeping, PendingCommand, RejectedCommand, StorageState, Submitted } from "./keep/state.js";
+import { Store, placeOf as partsOfKeep } from "./keep/store.js";
 import { witness } from "./keep/witness.js";
 import { LastRows } from "./last.js";
 import { later } from "./later.js";
 import { Listeners } from "./listeners.js";
 import type { LiveQuery } from "./live.js";
+import { type Token, currentLogin } from "./login.js";
 import { planOf } from "./plan.js";
 import type { PageWorker } from "./platform.js";
 import { Queries } from "./queries.js";
@@ -83,9 +85,6 @@ export interface SendOptions {
   signal?: Signal | undefined;
 }
 
-/** An API key or a signed token, or a function that returns the current one. */
-type Token = string | (() => string | null | undefined | Promise<string | null | undefined>);
-
 interface FollowOptions {
   token?: Token | undefined;
   signal?: Signal | undefined;
@@ -109,7 +108,9 @@ export class Everview<Types extends AppTypes = any> {
   #state: Omit<News, "queries" | "tokens" | "keeping"> = { position: 0, head: 0, confirmed: 0, serverPosition: undefined, reloads: 0, connection: undefined };
   #check!: Check;
   #keep: Keep | undefined;
-  #keeping: Keeping = { pending: [], rejected: [], storage: undefined, removals: 0 };
+  #keeping: Keeping = { pending: [], rejected: [], storage: undefined, unsent: 0, removals: 0 };
+  #handover = new Handover(() => this.#listeners.call());
+  #closeStore: (() => Promise<void>) | undefined;
   #listeners = new Listeners();
   #queries!: Queries;
   /** The last number of a query, an input or a wait. */
@@ -140,10 +141,9 @@ export class Everview<Types extends AppTypes = any> {
     const { definitions, deciders, worker } = planOf(options);
     const { keep, rows } = options;
     const rendered = rows === undefined ? undefined : firstOf(rows);
-    const last = keep === undefined ? undefined : new LastRows(keep, definitions.text ?? "");
     const opened = new Everview();
+    const last = keep === undefined ? undefined : opened.#openStore(keep, definitions.text ?? "");
     opened.#check = checker(options.app?.commands);
-    opened.#keep = keep;
     opened.#queries = new Queries(definitions.text !== undefined || definitions.projectors.length > 0, rendered, last);
     const begin = async () => {
       const engine = await start(worker, (news) => opened.#take(news));
@@ -154,6 +154,7 @@ export class Everview<Types extends AppTypes = any> {
         engine.end(error as Error);
         throw error;
       }
+      await opened.#handover.finish();
       return engine;
     };
     // A worker of the program is running already, and its errors must not be missed.
@@ -201,7 +202,7 @@ export class Everview<Types extends AppTypes = any> {
 
   /** The commands that wait for the server, in order. With `keep`, also those of earlier visits and other tabs. */
   get pending(): readonly PendingCommand[] {
-    return this.#keeping.pending;
+    return this.#handover.pending;
   }
 
   /** The kept commands that have failed while no `send` waited for them. Each stays until `dismiss` gets its key. */
@@ -212,6 +213,17 @@ export class Everview<Types extends AppTypes = any> {
   /** The state of the storage of `keep`, once it has been opened. */
   get storage(): StorageState | undefined {
     return this.#keeping.storage;
+  }
+
+  /**
+   * Ends a command of `pending` in all tabs, so that later ones go on. Its `send` throws `aborted`. If it has reached a
+   * node, it may still be done. Resolves to false if no such command waits, or if it has its own `post`.
+   *
+   * Throws `storage-failed`.
+   */
+  withdraw(key: string): Promise<boolean> {
+    this.#handover.release(key);
+    return this.#handover.isLoaded ? this.#engine.call("withdraw", key) : this.#handover.withdraw(key);
   }
 
   /** Removes a command from `rejected`, in all tabs. */
@@ -390,6 +402,7 @@ export class Everview<Types extends AppTypes = any> {
     for (const name of WAKING) globalThis.addEventListener?.(name, this.#wake);
     return this.#during(signal, async (wait) => {
       this.#token = token;
+      this.#handover.follow([address].flat());
       await this.#queries.follow(address, this.#engine.call("follow", wait, address, typeof token === "function" || token, start));
       // Storing a long log takes as long as loading it, so the rows show first.
       if (this.#keep !== undefined) await this.#engine.call("save");
@@ -404,7 +417,7 @@ export class Everview<Types extends AppTypes = any> {
    * have its events. If the deciders reject it, nothing shows, and the server is asked all the same.
    *
    * Throws `command-invalid` with the `field` that a schema refuses and its `reason`, `command-rejected`, `command-undecided`,
-   * `aborted`, `server-refused`, `not-following`, and what `post` throws.
+   * `aborted`, `closed`, `user-changed`, `server-refused`, `not-following`, and what `post` throws.
    */
   async send<Answer, Name extends string = string>(
     type: CommandName<Types, Name>,
@@ -425,7 +438,7 @@ export class Everview<Types extends AppTypes = any> {
     this.#checkData(type, command.data);
     const rejected = (reason: string) => coded("command-rejected", reason);
     if (!post) {
-      const outcome = await this.#during(signal, (wait) => call("send", wait, command, expected)).catch((error) => {
+      const outcome = await this.#during(signal, (wait) => this.#submit(wait, { command, expected, time: Date.now() }, signal)).catch((error) => {
         throw error?.code === "command-invalid" ? withReason(error, type) : error;
       });
       if (outcome.status === "rejected") throw rejected(outcome.reason);
@@ -458,6 +471,7 @@ export class Everview<Types extends AppTypes = any> {
   close(): void {
     this.#warnings.end();
     for (const name of WAKING) globalThis.removeEventListener?.(name, this.#wake);
+    this.#closeStore?.().catch(() => undefined);
     this.#engine.end(coded("closed", "this Everview was closed"));
     this.#queries.stopKeeping();
     if (this.connection) this.#end(undefined);
@@ -465,6 +479,26 @@ export class Everview<Types extends AppTypes = any> {
 
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  /** Opens the store for what the page keeps without its engine. */
+  #openStore(keep: Keep, definitions: string): LastRows {
+    const { user } = partsOfKeep(keep);
+    const store = Store.open(keep);
+    const last = new LastRows(store, definitions);
+    this.#keep = keep;
+    this.#handover.keep(user, store);
+    this.#closeStore = () => Promise.all([store, last.flush(), this.#handover.end()]).then(([opened]) => opened.close());
+    return last;
+  }
+
+  #submit(wait: number, submitted: Submitted, signal: AbortSignal | undefined): Promise<Outcome> {
+    const { call } = this.#engine;
+    const answer = call("send", wait, submitted);
+    const login = currentLogin(this.#token);
+    login.then((known) => call("giveLogin", wait, known)).catch(() => undefined);
+    const abort = () => void call("abort", wait).catch(() => undefined);
+    return this.#handover.track({ submitted, login, signal, abort }, answer);
   }
 
   /** Throws as a server does if the schema of a command refuses its data, which is JSON. */
@@ -528,6 +562,7 @@ export class Everview<Types extends AppTypes = any> {
 
   /** Tells that there is no engine, and so no connection. */
   #end(problem: string | undefined): void {
+    void this.#handover.end();
     this.#state = { ...this.#state, connection: { status: "closed", problem } };
     const tell = this.#queries.take([], this.#state);
     this.#listeners.call();
@@ -537,7 +572,8 @@ export class Everview<Types extends AppTypes = any> {
   #take({ queries, tokens, keeping, ...state }: News): void {
     if (keeping && keeping.removals !== this.#keeping.removals) this.#queries.saveAgain();
     if (keeping) this.#keeping = keeping;
-    if (keeping?.storage) void witness(this.#keep!, keeping.storage.held + keeping.pending.filter(({ isKept }) => isKept).length);
+    if (keeping) this.#handover.take(keeping.pending);
+    if (keeping?.storage) void witness(this.#keep!, keeping.unsent);
     for (const number of tokens) void this.#giveToken(number);
     const before = this.#state;
     const [one, other] = [before.connection, state.connection];

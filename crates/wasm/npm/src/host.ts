@@ -11,7 +11,8 @@ import { type Inquiries, inquiries } from "./inquiries.js";
 import { complete, isPartial } from "./load.js";
 import { Keeper, type KeptConnection } from "./keep/keeper.js";
 import type { Keep } from "./keep/option.js";
-import type { Keeping } from "./keep/state.js";
+import type { Keeping, Submitted } from "./keep/state.js";
+import { loginOf } from "./login.js";
 import { Messages } from "./messages.js";
 import { withImported } from "./plan.js";
 import type { Module } from "./platform.js";
@@ -90,8 +91,10 @@ export class Host {
   #inputs = new Map<number, { reader: Reader; before: Intake }>();
   /** The engine that has the connection. It becomes `#engine` if there is a node at the other end. */
   #following: Following | undefined;
-  /** The commands that wait until it is known what is at the other end. */
-  #early: (() => void)[] | undefined;
+  /** True until it is known what is at the other end. */
+  #isOpening = false;
+  /** The functions that take the logins of commands, by the numbers of their waits. */
+  #logins = new Map<number, (login: string | undefined) => void>();
   /** What aborts the waits, by their numbers. */
   #waits = new Map<number, AbortController>();
   /** The requests that wait for a token, by their numbers. */
@@ -159,6 +162,10 @@ export class Host {
     return this.#keeper.outbox.dismiss(key);
   }
 
+  withdraw(key: string): Promise<boolean> {
+    return this.#keeper.outbox.withdraw(key);
+  }
+
   watch(number: number, query: Asked): void {
     this.#queries.set(number, new Watched({ ...query, where: textOf(query.where) }));
   }
@@ -191,11 +198,11 @@ export class Host {
 
   /** Replaces the views that are written down, also for servers that are followed later. */
   define(text: string): void {
-    if (this.#definitions.text === undefined && (this.#node || this.#early)) {
+    if (this.#definitions.text === undefined && (this.#node || this.#isOpening)) {
       throw coded("define-refused", "the views are those of the followed server: open with `views` to have your own");
     }
     this.#engine.define(text);
-    if (this.#early && !this.#node) this.#following?.define(text);
+    if (this.#isOpening && !this.#node) this.#following?.define(text);
     this.#definitions = { ...this.#definitions, text };
   }
 
@@ -265,21 +272,22 @@ export class Host {
       else this.#changed();
     };
     const hasViews = this.#definitions.text !== undefined;
-    const options = { addresses: [url].flat(), hasViews, token, watch, found, start, prepare: this.#zones.prepare };
+    const options = { addresses: [url].flat(), hasViews, token, watch, found, start, loginOf, prepare: this.#zones.prepare };
     this.#following = engine;
     const opening = this.#during(wait, async (signal) => {
-      const loading = this.#keeper.load(options.addresses);
+      const loading = this.#keeper.load(options.addresses, () => engine.__connection?.user);
       const keeping = loading && (await loading);
       if (keeping && !hasViews) await this.#zones.prepare(keeping.definitions());
       if (this.#following !== engine) throw coded("closed", "the server is not followed any more");
       return followWith(engine, { ...options, keeping, signal, messages: Array.isArray(url) ? undefined : read });
     });
-    this.#early ??= [];
-    await opening.finally(() => {
-      if (this.#following !== engine) return;
-      this.#early?.forEach((send) => send());
-      this.#early = undefined;
-    });
+    this.#isOpening = true;
+    const hasFailed = await opening.then(() => false, () => true);
+    if (this.#following === engine) {
+      this.#isOpening = false;
+      this.#keeper.loaded(hasFailed);
+    }
+    await opening;
   }
 
   /** Resolves when the events that have arrived are kept. */
@@ -295,15 +303,15 @@ export class Host {
     else waiting?.reject(coded(answer.code, answer.message));
   }
 
-  /** Lets the followed server decide a command. */
-  send(wait: number, command: Command, expected: string | undefined): Promise<Outcome> {
-    const send = async (signal: AbortSignal) => {
-      const outcome = this.#keeper.send(command, expected, signal);
-      if (!outcome) throw coded("not-following", "expected `post`, or an Everview server that is followed");
-      return outcome;
-    };
-    const later = (signal: AbortSignal) => new Promise<Outcome>((resolve) => this.#early?.push(() => resolve(send(signal))));
-    return this.#during(wait, this.#early ? later : send);
+  /** Lets the followed server decide a command. It shows at once, and its login follows with `giveLogin`. */
+  send(wait: number, submitted: Submitted): Promise<Outcome> {
+    const login = new Promise<string | undefined>((resolve) => this.#logins.set(wait, resolve));
+    return this.#during(wait, (signal) => this.#keeper.send(submitted, { signal, login }));
+  }
+
+  giveLogin(wait: number, login: string | undefined): void {
+    this.#logins.get(wait)?.(login);
+    this.#logins.delete(wait);
   }
 
   /** Shows a command that the program posts itself. Returns why it is rejected, if that is certain. */
@@ -337,13 +345,13 @@ export class Host {
   wake(): void {
     this.#zones.wake();
     this.#following?.__connection?.wake();
-    // A frozen tab misses the messages of the others.
-    this.#keeper.outbox.read();
+    this.#keeper.outbox.wake();
   }
 
   close(): void {
     this.#unfollow();
     this.#keeper.close();
+    for (const wait of this.#logins.keys()) this.giveLogin(wait, undefined);
     this.#engine.free();
     this.#isClosed = true;
   }
@@ -359,7 +367,7 @@ export class Host {
   #mayLackEvents(): boolean {
     const following = this.#following;
     if (!following) return false;
-    const isBehind = this.#early !== undefined || following.state?.status !== "live";
+    const isBehind = this.#isOpening || following.state?.status !== "live";
     // Programs that give `deciders` without an application rely on their refusals offline too.
     return following.__connection?.isPartial || (isBehind && this.#deciders.some((decider) => "~check" in decider));
   }

@@ -1,8 +1,7 @@
 // Keeps the last rows of live queries for the next visit.
 
 import { First, type SavedRows } from "./first.js";
-import type { Keep } from "./keep/option.js";
-import { nameOf, placeOf, ROWS, Store } from "./keep/store.js";
+import { nameOf, ROWS, type Store } from "./keep/store.js";
 import { type Table, toJson } from "./table.js";
 
 /** The bounds, in queries and characters of JSON. All is read before the first rows show, so it must be little. */
@@ -30,10 +29,8 @@ export class LastRows {
   #timer: ReturnType<typeof setTimeout> | undefined;
   #work: Promise<unknown>;
 
-  /** Throws `argument-invalid`. */
-  constructor(keep: Keep, definitions: string) {
-    placeOf(keep);
-    this.#store = Store.open(keep);
+  constructor(store: Promise<Store>, definitions: string) {
+    this.#store = store;
     this.#views = this.#store.then(() => nameOf(definitions));
     this.#work = this.#read().catch(() => undefined);
   }
@@ -51,15 +48,11 @@ export class LastRows {
     this.#timer ??= setTimeout(() => this.flush(), PAUSE_MS);
   }
 
-  flush(): void {
+  flush(): Promise<unknown> {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     this.#work = this.#work.then(() => this.#write()).catch(() => undefined);
-  }
-
-  close(): void {
-    this.flush();
-    void this.#work.then(async () => (await this.#store).close()).catch(() => undefined);
+    return this.#work;
   }
 
   async #read(): Promise<void> {

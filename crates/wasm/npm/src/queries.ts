@@ -116,7 +116,7 @@ export class Queries {
 
   stopKeeping(): void {
     globalThis.removeEventListener?.("visibilitychange", this.#leave);
-    this.#last?.close();
+    void this.#last?.flush();
     this.#last = undefined;
   }
 

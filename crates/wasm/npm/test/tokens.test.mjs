@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { Worker } from "node:worker_threads";
 
 import { Server } from "./server.mjs";
+import { inThread } from "./thread.mjs";
 
 const inPackage = (file) => pathToFileURL(join(process.env.CONSUMER, "node_modules/everview", file)).href;
 const { Everview } = await import(inPackage("everview.js"));
@@ -38,22 +38,10 @@ function signed(seconds) {
   return [...parts, createHmac("sha256", SECRET).update(parts.join(".")).digest("base64url")].join(".");
 }
 
-/** Returns the worker of the package in a thread, with the members that a page would use. */
-function inThread() {
-  const script = `
-    const { parentPort, workerData } = require("node:worker_threads");
-    globalThis.postMessage = (data) => parentPort.postMessage(data);
-    import(workerData).then(() => parentPort.on("message", (data) => globalThis.onmessage({ data })));`;
-  const thread = new Worker(script, { eval: true, workerData: inPackage("worker.js") });
-  const worker = { postMessage: (data) => thread.postMessage(data), terminate: () => thread.terminate() };
-  thread.on("message", (data) => worker.onmessage({ data }));
-  return worker;
-}
-
 for (const place of ["beside", "worker"]) {
   describe(`a function for the token (${place})`, { concurrency: true, timeout: 120_000 }, () => {
     const opened = async (context) => {
-      const shop = await Everview.open({ worker: place === "worker" && inThread() });
+      const shop = await Everview.open({ worker: place === "worker" && inThread(inPackage("worker.js")) });
       context.after(() => shop.close());
       return shop;
     };

@@ -28,7 +28,7 @@ pub(super) fn run(gate: &mut Gate) -> Result<()> {
         ["rules", "build", "same", "behind", "zones", "nested"]
             .map(|name| format!("test/{name}.test.mjs")),
     );
-    test.args(["test/keep/folder.test.mjs", "test/keep/chromium.test.mjs"]);
+    test.args(["folder", "commands", "chromium"].map(|name| format!("test/keep/{name}.test.mjs")));
     gate.run(Runner::Node, test.env("EVERVIEW", rust::server()?))
 }
 

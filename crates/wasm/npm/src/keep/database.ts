@@ -1,7 +1,7 @@
 // A shelf in IndexedDB.
 
 import { coded } from "../border.js";
-import { type Bytes, CIPHER, FORMAT, newer, type Shelf, USES } from "./shelf.js";
+import { type Bytes, CIPHER, FORMAT, isFull, newer, type Shelf, USES } from "./shelf.js";
 
 const RECORDS = "records";
 const KEY = "key";
@@ -9,12 +9,19 @@ const KEY = "key";
 /** The time for opening or deleting a database, in milliseconds. A frozen tab can block both. */
 const BLOCKED_MS = 10_000;
 
+/** The pause after the browser has closed a database, in milliseconds. Chromium opens none while it is clearing them. */
+const REOPEN_MS = 1_000;
+
+type Task<Value> = (records: IDBObjectStore) => Promise<Value>;
+
 function result<Value>(request: IDBRequest<Value>): Promise<Value> {
   return new Promise((resolve, reject) => {
     request.onsuccess = () => resolve(request.result);
     request.onerror = () => reject(request.error?.name === "VersionError" ? newer() : request.error);
   });
 }
+
+const readKey = (records: IDBObjectStore) => result(records.get(KEY));
 
 function soon<Value>(wait: Promise<Value>): Promise<Value> {
   return new Promise((resolve, reject) => {
@@ -30,48 +37,116 @@ export async function deleteDatabase(name: string): Promise<void> {
   await soon(result(indexedDB.deleteDatabase(`everview-${name}`)));
 }
 
-export async function openDatabase(name: string, end: (error: Error) => void): Promise<Shelf> {
-  const request = indexedDB.open(`everview-${name}`, FORMAT);
-  let ended: Error | undefined;
-  request.onupgradeneeded = () => request.result.createObjectStore(RECORDS);
-  const opening = result(request).then((opened) => {
-    opened.onversionchange = ({ newVersion }) => {
-      ended = newVersion ? newer() : coded("keep-forgotten", "it was deleted");
-      opened.close();
-      end(ended);
-    };
-    opened.onclose = () => {
-      ended = coded("keep-evicted", "the browser has removed it");
-      end(ended);
-    };
-    return opened;
+function transact<Value>(database: IDBDatabase, mode: IDBTransactionMode, run: Task<Value>): Promise<Value> {
+  const transaction = database.transaction(RECORDS, mode, { durability: "strict" });
+  const end = new Promise((resolve, reject) => {
+    transaction.oncomplete = resolve;
+    transaction.onabort = () => reject(transaction.error);
   });
-  const database = await soon(opening);
+  return Promise.all([run(transaction.objectStore(RECORDS)), end]).then(([value]) => value);
+}
 
-  const within = async <Value>(mode: IDBTransactionMode, run: (records: IDBObjectStore) => Promise<Value>) => {
-    if (ended) throw ended;
-    const transaction = database.transaction(RECORDS, mode, { durability: "strict" });
-    const end = new Promise((resolve, reject) => {
-      transaction.oncomplete = resolve;
-      transaction.onabort = () => reject(ended ?? transaction.error);
+/** Returns true if two keys are equal. Scripts cannot read them. */
+async function isSameKey(one: CryptoKey, other: CryptoKey): Promise<boolean> {
+  const cipher = { ...CIPHER, iv: crypto.getRandomValues(new Uint8Array(12)) };
+  const sealed = await crypto.subtle.encrypt(cipher, one, new Uint8Array(1));
+  return crypto.subtle.decrypt(cipher, other, sealed).then(
+    () => true,
+    () => false,
+  );
+}
+
+/** A database that is opened again when the browser has closed it, as Safari does in the background. */
+class Database {
+  /** The key in it. A database with another one was deleted meanwhile, perhaps at a logout. */
+  key: CryptoKey | undefined;
+  #name: string;
+  #onEnd: (error: Error) => void;
+  #ended: Error | undefined;
+  #connection: Promise<IDBDatabase> | undefined;
+
+  constructor(name: string, onEnd: (error: Error) => void) {
+    this.#name = name;
+    this.#onEnd = onEnd;
+  }
+
+  /** Runs a transaction, and once more on a new connection if it fails: browsers do not always tell that one is lost. */
+  async within<Value>(mode: IDBTransactionMode, run: Task<Value>, mayRetry = true): Promise<Value> {
+    if (this.#ended) throw this.#ended;
+    this.#connection ??= soon(this.#connect());
+    const connection = this.#connection;
+    let database: IDBDatabase | undefined;
+    try {
+      database = await connection;
+      return await transact(database, mode, run);
+    } catch (error) {
+      if (this.#connection === connection) this.#disconnect();
+      if (!database || !mayRetry || isFull(error as Error)) throw this.#ended ?? error;
+      return this.within(mode, run, false);
+    }
+  }
+
+  close(): void {
+    this.#ended ??= coded("closed", "it was closed");
+    this.#disconnect();
+  }
+
+  #disconnect(): void {
+    this.#connection?.then((database) => database.close()).catch(() => undefined);
+    this.#connection = undefined;
+  }
+
+  #end(error: Error): Error {
+    if (!this.#ended) this.#onEnd(error);
+    this.#ended ??= error;
+    return error;
+  }
+
+  async #connect(): Promise<IDBDatabase> {
+    const evicted = () => this.#end(coded("keep-evicted", "the browser has removed it"));
+    const request = indexedDB.open(`everview-${this.#name}`, FORMAT);
+    request.onupgradeneeded = () => {
+      if (!this.key) return void request.result.createObjectStore(RECORDS);
+      request.transaction?.abort();
+      evicted();
+    };
+    const database = await result(request).catch((error) => {
+      throw error?.code === "keep-newer" ? this.#end(error) : error;
     });
-    return (await Promise.all([run(transaction.objectStore(RECORDS)), end]))[0];
-  };
+    database.onversionchange = ({ newVersion }) => {
+      database.close();
+      this.#end(newVersion ? newer() : coded("keep-forgotten", "it was deleted"));
+    };
+    database.onclose = () => {
+      this.#disconnect();
+      // This finds out if the records are gone.
+      setTimeout(() => this.within("readonly", readKey).catch(() => undefined), REOPEN_MS);
+    };
+    if (!this.key || (await isSameKey(this.key, await transact(database, "readonly", readKey)))) return database;
+    database.close();
+    throw evicted();
+  }
+}
+
+export async function openDatabase(name: string, end: (error: Error) => void): Promise<Shelf> {
+  const database = new Database(name, end);
+  const within = database.within.bind(database);
   const under = (prefix: string) => IDBKeyRange.bound(prefix, `${prefix}~`);
   const names = (records: IDBObjectStore, prefix: string) =>
     result(records.getAllKeys(under(prefix))) as Promise<string[]>;
 
-  let key = await within("readonly", (records) => result(records.get(KEY)));
+  let key = await within("readonly", readKey);
   if (!(key instanceof CryptoKey)) {
     const made = await crypto.subtle.generateKey(CIPHER, false, USES);
     // Tabs that start together end with the same key.
     key = await within("readwrite", async (records) => {
-      const known = await result(records.get(KEY));
+      const known = await readKey(records);
       if (known instanceof CryptoKey) return known;
       records.put(made, KEY);
       return made;
     });
   }
+  database.key = key;
   return {
     key,
     read: (prefix) =>

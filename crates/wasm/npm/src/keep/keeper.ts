@@ -1,20 +1,19 @@
 // Joins the connection of an engine to its commands and its storage.
 
-import type { Command, Outcome } from "../exports.js";
+import { coded } from "../border.js";
+import type { Outcome } from "../exports.js";
+import { serverOf } from "./commands.js";
 import { KeptLog, type Source } from "./log.js";
 import type { Keep } from "./option.js";
-import { type Destination, Outbox } from "./outbox.js";
-import type { Keeping } from "./state.js";
+import { type Destination, Outbox, type SendControl, type Target } from "./outbox.js";
+import type { Keeping, Submitted } from "./state.js";
 import { Storage } from "./storage.js";
 import { placeOf } from "./store.js";
 
 /** The connection of `live.js`. */
 export type KeptConnection = Source & Pick<Destination, "send"> & { user: string | undefined };
 
-/** Returns the address of a node without a filter, so that commands outlast a change of it. */
-function serverOf(address: string): string {
-  return address.replace(/[?#].*/, "").replace(/(\/streams\/[^/]+)?\/events\/*$|\/+$/, "");
-}
+const notFollowing = () => coded("not-following", "expected `post`, or an Everview server that is followed");
 
 export class Keeper {
   readonly outbox: Outbox;
@@ -45,7 +44,9 @@ export class Keeper {
       problem: own.problem,
       held,
     };
-    return { pending, rejected, storage, removals: own?.removals ?? 0 };
+    // After an eviction, the next visit tells of the commands that were only in memory.
+    const unsent = held + pending.filter(({ isKept }) => isKept || own?.isEvicted).length;
+    return { pending, rejected, storage, unsent, removals: own?.removals ?? 0 };
   }
 
   /** Opens the storage. `expected` is the number of commands that it had at the last visit. */
@@ -59,14 +60,16 @@ export class Keeper {
   }
 
   /** Reads what is kept of some addresses. Resolves to the option `keeping` of `live.js`; is undefined without a storage. */
-  load(addresses: string[]): Promise<{ definitions(): string }> | undefined {
+  load(addresses: string[], user: Target["user"]): Promise<{ definitions(): string }> | undefined {
     const storage = this.#storage;
     this.#servers = addresses.map(serverOf);
+    this.outbox.expect({ servers: this.#servers, user });
     if (!storage) return undefined;
     const log = new KeptLog(storage, addresses);
     this.#log = log;
     const disown = () => {
       this.unfollow();
+      this.outbox.expect(undefined);
       void storage.run(undefined, (store) => storage.removeRows(store));
     };
     const keeping = {
@@ -88,15 +91,22 @@ export class Keeper {
       user: () => connection.user,
       send: (...values) => connection.send(...values),
       save: () => log?.save(),
+      discard: () => log?.discard(),
     };
     this.#destination = destination;
     // The connection is in the middle of a step.
     queueMicrotask(() => this.#destination === destination && this.outbox.follow(destination));
   }
 
+  /** Notes that the first load has ended. If it has failed, kept commands wait for the next one. */
+  loaded(hasFailed: boolean): void {
+    if (!this.#destination && !(hasFailed && this.#storage)) this.outbox.expect(undefined, notFollowing());
+  }
+
   /** Notes that the connection has changed. */
   changed(): void {
     this.#log?.changed();
+    this.outbox.noteUser();
   }
 
   /** Resolves when the events that have arrived are kept. */
@@ -104,9 +114,8 @@ export class Keeper {
     await this.#log?.save();
   }
 
-  /** Sends a command, or returns undefined if no node is followed. */
-  send(command: Command, expected: string | undefined, signal: AbortSignal): Promise<Outcome> | undefined {
-    return this.#destination && this.outbox.send(this.#destination, command, expected, signal);
+  send(submitted: Submitted, control: SendControl): Promise<Outcome> {
+    return this.outbox.send(submitted, control) ?? Promise.reject(notFollowing());
   }
 
   unfollow(): void {

@@ -2,6 +2,7 @@
 // So tabs at different cursors need no lock: each writes the blocks that are missing with its own head, and removes all
 // others.
 
+import { isFull } from "./shelf.js";
 import { EVENTS, type Storage } from "./storage.js";
 import { nameOf, type Store } from "./store.js";
 
@@ -38,8 +39,9 @@ export class KeptLog {
   #head: Head = { client: "", count: 0, blocks: [] };
   /** True if the storage may have something that the engine no longer has. */
   #hasRemoved = true;
-  /** True once the storage has had no room. Trying again would take it from the commands. */
+  /** True once the storage is another user's, or has had no room: trying again would take it from the commands. */
   #isGivenUp = false;
+  #isResumed = false;
   #rewinds = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isQueued = false;
@@ -72,6 +74,7 @@ export class KeptLog {
   take(): [string, string[]] | undefined {
     const loaded = this.#loaded;
     this.#loaded = undefined;
+    this.#isResumed = loaded !== undefined;
     return loaded;
   }
 
@@ -80,6 +83,16 @@ export class KeptLog {
     [this.#head, this.#hasRemoved] = [{ client: "", count: 0, blocks: [] }, true];
     this.#storage.note(DAMAGED);
     void this.#storage.run(undefined, (store) => this.#remove(store));
+  }
+
+  /** Keeps no first copy of these events, since that would lock out the user whose commands are in the storage. */
+  discard(): void {
+    if (this.#isResumed || this.#isGivenUp) return;
+    this.#isGivenUp = true;
+    void this.#storage.run(EVENTS, async (store) => {
+      await this.#remove(store);
+      throw new Error("it has commands of another user: give each user their own `keep`, or forget what is kept");
+    });
   }
 
   /** Notes that the connection has changed. */
@@ -153,13 +166,15 @@ export class KeptLog {
         const [missing] = await store.replace(this.#part, records.set(HEAD, JSON.stringify(head)));
         if (missing === undefined) {
           this.#head = head;
+          this.#storage.recover(EVENTS);
           return;
         }
         // Another tab has written other blocks.
         [known.client, known.count, this.#hasRemoved] = ["", blocks.indexOf(missing) * BLOCK, hasRemoved];
         await (this.#prepare()?.(store) ?? (hasRemoved ? this.#remove(store) : undefined));
       } catch (error) {
-        this.#isGivenUp = true;
+        this.#isGivenUp ||= isFull(error as Error);
+        this.#hasRemoved ||= hasRemoved;
         // An earlier copy is still good to start from, unless it has something that must go.
         if (hasRemoved) await this.#remove(store);
         throw error;

@@ -1,12 +1,31 @@
 // The commands of an engine that are not settled. With a storage, each tab sends all that it finds there, in order: their
 // keys make that harmless.
 
+import { coded } from "../border.js";
 import type { Command, Outcome } from "../exports.js";
-import type { PendingCommand, RejectedCommand } from "./state.js";
+import {
+  COMMANDS,
+  channelOf,
+  type Failure,
+  type Found,
+  putCommand,
+  readCommands,
+  readWithdrawals,
+  type Sent,
+  shownOf,
+  type Withdrawal,
+  withdrawCommand,
+} from "./commands.js";
+import { isFull } from "./shelf.js";
+import type { PendingCommand, RejectedCommand, Submitted } from "./state.js";
 import { EVENTS, type Storage } from "./storage.js";
 import { nameOf, type Store } from "./store.js";
 
-const COMMANDS = "commands";
+/** The name under which the storage tells other failures than those of a new command, until a read succeeds. */
+const UPKEEP = "upkeep";
+
+/** The first and the longest pause before commands are written again, in milliseconds. */
+const RETRY_MS = { first: 500, longest: 60_000 };
 
 /** A record whose absence shows that the store is new. */
 const MARK = ["mark", "mark"] as const;
@@ -23,53 +42,72 @@ const LOST = {
   reason: "the storage has lost a command that may not have been sent",
 };
 
-/** A command as it is kept. */
-interface Sent {
-  command: Command;
-  expected: string | undefined;
-  time: number;
-  /** Its place in the queue. A clock may be set back. */
-  order: number;
+/** A server that is followed, or is about to be. */
+export interface Target {
   servers: string[];
-  user: string | undefined;
+  /** Returns the user, once a node has named them. */
+  user(): string | undefined;
 }
 
-type Failure = Pick<RejectedCommand, "code" | "reason" | "field">;
+export interface SendControl {
+  signal: AbortSignal;
+  /** The result of `currentLogin` when the command was sent. */
+  login: Promise<string | undefined>;
+}
 
-/** A followed server. */
-export interface Destination {
-  servers: string[];
-  user(): string | undefined;
+/** A node whose events have arrived. */
+export interface Destination extends Target {
   /** Shows a command at once, and sends it when `written` has resolved. */
   send(
     command: Command,
-    options: { signal: AbortSignal; written: Promise<unknown> },
+    options: SendControl & { written: Promise<unknown> },
     expected: string | undefined,
   ): Promise<Outcome>;
   /** Keeps the events that have arrived. */
   save(): Promise<void> | undefined;
+  /** Keeps none, since the storage is another user's. */
+  discard(): void;
 }
 
 interface Entry {
   shown: PendingCommand;
-  /** The record of a command that has yet to be written. */
-  sent?: Sent | undefined;
-  /** Ends the sending of a command that was found in the storage. */
-  stop?: AbortController | undefined;
 }
 
-function shownOf({ command: { type, stream, data, key }, time }: Pick<Sent, "command" | "time">) {
-  return { type, stream, data: JSON.parse(data ?? "null"), key, time };
+/** A command that the program does not post itself. */
+interface Queued extends Entry {
+  sent: Sent;
+  login: SendControl["login"];
+  written: Promise<unknown>;
+  stop: AbortController;
+  /** True if a `send` of this program waits for it. The others were found in the storage. */
+  isOwn: boolean;
+  /** True while the storage lacks its record, or the user in that. */
+  isUnwritten?: boolean;
+  /** True if only a node can tell its sender, and none has yet. */
+  needsUser?: boolean;
+  /** True if another tab has told that a node has accepted it. */
+  isAccepted?: boolean;
+}
+
+/** Returns true if a command may go to a target. */
+function isFor({ servers, user }: Pick<Sent, "servers" | "user">, target: Target | undefined): boolean {
+  return servers.some((server) => target?.servers.includes(server)) && (user === undefined || user === target?.user());
 }
 
 export class Outbox {
   #changed: () => void;
   #storage: Storage | undefined;
   #channel: BroadcastChannel | undefined;
+  #target: Target | undefined;
   #destination: Destination | undefined;
   #entries = new Set<Entry>();
-  /** The commands in the storage when it was last read, by the names of their records. Damaged ones are undefined. */
-  #found = new Map<string, (Sent & { failure?: Failure }) | undefined>();
+  /** The commands that wait for a destination, with the functions that settle their `send`. */
+  #early = new Map<Queued, { resolve(outcome: Promise<Outcome>): void; reject(error: Error): void }>();
+  /** The commands and withdrawals in the storage when it was last read. */
+  #found: Found = new Map();
+  #withdrawals: Withdrawal[] = [];
+  /** The keys of those that are being withdrawn, or belong to another login. */
+  #skipped = new Set<string>();
   /** The keys of those that are sent or settled here. */
   #taken = new Set<string>();
   #rejected = new Map<string, RejectedCommand>();
@@ -77,6 +115,9 @@ export class Outbox {
   #unwritten = new Map<string, RejectedCommand>();
   #order = 0;
   #isReading = false;
+  #isClosed = false;
+  #retry: ReturnType<typeof setTimeout> | undefined;
+  #retryMs = RETRY_MS.first;
 
   constructor(changed: () => void) {
     this.#changed = changed;
@@ -98,6 +139,10 @@ export class Outbox {
     return found.filter((sent) => sent && !sent.failure && !this.#taken.has(sent.command.key)).length;
   }
 
+  get #queued(): Queued[] {
+    return [...this.#entries].filter((entry): entry is Queued => "sent" in entry);
+  }
+
   /** Reads the commands of a storage. `expected` is the number of those that it had at the last visit. */
   async keep(storage: Storage, user: string, expected: number): Promise<void> {
     this.#storage = storage;
@@ -107,31 +152,57 @@ export class Outbox {
           await store.put(COMMANDS, `${await nameOf(` ${lost}`)}.sent`, "null");
         await store.put(...MARK, "");
       }
-      this.#channel = new BroadcastChannel(`everview-${await nameOf(user)}`);
+      this.#channel = await channelOf(user);
       (this.#channel as { unref?(): void }).unref?.();
       this.#channel.onmessage = ({ data: accepted }) => {
         // Its prediction stays until its events are here too, which the server's answer tells.
-        for (const entry of this.#entries) if (entry.shown.key === accepted) entry.stop = undefined;
+        for (const entry of this.#queued) if (entry.shown.key === accepted) entry.isAccepted = true;
         this.read();
       };
       await this.#read(store);
     });
   }
 
-  /** Sets the server, and sends it the commands that were kept for it. */
+  /** Takes commands for a server before its events have arrived. Those that wait for another one throw an error. */
+  expect(target: Target | undefined, error = coded("closed", "the server is not followed any more")): void {
+    this.#target = target;
+    for (const [{ sent }, { reject }] of this.#early) if (!isFor({ servers: sent.servers }, target)) reject(error);
+  }
+
+  /** Sets the server, and sends it the commands that wait for it. */
   follow(destination: Destination | undefined): void {
-    this.#destination = destination;
+    this.#target = this.#destination = destination;
+    this.#skipped.clear();
+    this.noteUser();
     this.#adopt();
+  }
+
+  /** Gives commands without a sender to the first user whom a node names. */
+  noteUser(): void {
+    const user = this.#target?.user();
+    const unnamed = user === undefined ? [] : [...this.#early.keys()].filter(({ needsUser }) => needsUser);
+    for (const entry of unnamed) {
+      entry.sent.user = user;
+      entry.needsUser = false;
+      entry.isUnwritten = true;
+    }
+    if (unnamed.length > 0) void this.#flush();
   }
 
   /** Looks for changes by other tabs. */
   read(): void {
     if (this.#isReading || !this.#storage) return;
     this.#isReading = true;
-    void this.#storage.run(undefined, (store) => {
+    void this.#storage.run(UPKEEP, (store) => {
       this.#isReading = false;
       return this.#read(store);
     });
+  }
+
+  /** Catches up after a sleep, in which a tab misses the messages of the others and may have no storage. */
+  wake(): void {
+    this.read();
+    if (this.#retry) void this.#flush();
   }
 
   /** Lists a command that the program posts itself. */
@@ -144,26 +215,52 @@ export class Outbox {
     for (const entry of this.#entries) if (entry.shown.key === key && this.#entries.delete(entry)) this.#changed();
   }
 
-  /** Sends a command of this program. */
-  send(
-    destination: Destination,
-    command: Command,
-    expected: string | undefined,
-    signal: AbortSignal,
-  ): Promise<Outcome> {
-    const time = Date.now();
-    this.#order = Math.max(this.#order + 1, time);
-    const sent: Sent = {
-      command,
-      expected,
-      time,
-      order: this.#order,
-      servers: destination.servers,
-      user: destination.user(),
+  /** Sends a command of this program. Returns undefined if there is no server for it. */
+  send(submitted: Submitted, { signal, login }: SendControl): Promise<Outcome> | undefined {
+    const target = this.#target;
+    if (!target) return undefined;
+    // With a storage, the user of a connection cannot change.
+    const user = this.#storage && target.user();
+    const sent: Sent = { ...submitted, order: 0, servers: target.servers, user };
+    const noteLogin = (known: string | undefined) => {
+      sent.login = known;
+      entry.needsUser = known === undefined;
+      this.noteUser();
+      return known;
     };
-    const entry: Entry = { shown: { ...shownOf(sent), isKept: false }, sent };
-    const written = this.#storage?.run(COMMANDS, (store) => this.#write(store));
-    return this.#carryOut(destination, sent, entry, { signal, written: Promise.resolve(written) });
+    // The page has written it if it was sent before this engine had loaded.
+    const isKept = [...this.#found.values()].some((found) => found?.command.key === sent.command.key);
+    const entry: Queued = {
+      shown: { ...shownOf(sent), isKept },
+      sent,
+      login: user === undefined ? login.then(noteLogin) : Promise.resolve(undefined),
+      written: this.#flush(),
+      stop: new AbortController(),
+      isOwn: true,
+      isUnwritten: true,
+    };
+    signal.addEventListener("abort", () => entry.stop.abort());
+    const outcome = this.#carryOut(entry);
+    if (this.#isWithdrawn(entry)) entry.stop.abort();
+    return outcome;
+  }
+
+  /** Ends a command that waits, in all tabs. Returns false if there is none. */
+  async withdraw(key: string): Promise<boolean> {
+    const storage = this.#storage;
+    const queued = this.#queued.filter(({ shown }) => shown.key === key);
+    this.#skipped.add(key);
+    for (const { stop } of queued) stop.abort();
+    const wasKept = await storage?.run(UPKEEP, async (store) => {
+      const isRemoved = await withdrawCommand(store, key);
+      this.#channel?.postMessage(undefined);
+      await this.#read(store);
+      this.#skipped.delete(key);
+      return isRemoved;
+    });
+    if (storage && !storage.isEnded && wasKept === undefined)
+      throw coded("storage-failed", `the command may still be in the storage: ${storage.problem}`);
+    return wasKept || queued.length > 0;
   }
 
   /** Removes a rejected command for good. */
@@ -178,6 +275,8 @@ export class Outbox {
   }
 
   close(): void {
+    this.#isClosed = true;
+    clearTimeout(this.#retry);
     void this.#storage
       ?.run(undefined, async () => {})
       .then(() => {
@@ -186,17 +285,42 @@ export class Outbox {
       });
   }
 
-  /** Writes the commands that are not kept yet, in order, so that none outlives an earlier one. */
+  /** Writes the commands that are not kept yet, and tries again later if that fails. */
+  async #flush(): Promise<void> {
+    const storage = this.#storage;
+    if (!storage) return;
+    const isWritten = await storage.run(COMMANDS, (store) => this.#write(store).then(() => true));
+    clearTimeout(this.#retry);
+    const isDone = isWritten || storage.isEnded || this.#isClosed;
+    this.#retry = isDone ? undefined : setTimeout(() => void this.#flush(), this.#retryMs);
+    this.#retryMs = isDone ? RETRY_MS.first : Math.min(2 * this.#retryMs, RETRY_MS.longest);
+  }
+
+  /** Writes them in order, so that none outlives an earlier one. */
   async #write(store: Store): Promise<void> {
-    for (const entry of [...this.#entries]) {
-      const { sent } = entry;
-      if (!sent) continue;
-      const name = await nameOf(sent.command.key);
-      const put = () => store.put(COMMANDS, `${name}.sent`, JSON.stringify(sent));
-      // The same key again leaves the first command as it is.
-      if ((await store.read(COMMANDS, name)).size === 0) await put().catch(() => this.#makeRoom(store).then(put));
+    for (const entry of this.#queued.filter(({ isUnwritten }) => isUnwritten)) {
+      await entry.login;
+      const name = await nameOf(entry.shown.key);
+      const first = (await readCommands(store, name)).get(name);
+      // The page writes what a closed engine leaves, since a worker is ended at once.
+      if (this.#isClosed || entry.stop.signal.aborted) continue;
+      // Only now is it certain that the earlier commands were read.
+      this.#order = Math.max(this.#order + 1, entry.sent.time);
+      entry.sent.order = this.#order;
+      const { user } = entry.sent;
+      // The same key again leaves the first command as it is, but for a sender that it lacks.
+      const lacksUser = first && !first.failure && !first.user && !first.login && user !== undefined;
+      const sent = lacksUser ? { ...first, user } : (first ?? entry.sent);
+      if (sent !== first) {
+        await putCommand(store, sent).catch(async (error) => {
+          if (!isFull(error)) throw error;
+          await this.#makeRoom(store);
+          await putCommand(store, sent);
+        });
+      }
       this.#found.set(name, sent);
-      [entry.shown, entry.sent] = [{ ...entry.shown, isKept: true }, undefined];
+      entry.shown = { ...entry.shown, isKept: true };
+      entry.isUnwritten = user !== entry.sent.user;
       this.#channel?.postMessage(undefined);
       this.#changed();
     }
@@ -209,27 +333,46 @@ export class Outbox {
     this.#storage?.note("the kept events had to make room for a command");
   }
 
-  async #carryOut(
-    destination: Destination,
-    sent: Sent,
-    entry: Entry,
-    options: { signal: AbortSignal; written: Promise<unknown> },
-  ): Promise<Outcome> {
-    const [{ key }, isOwn] = [sent.command, !entry.stop];
+  /** Passes a command to the destination, now or when there is one. */
+  #dispatch(entry: Queued): Promise<Outcome> {
+    const { sent, login, written, stop } = entry;
+    if (!this.#destination) {
+      return new Promise((resolve, reject) => {
+        const end = (error: Error) => this.#early.delete(entry) && reject(error);
+        this.#early.set(entry, { resolve, reject: end });
+        stop.signal.addEventListener("abort", () => end(coded("aborted", "the wait was aborted")));
+      });
+    }
+    if (!isFor(sent, this.#destination))
+      return Promise.reject(
+        coded("user-changed", "expected the token of the user who sent the command, found another"),
+      );
+    return this.#destination.send(sent.command, { signal: stop.signal, login, written }, sent.expected);
+  }
+
+  async #carryOut(entry: Queued): Promise<Outcome> {
+    const { sent, isOwn } = entry;
+    const { key } = sent.command;
     this.#entries.add(entry);
     if (this.#storage) this.#taken.add(key);
     this.#changed();
     const settle = async (failure?: Failure) => {
+      const isHeld = failure?.code === "closed" || failure?.code === "user-changed";
+      if (failure?.code === "user-changed") {
+        this.#skipped.add(key);
+        this.#destination?.discard();
+      }
+      if (isHeld) await entry.written;
       this.#entries.delete(entry);
       this.#changed();
-      // It waits in the storage for the next connection, or another tab has settled it.
-      if (failure?.code === "closed" || (failure?.code === "aborted" && !isOwn)) return void this.#taken.delete(key);
+      // It waits in the storage for the next connection of its user, or another tab has settled it.
+      if (isHeld || (failure?.code === "aborted" && !isOwn)) return void this.#taken.delete(key);
       if (!failure) this.#channel?.postMessage(key);
       // Otherwise a page that opens offline would have neither the command nor its events.
-      if (!failure) await destination.save();
+      if (!failure) await this.#destination?.save();
       if (this.#storage) await this.#settle(sent, isOwn ? undefined : failure);
     };
-    const outcome = await destination.send(sent.command, options, sent.expected).catch(async (error) => {
+    const outcome = await this.#dispatch(entry).catch(async (error) => {
       await settle({
         code: error.code,
         reason: error.message,
@@ -244,7 +387,7 @@ export class Outbox {
   /** Removes a command from the storage, or notes its failure there. */
   async #settle(sent: Sent, failure: Failure | undefined): Promise<void> {
     const name = await nameOf(sent.command.key).catch(() => "");
-    const isDone = await this.#storage?.run(undefined, async (store) => {
+    const isDone = await this.#storage?.run(UPKEEP, async (store) => {
       if (failure) {
         // Nothing is written if the tab that sent it has been told meanwhile.
         await store.replace(
@@ -268,47 +411,56 @@ export class Outbox {
   }
 
   async #read(store: Store): Promise<void> {
-    const texts = await store.read(COMMANDS);
-    this.#found.clear();
-    for (const [whole, text] of texts) {
-      const [name, kind] = whole.split(".");
-      if (kind !== "sent") continue;
-      // Without its failure, a command is sent again, and gets the same answer.
-      const [sent, failure] = [text, texts.get(`${name}.failure`)].map(
-        (json) => JSON.parse(json ?? "null") ?? undefined,
-      );
-      this.#found.set(name, sent && { ...sent, failure });
-      this.#order = Math.max(this.#order, sent?.order ?? 0);
-    }
+    [this.#found, this.#withdrawals] = await Promise.all([readCommands(store), readWithdrawals(store)]);
+    for (const sent of this.#found.values()) this.#order = Math.max(this.#order, sent?.order ?? 0);
+    for (const entry of this.#queued) if (this.#isWithdrawn(entry)) entry.stop.abort();
     this.#adopt();
+  }
+
+  #isWithdrawn({ shown }: Queued): boolean {
+    return this.#withdrawals.some(({ key, time }) => key === shown.key && time === shown.time);
   }
 
   /** Makes the queue and the rejections agree with what was found. */
   #adopt(): void {
     const destination = this.#destination;
-    const isMeant = ({ servers, user }: Sent) =>
-      servers.some((server) => destination?.servers.includes(server)) &&
-      (user === undefined || user === destination?.user());
     const waiting: Sent[] = [];
     const rejected: [string, RejectedCommand][] = [];
     for (const [name, sent] of this.#found) {
       if (!sent) rejected.push([name, { ...LOST, key: name }]);
-      else if (sent.failure && isMeant(sent)) rejected.push([name, { ...shownOf(sent), ...sent.failure }]);
-      else if (isMeant(sent)) waiting.push(sent);
+      else if (sent.failure && isFor(sent, destination)) rejected.push([name, { ...shownOf(sent), ...sent.failure }]);
+      else if (isFor(sent, destination)) waiting.push(sent);
+      else if (!sent.failure && isFor({ servers: sent.servers }, destination)) destination?.discard();
     }
     this.#rejected = new Map(rejected.sort(([, one], [, other]) => one.time - other.time));
     this.#changed();
     if (!destination) return;
     const keys = new Set(waiting.map(({ command }) => command.key));
-    for (const { shown, stop } of this.#entries) if (!keys.has(shown.key)) stop?.abort();
-    for (const sent of waiting.sort((one, other) => one.order - other.order)) {
-      if (this.#taken.has(sent.command.key)) continue;
-      const stop = new AbortController();
-      const entry = { shown: { ...shownOf(sent), isKept: true }, stop };
-      // Its failure is in `rejected`.
-      this.#carryOut(destination, sent, entry, { signal: stop.signal, written: Promise.resolve() }).catch(
-        () => undefined,
+    for (const { shown, stop, isOwn, isAccepted } of this.#queued)
+      if (!isOwn && !isAccepted && !keys.has(shown.key)) stop.abort();
+    const adopted = waiting
+      .filter(({ command: { key } }) => !this.#taken.has(key) && !this.#skipped.has(key))
+      .map(
+        (sent): Queued => ({
+          shown: { ...shownOf(sent), isKept: true },
+          sent,
+          login: Promise.resolve(sent.login),
+          written: Promise.resolve(),
+          stop: new AbortController(),
+          isOwn: false,
+        }),
       );
+    const orders = new Map(waiting.map(({ command, order }) => [command.key, order]));
+    const orderOf = ({ shown }: Queued) => orders.get(shown.key) ?? Number.MAX_VALUE;
+    for (const entry of [...adopted, ...this.#early.keys()].sort((one, other) => orderOf(one) - orderOf(other))) {
+      const early = this.#early.get(entry);
+      this.#early.delete(entry);
+      // `pending` has the order of the queue.
+      this.#entries.delete(entry);
+      this.#entries.add(entry);
+      if (early) early.resolve(this.#dispatch(entry));
+      // Its failure is in `rejected`.
+      else this.#carryOut(entry).catch(() => undefined);
     }
   }
 }

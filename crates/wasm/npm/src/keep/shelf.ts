@@ -23,6 +23,10 @@ export interface Shelf {
   close(): void;
 }
 
+export function isFull(error: Error & { code?: unknown }): boolean {
+  return error?.name === "QuotaExceededError" || error?.code === "ENOSPC" || error?.code === "EDQUOT";
+}
+
 /** Returns the error for a storage that a later release has written. */
 export function newer(): Error {
   return coded(

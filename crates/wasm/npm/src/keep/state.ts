@@ -1,3 +1,12 @@
+import type { Command } from "../exports.js";
+
+/** A command as the application has sent it. */
+export interface Submitted {
+  command: Command;
+  expected: string | undefined;
+  time: number;
+}
+
 /** A command that the server has not decided, or whose events have not arrived. */
 export interface PendingCommand {
   readonly type: string;
@@ -35,6 +44,8 @@ export interface Keeping {
   pending: readonly PendingCommand[];
   rejected: readonly RejectedCommand[];
   storage: StorageState | undefined;
+  /** The number of commands that the next visit has to find in the storage. */
+  unsent: number;
   /** The number of times that the kept rows were deleted. Those of live queries have to be written again then. */
   removals: number;
 }

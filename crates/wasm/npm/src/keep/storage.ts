@@ -1,6 +1,7 @@
 // The store of an engine, with all that has gone wrong with it.
 
 import type { Keep } from "./option.js";
+import { isFull } from "./shelf.js";
 import { ROWS, Store } from "./store.js";
 
 /** The beginning of the parts with events. */
@@ -17,11 +18,14 @@ export class Storage {
   #changed: () => void;
   /** True once the store is refused or deleted. It is not opened again, since the user may have logged out. */
   isEnded = false;
+  /** True if it was not the application that deleted it. */
+  isEvicted = false;
   removals = 0;
 
   constructor(keep: Keep, changed: () => void) {
     this.#changed = changed;
-    const end = (error: Error) => {
+    const end = (error: Error & { code?: unknown }) => {
+      this.isEvicted = error?.code === "keep-evicted";
       [this.#store, this.isEnded] = [undefined, true];
       this.#failures.clear();
       this.#fail("", error);
@@ -47,7 +51,7 @@ export class Storage {
     const result = this.#last.then(async () => {
       try {
         const value = this.#store && (await task(this.#store));
-        if (part && this.#failures.delete(part)) this.#changed();
+        if (part) this.recover(part);
         return value;
       } catch (error) {
         if (!this.isEnded) this.#fail(part ?? EVENTS, error as Error);
@@ -56,6 +60,11 @@ export class Storage {
     });
     this.#last = result;
     return result;
+  }
+
+  /** Notes that a part is in the storage again. */
+  recover(part: string): void {
+    if (this.#failures.delete(part)) this.#changed();
   }
 
   async removeRows(store: Store): Promise<void> {
@@ -68,11 +77,10 @@ export class Storage {
     void this.#last.then(() => this.#store?.close());
   }
 
-  #fail(part: string, error: Error & { code?: unknown }): void {
-    const isFull = error?.name === "QuotaExceededError" || error?.code === "ENOSPC" || error?.code === "EDQUOT";
+  #fail(part: string, error: Error): void {
     this.#failures.set(
       part,
-      isFull ? "the storage is full" : `the storage cannot be used: ${error?.message || error?.name}`,
+      isFull(error) ? "the storage is full" : `the storage cannot be used: ${error?.message || error?.name}`,
     );
     this.#changed();
   }

@@ -1,4 +1,4 @@
-// Tests `keep` in Chromium, with a profile that lasts. Without EVERVIEW_FULL, only the first test runs.
+// Tests `keep` in Chromium, with a profile that lasts. Without EVERVIEW_FULL, only the first two tests run.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -128,6 +128,69 @@ test("offline, two tabs share their commands, which outlive a reload and a kille
   ]);
   await tabs[0].evaluate(() => db.dismiss(db.rejected[0].key));
   await holds(tabs[1], () => db.rejected.length === 0);
+});
+
+/** Lets a page close its connections to IndexedDB as a browser does, and refuse new ones while `isAway`. */
+function closable() {
+  const open = indexedDB.open.bind(indexedDB);
+  const connections = [];
+  indexedDB.open = (...values) => {
+    if (globalThis.isAway) throw new DOMException("the connection to the database is lost", "UnknownError");
+    const request = open(...values);
+    request.addEventListener("success", () => connections.push(request.result));
+    return request;
+  };
+  globalThis.closeAll = (isTold) => {
+    for (const connection of connections.splice(0)) {
+      connection.close();
+      if (isTold) connection.onclose(new Event("close"));
+    }
+  };
+}
+
+test("a database that the browser has closed is opened again, unless it was deleted meanwhile", async (context) => {
+  const device = await Device.open(context);
+  const page = await device.tab();
+  await page.addInitScript(closable);
+  const reload = () => device.visit({ page, worker: false });
+  const send = (stream) => page.evaluate((command) => void db.send(...command).catch(() => undefined), order(stream));
+  await reload();
+  for (const [at, status] of ["memory", "kept"].entries()) {
+    await page.evaluate(`isAway = ${status === "memory"}; closeAll(true)`);
+    await device.shop.place("north", at + 1, at + 2);
+    await holds(page, (status) => db.storage.status === status, status);
+  }
+  await device.shop.kill();
+  for (const isTold of [true, false]) {
+    await page.evaluate((isTold) => closeAll(isTold), isTold);
+    await leave(page, order(`new-${isTold}`));
+  }
+  await page.evaluate("isAway = true; closeAll(true)");
+  await send("new-late");
+  await holds(page, () => db.storage.status === "memory");
+  await page.evaluate("isAway = false");
+  await holds(page, () => db.storage.status === "kept" && db.pending.every(({ isKept }) => isKept));
+  await reload();
+  assert.deepEqual(await pending(page), ["new-true", "new-false", "new-late"]);
+
+  await page.evaluate(() => {
+    closeAll(false);
+    return Everview.forget("ann");
+  });
+  await send("new-forgotten");
+  await holds(page, () => db.storage.status === "memory" && Object.values(localStorage)[0] === "4");
+  assert.deepEqual(await page.evaluate(() => indexedDB.databases()), []);
+
+  await device.shop.start();
+  await reload();
+  assert.deepEqual(await page.evaluate(() => db.rejected.map(({ code }) => code)), Array(4).fill("command-lost"));
+  await page.evaluate(async () => {
+    closeAll(false);
+    await Everview.forget("ann");
+    await (await import("/keep/store.js")).Store.open("ann");
+  });
+  await send("new-other-key");
+  await holds(page, () => /has removed it/.test(db.storage.problem));
 });
 
 test("a browser that is killed in the middle of writes loses no kept command", full, async (context) => {

@@ -1,0 +1,84 @@
+// The records of commands, which a page and its engine both write. docs/formats.md describes them.
+
+import type { PendingCommand, RejectedCommand, Submitted } from "./state.js";
+import { nameOf, type Store } from "./store.js";
+
+export const COMMANDS = "commands";
+const WITHDRAWN = "withdrawn";
+
+/** The time for which a withdrawal is kept for tabs that sleep, in milliseconds: 30 days. */
+const WITHDRAWN_MS = 30 * 86_400_000;
+
+/** A command as it is kept. */
+export interface Sent extends Submitted {
+  /** Its place in the queue. A clock may be set back. */
+  order: number;
+  servers: string[];
+  /** Its sender as a node has named them, or else the result of `loginOf` for their token. */
+  user?: string | undefined;
+  login?: string | undefined;
+}
+
+export type Failure = Pick<RejectedCommand, "code" | "reason" | "field">;
+
+/** Commands by the names of their records. Damaged ones are undefined. */
+export type Found = Map<string, (Sent & { failure?: Failure }) | undefined>;
+
+/** A withdrawn command. Its time tells it from a later one with the same key. */
+export type Withdrawal = Pick<PendingCommand, "key" | "time">;
+
+const parse = (text: string | undefined) => JSON.parse(text ?? "null") ?? undefined;
+
+export function shownOf({ command: { type, stream, data, key }, time }: Pick<Sent, "command" | "time">) {
+  return { type, stream, data: JSON.parse(data ?? "null"), key, time };
+}
+
+/** Returns the address of a node without a filter, so that commands outlast a change of it. */
+export function serverOf(address: string): string {
+  return address.replace(/[?#].*/, "").replace(/(\/streams\/[^/]+)?\/events\/*$|\/+$/, "");
+}
+
+/** Returns the channel on which the tabs of a user tell each other that these records have changed. */
+export async function channelOf(user: string): Promise<BroadcastChannel> {
+  return new BroadcastChannel(`everview-${await nameOf(user)}`);
+}
+
+/** Returns all commands, or only the one with a name. */
+export async function readCommands(store: Store, only?: string): Promise<Found> {
+  const texts = await store.read(COMMANDS, only);
+  const found: Found = new Map();
+  for (const [whole, text] of texts) {
+    const [name, kind] = whole.split(".");
+    if (kind !== "sent") continue;
+    const sent = parse(text);
+    // Without its failure, a command is sent again, and gets the same answer.
+    found.set(name, sent && { ...sent, failure: parse(texts.get(`${name}.failure`)) });
+  }
+  return found;
+}
+
+export async function putCommand(store: Store, sent: Sent): Promise<void> {
+  await store.put(COMMANDS, `${await nameOf(sent.command.key)}.sent`, JSON.stringify(sent));
+}
+
+/** Removes a command that waits, and notes that for the tab that has sent it. Returns false if there is none. */
+export async function withdrawCommand(store: Store, key: string): Promise<boolean> {
+  const name = await nameOf(key);
+  const sent = (await readCommands(store, name)).get(name);
+  if (!sent || sent.failure) return false;
+  // In this order, a full storage has room for the note.
+  await store.remove(COMMANDS, name);
+  await store.put(WITHDRAWN, name, JSON.stringify({ key, time: sent.time, until: Date.now() + WITHDRAWN_MS }));
+  return true;
+}
+
+/** Returns the withdrawals, and removes old ones. */
+export async function readWithdrawals(store: Store): Promise<Withdrawal[]> {
+  const withdrawals = [];
+  for (const [name, text] of await store.read(WITHDRAWN)) {
+    const withdrawal = parse(text);
+    if (withdrawal?.until > Date.now()) withdrawals.push(withdrawal);
+    else await store.remove(WITHDRAWN, name);
+  }
+  return withdrawals;
+}

@@ -1,0 +1,166 @@
+// The commands on their way from a page to its engine. The page writes them itself while there is no engine to do so:
+// before that has loaded, and when it ends.
+
+import { coded } from "../border.js";
+import { channelOf, putCommand, readCommands, serverOf, shownOf, withdrawCommand } from "./commands.js";
+import type { PendingCommand, Submitted } from "./state.js";
+import { nameOf, type Store } from "./store.js";
+
+/** A call of `send`. */
+export interface Sending {
+  submitted: Submitted;
+  login: Promise<string | undefined>;
+  signal: AbortSignal | undefined;
+  /** Makes the call throw `aborted`. */
+  abort(): void;
+}
+
+interface Entry extends Sending {
+  servers: string[] | undefined;
+  isKept: boolean;
+  /** True until the engine lists it, if it was sent before that had loaded. */
+  isEarly: boolean;
+}
+
+/** The codes of errors after which a command stays in the storage. */
+const STILL_KEPT = ["closed", "not-loaded", "user-changed", "worker-failed"];
+
+export class Handover {
+  /** The commands that the engine lists, and then those that wait for it. */
+  pending: readonly PendingCommand[] = [];
+  isLoaded = false;
+  #listed: readonly PendingCommand[] = [];
+  #entries = new Set<Entry>();
+  #servers: string[] | undefined;
+  #user = "";
+  #store: Promise<Store | undefined> | undefined;
+  #work: Promise<unknown> = Promise.resolve();
+  #changed: () => void;
+
+  constructor(changed: () => void) {
+    this.#changed = changed;
+  }
+
+  keep(user: string, store: Promise<Store>): void {
+    this.#user = user;
+    // The engine tells of a storage that fails.
+    this.#store = store.catch(() => undefined);
+  }
+
+  follow(addresses: string[]): void {
+    this.#servers = addresses.map(serverOf);
+  }
+
+  /** Looks after a command until the engine answers, and returns that answer. */
+  async track<Answer>(sending: Sending, answer: Promise<Answer>): Promise<Answer> {
+    const entry = { ...sending, servers: this.#servers, isKept: false, isEarly: !this.isLoaded };
+    this.#entries.add(entry);
+    if (entry.isEarly) {
+      this.#write([entry]);
+      this.#tell();
+    }
+    try {
+      return await answer;
+    } catch (error) {
+      const { code } = error as { code: string };
+      if (code === "worker-failed") void this.end();
+      if (entry.isEarly && !STILL_KEPT.includes(code))
+        void this.#run((store) => withdrawCommand(store, entry.submitted.command.key));
+      await this.#work;
+      throw error;
+    } finally {
+      this.#entries.delete(entry);
+      if (entry.isEarly) this.#tell();
+    }
+  }
+
+  /** Leaves the commands to the engine. It must not settle one that the page has yet to write. */
+  async finish(): Promise<void> {
+    for (let awaited: unknown; awaited !== this.#work; await awaited) awaited = this.#work;
+    this.isLoaded = true;
+  }
+
+  /** Takes the commands that the engine lists. */
+  take(listed: readonly PendingCommand[]): void {
+    this.#listed = listed;
+    const byKey = new Map(listed.map((shown) => [shown.key, shown]));
+    for (const entry of this.#entries) {
+      const shown = byKey.get(entry.submitted.command.key);
+      if (shown) entry.isEarly = false;
+      if (shown?.isKept) this.#entries.delete(entry);
+    }
+    this.#list();
+  }
+
+  /** Sees to it that a command is not written when the engine ends. */
+  release(key: string): void {
+    for (const entry of this.#withKey(key)) entry.servers = undefined;
+  }
+
+  /** Withdraws a command while the engine has not loaded. */
+  async withdraw(key: string): Promise<boolean> {
+    const own = this.#withKey(key);
+    for (const entry of own) {
+      this.#entries.delete(entry);
+      entry.abort();
+    }
+    this.#tell();
+    const wasKept = await this.#run((store) => withdrawCommand(store, key)).catch((cause) => {
+      throw coded("storage-failed", `the command may still be in the storage: ${cause?.message}`, cause);
+    });
+    return wasKept || own.length > 0;
+  }
+
+  /** Writes the commands that an engine has left unwritten, and takes no more. */
+  end(): Promise<unknown> {
+    this.#write([...this.#entries].filter(({ isKept }) => !isKept));
+    this.#store = undefined;
+    this.isLoaded = true;
+    return this.#work;
+  }
+
+  #withKey(key: string): Entry[] {
+    return [...this.#entries].filter(({ submitted }) => submitted.command.key === key);
+  }
+
+  #write(entries: Entry[]): void {
+    if (entries.length === 0) return;
+    void this.#run(async (store) => {
+      const found = await readCommands(store);
+      let order = [...found.values()].reduce((last, sent) => Math.max(last, sent?.order ?? 0), 0);
+      for (const entry of entries) {
+        const { submitted, servers } = entry;
+        if (!servers || entry.signal?.aborted) continue;
+        order = Math.max(order + 1, submitted.time);
+        if (!found.has(await nameOf(submitted.command.key)))
+          await putCommand(store, { ...submitted, order, servers, login: await entry.login });
+        entry.isKept = true;
+        if (entry.isEarly) this.#tell();
+      }
+    });
+  }
+
+  /** Changes the records after all earlier changes, and tells the other tabs. */
+  #run<Result>(change: (store: Store) => Promise<Result>): Promise<Result | undefined> {
+    const result = Promise.all([this.#store, this.#work]).then(async ([store]) => {
+      if (!store) return undefined;
+      const value = await change(store);
+      const channel = await channelOf(this.#user);
+      channel.postMessage(undefined);
+      channel.close();
+      return value;
+    });
+    this.#work = result.catch(() => undefined);
+    return result;
+  }
+
+  #list(): void {
+    const early = [...this.#entries].filter(({ isEarly }) => isEarly);
+    this.pending = [...this.#listed, ...early.map(({ submitted, isKept }) => ({ ...shownOf(submitted), isKept }))];
+  }
+
+  #tell(): void {
+    this.#list();
+    this.#changed();
+  }
+}
