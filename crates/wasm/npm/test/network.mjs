@@ -83,8 +83,9 @@ export class Network {
       await this.hold(line);
       const bytes = this.change(Buffer.concat([first, from.read() ?? Buffer.alloc(0)]), line);
       const end = this.cuts(line) ? bytes.length >> 1 : bytes.length;
-      for (let at = 0; at < end && !answer.destroyed; at += this.rate / 10) {
+      for (let at = 0; at < end && !answer.destroyed; ) {
         const piece = bytes.subarray(at, Math.min(end, at + this.rate / 10));
+        at += piece.length;
         await new Promise((resolve) => answer.write(piece, resolve));
         if (this.rate < Infinity) await pause((1_000 * piece.length) / this.rate);
       }
