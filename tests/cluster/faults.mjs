@@ -5,7 +5,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { hold, Network } from "../../crates/wasm/npm/test/network.mjs";
 
 /** The line of a seed from the start to the end. The large event takes two seconds on the thin one. */
-const LINES = [{}, { latency: 1_100 }, { rate: 20_000 }, { buffering: 600 }];
+export const LINES = [{}, { latency: 1_100 }, { rate: 20_000 }, { buffering: 600 }];
 export const LARGE = "x".repeat(40_000);
 
 /** Returns a function that gives the next whole number below its argument. */

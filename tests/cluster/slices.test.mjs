@@ -1,11 +1,4 @@
-// Users of the npm package follow their slices on bad networks, while rights change and nodes are killed. Each seed has
-// three users, three groups and some orders. EVERVIEW_SEEDS names other seeds, such as `7,12`.
-//
-// | the fault                                                     | the check that fails     |
-// | a stream does not enter or leave, or a prediction stays       | "equals its slice"       |
-// | the sums differ, so that only a reload hides another fault    | "has reloaded"           |
-// | an event is sent without a right, or after its erasure        | "was sent"               |
-// | users share keys, or a command is lost, doubled or not theirs | "has sent"               |
+// Single cases of clients that follow their slices. `together.mjs` has the seeded test.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -13,297 +6,36 @@ import { writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { constants, gunzipSync, gzipSync } from "node:zlib";
 
 import { hold, Network } from "../../crates/wasm/npm/test/network.mjs";
 import { Cluster } from "./cluster.mjs";
-import { disturb, openNetworks, random } from "./faults.mjs";
+import { openNetworks } from "./faults.mjs";
 import { freePort, until } from "./machine.mjs";
 import { Disk, JetStream, Postgres } from "./stores.mjs";
-import { DECIDER, Model, NEW_VIEWS, Shop, token, VIEWS } from "./users.mjs";
+import { DECIDER, NEW_VIEWS, Shop, token, VIEWS } from "./users.mjs";
 
 const load = (folder) => import(pathToFileURL(join(folder, "everview.js")).href);
-const { Everview, connect, init } = await load(process.env.PACKAGE);
+const { connect, init } = await load(process.env.PACKAGE);
 await init();
 
 const IS_FULL = Boolean(process.env.EVERVIEW_FULL);
 const fullTest = IS_FULL ? test : () => {};
 const PATIENCE = Number(process.env.EVERVIEW_PATIENCE ?? 120_000);
-/** The number of seeds that share nodes, since they mostly wait. */
-const TOGETHER = 8;
-const SEEDS =
-  process.env.EVERVIEW_SEEDS?.split(",").map(Number) ??
-  // The lines of the quick ones are the fast one and the thin one.
-  (IS_FULL ? Array.from({ length: 12 * TOGETHER }, (_, seed) => seed) : [0, 2]);
 const STORES = {
   JetStream: () => new JetStream({ servers: 1 }),
-  "one node": () => new Disk(),
   PostgreSQL: () => new Postgres(),
-};
-const SETUPS = [true, false].flatMap((isEncrypted) => Object.keys(STORES).map((store) => ({ store, isEncrypted })));
-
-/** Every event has such a text, and no other has the same. */
-const MARKS = /mark-\d+-\d+-end/g;
-
-/** For each user, the answers that their clients got, also from nodes that they have found by themselves. */
-const answers = new Map();
-const plainFetch = fetch;
-globalThis.fetch = async (address, request) => {
-  const [, claims] = new Headers(request?.headers).get("authorization")?.split(".") ?? [];
-  const all = claims && answers.get(JSON.parse(Buffer.from(claims, "base64url")).sub);
-  const kept = { address: String(address), asked: performance.now(), text: "", last: 0 };
-  const answer = await plainFetch(address, request);
-  if (!all || !answer.body) return answer;
-  all.push(kept);
-  const transform = (bytes, passed) => {
-    Object.assign(kept, { text: kept.text + Buffer.from(bytes).toString("latin1"), last: performance.now() });
-    passed.enqueue(bytes);
-  };
-  return Object.defineProperty(answer, "body", { value: answer.body.pipeThrough(new TransformStream({ transform })) });
 };
 
 const objects = ({ columns, rows }) => rows.map((row) => Object.fromEntries(columns.map((it, at) => [it, row[at]])));
 const eventsOf = (live) => Array.from({ length: live.head }, (_, at) => live.event(at + 1));
 const idsOf = (live) => eventsOf(live).map(({ id }) => id);
 
-/** Each returns how to send a command, how to compare the client with events and their rows, and how to end. */
-const CLIENTS = {
-  async engine(urls, token) {
-    const live = await connect(urls, { token });
-    live.registerDecider(DECIDER);
-    return {
-      send: (type, stream, data, key) => live.send({ type, stream, data: JSON.stringify(data), key }),
-      compare(events, orders) {
-        assert.equal(live.state.status, "live", live.state.problem);
-        assert.deepEqual(
-          eventsOf(live).map(({ id, position }) => [id, live.serverPosition(position)]),
-          events.map(({ id, position }) => [id, position]),
-        );
-        assert.deepEqual(objects(live.rows("orders")), orders);
-      },
-      reloads: () => live.state.reloads,
-      end: () => live.free(),
-    };
-  },
-  async page(urls, token) {
-    const shop = await Everview.open({ deciders: [DECIDER] });
-    await shop.follow(urls, { token });
-    return {
-      send: (type, stream, data, key) => shop.send(type, stream, data, { key }),
-      async compare(events, orders) {
-        assert.deepEqual([shop.connection.status, shop.head], ["live", events.length]);
-        assert.deepEqual(await shop.query({ view: "orders" }), orders);
-      },
-      end: () => shop.close(),
-    };
-  },
-};
-
-/** The users of a seed, and what they have done. */
-class Run {
-  violations = [];
-  networks = [];
-  /** For each mark, the time before which no node had its event. */
-  #written = new Map();
-
-  constructor(seed, shop) {
-    Object.assign(this, { seed, shop, random: random(seed) });
-    this.groups = [0, 1, 2].map((number) => `group-${seed}-${number}`);
-    this.orders = [0, 1, 2, 3, 4].map((number) => `order-${seed}-${number}`);
-    this.erasable = `erasable-${seed}`;
-    this.users = [
-      { name: `ann-${seed}`, open: CLIENTS.engine },
-      { name: `bob-${seed}`, open: CLIENTS.page, seconds: 4 },
-      { name: `cy-${seed}`, open: CLIENTS.engine, seconds: 3, teams: [this.groups[2]] },
-    ];
-  }
-
-  #mark() {
-    const mark = `mark-${this.seed}-${this.#written.size}-end`;
-    this.#written.set(mark, performance.now());
-    return mark;
-  }
-
-  /** Returns an event. Its mark is in its id and in the field that the shop needs. */
-  #event(type, stream, data) {
-    const mark = this.#mark();
-    const field = { OrderPlaced: "customer", ItemAdded: "sku" }[type] ?? "reason";
-    return [mark, type, stream, { ...data, [field]: mark }];
-  }
-
-  async start() {
-    await this.shop.write(
-      ...this.users.map(({ name }, at) => this.#event("Joined", this.groups[at % 2], { user: name })),
-      ...[this.erasable, ...this.orders].map((it, at) =>
-        this.#event("OrderPlaced", it, { region: this.groups[at % 3] }),
-      ),
-    );
-    const open = async (user) => {
-      const networks = await openNetworks(this.seed, this.shop.nodes);
-      this.networks.push(...networks);
-      answers.set(user.name, []);
-      const [urls, { name, seconds, teams }] = [networks.map(({ url }) => url), user];
-      Object.assign(user, { networks, sent: [] }, await user.open(urls, async () => token(name, { seconds, teams })));
-    };
-    await Promise.all(this.users.map(open));
-  }
-
-  play() {
-    const fork = () => random(this.random(2 ** 30));
-    const waits = this.users.flatMap((user) => [disturb(user.networks, fork()), this.#command(user, fork())]);
-    return Promise.all([this.#change(fork()), ...waits]);
-  }
-
-  async #change(random) {
-    const one = (list) => list[random(list.length)];
-    const member = (type) => () => this.#event(type, one(this.groups), { user: one(this.users).name });
-    const move = () => this.#event("Moved", one(this.orders), { region: one([...this.groups, "nowhere"]) });
-    const add = () => this.#event("ItemAdded", one(this.orders), { quantity: 1 + random(5), price_cents: 1 });
-    const kinds = [member("Joined"), member("Joined"), member("Left"), move, move, add, add, add];
-    for (let turn = 0; turn < 24; turn += 1) {
-      await pause(random(200));
-      const events = Array.from({ length: 1 + random(3) }, () => one(kinds)());
-      if (turn === 8) events.push(this.#event("OrderCancelled", one(this.orders)));
-      // A removal that names no user is quarantined.
-      if (turn === 16 && this.seed % 3 === 2) events.push(this.#event("Left", one(this.groups)));
-      await this.shop.write(...events);
-    }
-  }
-
-  /** Sends commands for orders in and outside the slice. All users have the same keys. */
-  async #command(user, random) {
-    const waits = [];
-    for (let number = 0; number < 6; number += 1) {
-      await pause(random(700));
-      const mark = this.#mark();
-      const [type, stream, data] =
-        random(3) === 0
-          ? ["PlaceOrder", `new-${user.name}-${number}`, { customer: mark, region: this.groups[random(3)] }]
-          : ["AddItem", this.orders[random(5)], { sku: mark, quantity: 1, price_cents: 1 }];
-      const sent = { mark, type, stream, at: performance.now(), outcome: "unanswered" };
-      user.sent.push(sent);
-      const told = user.send(type, stream, data, `key-${number}`).catch((error) => ({ status: error.code }));
-      waits.push(told.then(({ status }) => Object.assign(sent, { outcome: status })));
-    }
-    await Promise.race([Promise.all(waits), pause(PATIENCE, 0, { ref: false })]);
-  }
-
-  /** Returns a sentence for each client that does not come to equal its slice of a log. */
-  async differences(log, patience) {
-    const model = new Model(log, true);
-    const compare = async (user) => {
-      const events = log.filter(({ subject }) => model.may(user, subject));
-      const isEqual = async () => (await user.compare(events, new Model(events).orders)) ?? true;
-      const problem = await until("", isEqual, patience).catch(({ cause }) => cause.message);
-      if (problem !== true) return `${user.name} equals its slice: ${problem}`;
-      return user.reloads?.() ? `${user.name} has reloaded` : [];
-    };
-    return (await Promise.all(this.users.map(compare))).flat();
-  }
-
-  /**
-   * Returns a sentence for each event that was sent or caused without a right. `log` still has the erased events.
-   * `defined` is a position from which all nodes had the new definitions, and `erased` such a time for the erasure.
-   */
-  trespasses(log, { defined, erased }) {
-    const marked = new Map(log.map((event) => [JSON.stringify(event).match(MARKS)?.[0], event]));
-    const own = [...marked].filter(([mark]) => this.#written.has(mark));
-    const hadRight = (user, stream, from, to) => {
-      const model = new Model(log.slice(0, from - 1));
-      return log.slice(from - 1, to).some((event) => {
-        model.add(event);
-        return Object.assign(model, { isNew: defined < event.position }).may(user, stream);
-      });
-    };
-    const found = [];
-    for (const user of this.users) {
-      for (const { address, asked, text, last } of answers.get(user.name)) {
-        // The node's rights are at least those of its last heartbeat, and at most those of the next one.
-        // The comma shows that the line was not cut in the middle of the number.
-        const beats = [...text.matchAll(/"sent":(\d+),/g)];
-        const unwritten = own.find(([mark]) => last < this.#written.get(mark))?.[1].position ?? Infinity;
-        for (const { 0: mark, index } of text.matchAll(MARKS)) {
-          const { subject, position = 1 } = marked.get(mark) ?? {};
-          const from = Math.max(position, beats.findLast((beat) => beat.index < index)?.[1] ?? 0);
-          const to = Math.min(unwritten - 1, beats.find((beat) => index < beat.index)?.[1] ?? Infinity);
-          if (!hadRight(user, subject, from, to) || (subject === this.erasable && erased < asked)) {
-            found.push(`${user.name} was sent ${mark} of ${subject} between ${from} and ${to}, from ${address}`);
-          }
-        }
-      }
-      for (const { mark, type, stream, at, outcome } of user.sent) {
-        const events = log.filter(({ data }) => [data?.sku, data?.customer].includes(mark));
-        const causes = events.map(({ everviewuser }) => everviewuser).join();
-        // Writes that are committed together do not see each other's effect on rights.
-        const before = own.findLast(([other]) => this.#written.get(other) < at - 5_000)?.[1].position ?? 1;
-        const isRight =
-          outcome === "accepted"
-            ? causes === user.name && (type === "PlaceOrder" || hadRight(user, stream, before, events[0].position))
-            : causes === "" && type === "AddItem" && ["rejected", "command-rejected", "not-allowed"].includes(outcome);
-        if (!isRight) found.push(`${user.name} has sent ${type} ${mark}: ${outcome}, caused by [${causes}]`);
-      }
-    }
-    return found;
-  }
-
-  end() {
-    for (const user of this.users) user.end?.();
-    for (const network of this.networks) network.close();
-  }
-}
-
-function shopOf(context, store, settings) {
+function shopOf(context, store) {
   const shop = new Shop();
   context.after(() => shop.end());
-  return shop.open(store, settings);
-}
-
-for (const batch of new Set(SEEDS.map((seed) => Math.floor(seed / TOGETHER)))) {
-  const seeds = SEEDS.filter((seed) => Math.floor(seed / TOGETHER) === batch);
-  const { store, isEncrypted } = SETUPS[batch % SETUPS.length];
-  const name = `seeds ${seeds[0]} to ${seeds.at(-1)}, ${store}, ${isEncrypted ? "encrypted" : "plain"}`;
-  test(`${name}: each user ends with their slice, and was never sent more`, async (context) => {
-    const options = store !== "one node" && SETUPS.length <= batch ? ["--mode", "active-passive"] : [];
-    const shop = await shopOf(context, STORES[store](), { isEncrypted, options });
-    const runs = seeds.map((seed) => new Run(seed, shop));
-    context.after(() => Promise.all(runs.map((run) => run.end())));
-    await Promise.all(runs.map((run) => run.start()));
-    const [first, times] = [await shop.log(), { erased: Infinity }];
-
-    const upset = async () => {
-      const next = random(batch);
-      await pause(next(1_000));
-      await (await shop.leader()).kill();
-      await shop.mend();
-      await pause(next(500));
-      await shop.define(NEW_VIEWS, "gone");
-      const heads = await Promise.all(shop.nodes.map((node) => node.ask("/views")));
-      times.defined = Math.max(...heads.map(({ position }) => position));
-      if (!isEncrypted) return;
-      await shop.insist(`/streams/${runs[0].erasable}`, { method: "DELETE" });
-      for (const node of shop.nodes) {
-        await until("it is erased", async () => /\$erased/.test((await node.ask("/events")).text));
-      }
-      times.erased = performance.now();
-    };
-    await Promise.all([upset(), ...runs.map((run) => run.play())]);
-
-    const log = await shop.log();
-    const whole = [...first, ...log.slice(first.length)];
-    const check = async (run, at) => [
-      ...(await run.differences(log, PATIENCE)),
-      ...run.trespasses(whole, at === 0 ? times : { ...times, erased: Infinity }),
-    ];
-    assert.deepEqual((await Promise.all(runs.map(check))).flat(), []);
-
-    // The checks notice a leak and a missed removal: here the model has other rights than the nodes.
-    const without = (log) => log.map((event) => (event.type === "Joined" ? { ...event, type: "Left" } : event));
-    assert.match(runs[0].trespasses(without(whole), times).join(), /was sent/);
-    const missed = await Promise.all(runs.map((run) => run.differences(without(log), 100)));
-    assert.match(missed.join(), /equals its slice/);
-  });
+  return shop.open(store);
 }
 
 const placed = (id, stream, region) => [id, "OrderPlaced", stream, { customer: "ada", region }];

@@ -94,6 +94,11 @@ export class JetStream {
     if (error) throw new Error(error.description);
   }
 
+  /** Removes the log and its secrets. */
+  async empty() {
+    for (const name of ["everview", "everview_secrets"]) await publish(this.ports[0], `$JS.API.STREAM.DELETE.${name}`);
+  }
+
   /** Leaves the log room for a few more entries. */
   async fill() {
     const { state } = await publish(this.ports[0], "$JS.API.STREAM.INFO.everview");
@@ -156,6 +161,11 @@ export class Postgres {
 
   leader() {
     return this.machines[0];
+  }
+
+  /** Removes the log and its secrets. */
+  empty() {
+    this.sql(0, "DROP TABLE everview_log, everview_secrets");
   }
 
   /** Lets new entries fail as on a full disk. */

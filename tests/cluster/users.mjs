@@ -1,4 +1,4 @@
-// A shop with users: its definitions and tokens, and a model of who may see what.
+// A shop with users: its definitions and tokens.
 
 import { createHmac } from "node:crypto";
 import { writeFileSync } from "node:fs";
@@ -57,12 +57,19 @@ export function token(sub, { seconds = 3_600, role = "user", ...claims } = {}) {
   return `${signed}.${createHmac("sha256", SECRET).update(signed).digest("base64url")}`;
 }
 
+/** Writes an access file that accepts these tokens, and returns its path. */
+export function writeAccess(folder) {
+  const access = join(folder, "access.toml");
+  writeFileSync(access, ACCESS);
+  writeFileSync(join(folder, "secret"), SECRET);
+  return access;
+}
+
 export class Shop extends Cluster {
   /** Starts nodes that ask for tokens, and have the definitions. */
   async open(store, { isEncrypted, options = [] } = {}) {
-    const [access, keys] = [join(this.folder, "access.toml"), join(this.folder, "log.keys")];
-    writeFileSync(access, ACCESS);
-    writeFileSync(join(this.folder, "secret"), SECRET);
+    const access = writeAccess(this.folder);
+    const keys = join(this.folder, "log.keys");
     if (isEncrypted) everview("log-key", keys);
     await this.start(store, {
       count: store instanceof Disk ? 1 : 2,
@@ -95,49 +102,5 @@ export class Shop extends Cluster {
   write(...events) {
     const body = events.map(([id, type, subject, data]) => ({ id, source: "/shop", type, subject, data }));
     return this.insist("/events", { body, headers: { "content-type": "application/json" } });
-  }
-
-  /** Returns all events, each with its position. */
-  async log() {
-    await this.agree();
-    const lines = (await this.insist("/events")).text.trim().split("\n");
-    return lines.map((line, at) => ({ ...JSON.parse(line), position: at + 1 }));
-  }
-}
-
-/** Folds events into rights and rows, without the product. */
-export class Model {
-  #members = new Map();
-  #orders = new Map();
-  #closed = new Set();
-
-  /** With `isNew`, the definitions are `NEW_VIEWS`. */
-  constructor(events, isNew) {
-    this.isNew = isNew;
-    for (const event of events) this.add(event);
-  }
-
-  add({ type, subject, data, everviewuser }) {
-    if (subject.startsWith("$")) return;
-    const members = this.#members.get(subject) ?? new Set();
-    const order = this.#orders.get(subject) ?? { subject, region: null, items: null, who: null, gone: null };
-    if (type === "Joined") this.#members.set(subject, members.add(data.user));
-    if (type === "Left" && data.user) members.delete(data.user);
-    if (type === "Left" && !data.user) this.#closed.add(subject);
-    const set = (cells) => this.#orders.set(subject, { ...order, ...cells });
-    if (type === "OrderPlaced" || type === "Moved") set({ region: data.region });
-    if (type === "ItemAdded") set({ items: order.items + data.quantity, who: everviewuser });
-    if (type === "OrderCancelled") set({ gone: true });
-  }
-
-  may({ name, teams = [] }, stream) {
-    const order = this.#orders.get(stream);
-    if (this.isNew && order?.gone) return false;
-    const group = order?.region ?? (this.#members.get(stream)?.size ? stream : undefined);
-    return !this.#closed.has(group) && (teams.includes(group) || this.#members.get(group)?.has(name) === true);
-  }
-
-  get orders() {
-    return [...this.#orders.values()].sort((one, other) => (one.subject < other.subject ? -1 : 1));
   }
 }

@@ -75,6 +75,16 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
     gate.run(Runner::Node, &mut test)
 }
 
+/// Runs the test of everything together. Its long form takes more time than [`TESTS`] allows.
+pub(super) fn together(gate: &mut Gate) -> Result<()> {
+    let mut test = cluster::script()?;
+    test.args(["--test", "--test-reporter=spec", "--test-timeout=2400000", "together.mjs"])
+        .env("POSTGRES", cluster::postgres()?)
+        .env("PACKAGE", gate.package()?)
+        .env("EVERVIEW", rust::server()?);
+    gate.run(Runner::Node, &mut test)
+}
+
 /// Returns the test runner of Node.js in a folder, with a project that has installed the package.
 fn in_consumer(gate: &mut Gate, folder: &str) -> Result<Command> {
     let mut test = node::command(folder, "node")?;

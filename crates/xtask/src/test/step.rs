@@ -64,6 +64,7 @@ pub(super) const TEST: &[Step] = &[
     step("wasm-node", "the tests of WebAssembly modules, in Node.js", wasm::node).beside(),
     step("npm", "the npm package, installed and used", package::run),
     step("cluster", "failovers on NATS and PostgreSQL; disks of releases", package::in_cluster),
+    step("together", "one application with all features, under faults", package::together),
     step("e2e", "the dashboard, in Chromium", e2e::run),
     step("tracker", "the example application: its types, and in Chromium", e2e::tracker),
 ];

@@ -1,0 +1,57 @@
+// The application: a bank whose accounts belong to groups of users.
+
+/**
+ * Returns a version of the application. Rows and decided events tell their version. Odd versions have a further column,
+ * and keep closed accounts out of the slices. The text of this function goes to the nodes, so it uses nothing outside.
+ */
+export function application({ version, receiver }) {
+  const hidesClosed = version % 2 === 1;
+  const isAmount = (cents) => Number.isInteger(cents) && 0 < cents && cents <= 1_000_000;
+  const accept = (type, data) => [{ type, data: { ...data, version } }];
+  const signs = { Deposited: 1, Rewarded: 1, Withdrawn: -1 };
+  return {
+    views: {
+      members: { key: ["subject", "data.user"], on: { Joined: {}, Left: { delete: true } } },
+      accounts: {
+        key: "subject",
+        group: "team",
+        on: {
+          Opened: { set: { team: "data.team", cents: "0", edition: `${version}` } },
+          Moved: { set: { team: "data.team" } },
+          "Deposited, Rewarded": { add: { cents: "data.cents" }, set: { who: "caused_by", memo: "data.memo" } },
+          Withdrawn: { add: { cents: "-data.cents" } },
+          ...(hidesClosed && { Closed: { set: { closed: "TRUE" } } }),
+        },
+      },
+      names: { key: "data.name", on: { Claimed: { set: { account: "subject", claim: "data.mark", due: "time" } } } },
+      payouts: { key: "data.mark", on: { Withdrawn: { set: { account: "subject", cents: "data.cents" } } } },
+    },
+    slices: {
+      members: "SELECT user, subject FROM members",
+      streams: `SELECT subject, team FROM accounts ${hidesClosed ? "WHERE closed IS NULL" : ""}
+        UNION SELECT subject, subject AS team FROM members`,
+    },
+    deciders: [
+      {
+        source: "/bank",
+        initial: () => 0,
+        evolve: (balance, { type, data }) => (type in signs ? balance + signs[type] * data.cents : balance),
+        decide: {
+          Open: (_, data) => accept("Opened", data),
+          Deposit: (_, data) => (isAmount(data.cents) ? accept("Deposited", data) : { rejected: "no amount" }),
+          Withdraw: (balance, data) => (data.cents <= balance ? accept("Withdrawn", data) : { rejected: "overdraft" }),
+          Claim: (_, data, { row }) => (row("names", data.name) ? { rejected: "taken" } : accept("Claimed", data)),
+          // The rules would pay any number of rewards, so only the node keeps one from being paid twice.
+          Reward: (_, { claim }) => accept("Rewarded", { claim, cents: 5 }),
+        },
+      },
+    ],
+    reactions: {
+      reward: { view: "names", at: "due", command: "Reward", stream: "account" },
+      notify: { view: "payouts", post: `${receiver}/payouts` },
+    },
+  };
+}
+
+/** Returns the module for nodes. */
+export const moduleOf = (settings) => `export default (${application})(${JSON.stringify(settings)});`;

@@ -1,0 +1,95 @@
+// The nodes of the bank, as its operator reaches them.
+
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+
+import { Cluster } from "../cluster.mjs";
+import { token, writeAccess } from "../users.mjs";
+import { eventually, PATIENCE } from "./patience.mjs";
+
+export class Bank extends Cluster {
+  /** The options that name the keys of the log. */
+  keys = [];
+  #token = token("root", { role: "admin", seconds: 86_400 });
+  #turn = 0;
+  #files = 0;
+
+  async open({ createStore, isCluster, isEncrypted, mode }, receiver) {
+    if (isEncrypted) {
+      this.keys = ["--log-keys", this.newPath("keys")];
+      await this.everview("log-key", this.keys[1]);
+    }
+    // The least memory gives the smallest window, 2 MiB.
+    const options = ["--memory", 64, "--access", writeAccess(this.folder), "--allow-webhook", new URL(receiver).host];
+    await this.start(createStore(), {
+      count: isCluster ? 2 : 1,
+      rate: 0,
+      options: [...options, ...this.keys, ...(isCluster ? ["--mode", mode] : [])],
+      headers: { authorization: `Bearer ${this.#token}` },
+    });
+  }
+
+  /** Returns a path that nothing has yet. */
+  newPath(name) {
+    return join(this.folder, `${this.#files++}-${name}`);
+  }
+
+  dataOf(node) {
+    return join(this.folder, node.name);
+  }
+
+  /** Runs the program, while the clients go on. */
+  everview(...words) {
+    const options = { env: { ...process.env, EVERVIEW_KEY: this.#token }, timeout: PATIENCE };
+    return promisify(execFile)(process.env.EVERVIEW, words, options);
+  }
+
+  /** Asks the nodes in turn, or only `node`, for as long as the answer is to try again. */
+  ask(path, { node, ...request } = {}) {
+    return eventually(`${path} is answered`, async () => {
+      const asked = node ?? this.nodes[this.#turn++ % this.nodes.length];
+      const answer = await asked.ask(path, { ...request, redirect: "manual", signal: AbortSignal.timeout(PATIENCE) });
+      assert.ok(![307, 503, 504, 507].includes(answer.status), answer.text);
+      // `fillDisk` limits the size of files, which a node takes for a failing disk. A standby passes that answer on.
+      assert.ok(!(answer.code === "log-failed" && this.nodes.some(({ isFull }) => isFull)), answer.text);
+      return answer;
+    });
+  }
+
+  /** As `ask`, but the answer has to be a success. */
+  async demand(path, request) {
+    const answer = await this.ask(path, request);
+    assert.ok(answer.status < 300, `${path} is refused: ${answer.text}`);
+    return answer;
+  }
+
+  post(path, body) {
+    return this.demand(path, { body, headers: { "content-type": "application/json" } });
+  }
+
+  /** Returns all events of a node, each with its position. */
+  async log(node) {
+    const { text } = await this.demand("/events", { node, headers: { "accept-encoding": "identity" } });
+    const lines = text.split("\n").filter(Boolean);
+    return lines.map((line, at) => Object.assign(JSON.parse(line), { position: at + 1 }));
+  }
+
+  stopNodes() {
+    return Promise.all(this.nodes.map((node) => node.kill("SIGTERM")));
+  }
+
+  startNodes() {
+    return Promise.all(this.nodes.map((node) => node.start()));
+  }
+
+  /** Waits until all nodes are ready, and have the same views. Unlike `mend`, it starts no node that has crashed. */
+  async settle() {
+    for (const node of this.nodes) {
+      assert.ok(node.pid, `${node.name} has ended by itself`);
+      await this.demand("/readyz", { node });
+    }
+    await this.agree([], PATIENCE);
+  }
+}

@@ -1,0 +1,80 @@
+// The two kinds of clients of the npm package (PACKAGE), behind one interface.
+
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+
+import { application } from "./app.mjs";
+
+const { Everview, connect, init } = await import(pathToFileURL(join(process.env.PACKAGE, "everview.js")).href);
+await init();
+
+const { deciders } = application({ version: 0 });
+
+export class EngineClient {
+  static async open() {
+    return new EngineClient();
+  }
+
+  async follow(urls, token) {
+    this.live = await connect(urls, { token });
+    this.live.registerDecider(deciders[0]);
+  }
+
+  send({ type, stream, data, key }) {
+    return this.live.send({ type, stream, data: JSON.stringify(data), key });
+  }
+
+  get state() {
+    return { ...this.live.state, head: this.live.head };
+  }
+
+  /** Returns the events, with the positions of the server. */
+  events() {
+    return Array.from({ length: this.live.head }, (_, at) => {
+      const { id, data } = this.live.event(at + 1);
+      return { id, data: JSON.parse(data), position: this.live.serverPosition(at + 1) };
+    });
+  }
+
+  rows(view) {
+    const { columns, rows } = this.live.rows(view);
+    return rows.map((row) => Object.fromEntries(columns.map((column, at) => [column, row[at]])));
+  }
+
+  close() {
+    this.live?.free();
+  }
+}
+
+export class PageClient {
+  static async open(keep) {
+    return Object.assign(new PageClient(), { db: await Everview.open({ app: { deciders }, keep }) });
+  }
+
+  follow(urls, token) {
+    return this.db.follow(urls, { token });
+  }
+
+  send({ type, stream, data, key }) {
+    return this.db.send(type, stream, data, { key });
+  }
+
+  get state() {
+    return { ...this.db.connection, head: this.db.head, reloads: this.db.reloads };
+  }
+
+  /** Returns the events of some streams, with the positions of the server. */
+  async events(streams) {
+    const events = (await Promise.all(streams.map((stream) => this.db.events(stream)))).flat();
+    const placed = async ({ id, data, position }) => ({ id, data, position: await this.db.serverPosition(position) });
+    return Promise.all(events.sort((one, other) => one.position - other.position).map(placed));
+  }
+
+  rows(view) {
+    return this.db.query({ view });
+  }
+
+  close() {
+    this.db.close();
+  }
+}

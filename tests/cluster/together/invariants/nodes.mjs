@@ -1,0 +1,59 @@
+// What every node answers and stores.
+
+import assert from "node:assert/strict";
+import { readdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
+
+import { assertErased } from "../erasure.mjs";
+import { sortedBySubject } from "../model.mjs";
+import { SHARED } from "../world.mjs";
+
+export function noNodePanics({ bank }) {
+  for (const { said } of bank.nodes) assert.doesNotMatch(said, /panicked/);
+}
+
+/** The past is a position among the first archived events, which the window has forgotten. */
+export async function rowsEqualTheModelNowAndInThePast({ bank, ledger }, { log, model }) {
+  for (const node of bank.nodes) {
+    for (const at of [undefined, log.length >> 2]) {
+      const { rows } = await bank.demand(`/views/accounts${at ? `?at=${at}` : ""}`, { node });
+      const known = rows.filter(({ subject }) => !subject.startsWith("$erased"));
+      assert.deepEqual(sortedBySubject(known), model.accounts({ version: ledger.version, at }));
+    }
+  }
+}
+
+export async function onlyMalformedEventsAreQuarantined({ bank }, { model }) {
+  const malformed = model.ofType("Left").filter(({ data }) => !data.user);
+  for (const node of bank.nodes) {
+    const { text } = await bank.demand("/metrics", { node });
+    assert.equal(Number(text.match(/^everview_quarantined_events (\d+)/m)[1]), malformed.length);
+  }
+}
+
+export async function boardsAreAsSaved({ bank, ledger }) {
+  for (const node of bank.nodes) {
+    const { boards } = await bank.demand("/boards", { node });
+    assert.deepEqual(
+      boards.map(({ name }) => name),
+      ledger.boards,
+    );
+  }
+}
+
+export async function erasedStreamsStayErased(world) {
+  const streams = [...world.ledger.erased.keys()];
+  if (streams.length > 0) await assertErased(world, streams, world.bank.nodes);
+}
+
+export async function encryptedFoldersHaveNoPlainData({ bank, setup, keepingPage }) {
+  // Files come and go meanwhile.
+  const unlessGone = (error) => (["ENOENT", "EISDIR"].includes(error.code) ? [] : Promise.reject(error));
+  const ofNodes = setup.isEncrypted ? bank.nodes.map((node) => bank.dataOf(node)) : [];
+  for (const folder of [keepingPage.keep.folder, ...ofNodes]) {
+    for (const name of await readdir(folder, { recursive: true }).catch(unlessGone)) {
+      const bytes = await readFile(join(folder, name)).catch(unlessGone);
+      for (const text of ['"mark":"mark-', SHARED]) assert.ok(!bytes.includes(text), `${name} has ${text}`);
+    }
+  }
+}

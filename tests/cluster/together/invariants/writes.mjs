@@ -1,0 +1,68 @@
+// Nothing that was accepted is lost, doubled or changed, and every answer was true.
+
+import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
+
+const describe = ({ user, type, mark, stream, outcome = "appended" }) =>
+  `${user?.name ?? "the office"} has sent ${type} ${mark} to ${stream} (${outcome})`;
+
+/** For each command, whether the rules reject it after a position. */
+const REJECTIONS = {
+  Open: () => false,
+  Deposit: ({ data: { cents } }) => !Number.isInteger(cents) || cents < 1 || 1_000_000 < cents,
+  Withdraw: ({ stream, data }, past, at) => past.account(stream, at).cents < data.cents,
+  Claim: ({ data }, past) => past.ofType("Claimed").some((event) => event.data.name === data.name),
+};
+
+export function theLogOnlyGrows({ ledger }, { log }) {
+  for (const [at, before] of ledger.history.entries()) {
+    if (ledger.erased.has(before.subject)) assert.equal(log[at]?.type, before.type);
+    else assert.deepEqual(log[at], before);
+  }
+}
+
+export function eachWriteIsDoneOnce({ ledger }, { model }) {
+  const found = new Map([...ledger.writes.keys()].map((mark) => [mark, []]));
+  for (const {
+    subject,
+    everviewuser,
+    position,
+    data: { version, ...data },
+  } of model.events.filter(({ data }) => data.mark)) {
+    assert.ok(found.has(data.mark), `nobody has written the event at ${position}`);
+    found.get(data.mark).push({ stream: subject, by: everviewuser, data });
+  }
+  for (const write of ledger.writes.values()) {
+    const { mark, stream, data, user, outcome = "accepted" } = write;
+    const isThere = outcome === "accepted" && !ledger.erased.has(stream);
+    if (isDeepStrictEqual(found.get(mark), isThere ? [{ stream, by: user?.name ?? "root", data }] : [])) continue;
+    assert.fail(`${describe(write)}, and the log has ${JSON.stringify(found.get(mark))}`);
+  }
+}
+
+export function commandsKeepTheirOrder({ ledger }, { model }) {
+  const latest = new Map();
+  for (const command of ledger.commands) {
+    const position = model.positionOf(command.mark);
+    if (!position) continue;
+    assert.ok((latest.get(command.user) ?? 0) < position, `${describe(command)}, and it overtook an earlier command`);
+    latest.set(command.user, position);
+  }
+}
+
+/** A step names further outcomes that it has caused in `mayEndAs` of the command. */
+export function eachOutcomeHasItsCause({ ledger }) {
+  for (const command of ledger.commands) {
+    const { type, user, stream, mark, after, outcome } = command;
+    const range = { user, stream, from: after, to: ledger.past.positionOf(mark) ?? ledger.head };
+    const isErased = ledger.erased.has(stream);
+    const causes = {
+      accepted: () => type === "Open" || ledger.wasEver(true, range),
+      "not-allowed": () => type !== "Open" && (isErased || ledger.wasEver(false, range)),
+      "stream-erased": () => isErased,
+      rejected: () =>
+        ledger.history.slice(after - 1).some(({ position }) => REJECTIONS[type](command, ledger.past, position)),
+    };
+    assert.ok(command.mayEndAs?.includes(outcome) || causes[outcome]?.(), `${describe(command)}, which has no cause`);
+  }
+}

@@ -1,0 +1,77 @@
+// What the test has asked of the bank, and what it was told. Invariants compare the bank with this.
+
+import { Model } from "./model.mjs";
+
+/** The data of each write has such a text, and no other write has the same. */
+export const MARKS = /mark-\d+-end/g;
+
+export class Ledger {
+  /**
+   * The appended events and the commands, by mark. Each has `type`, `stream`, `data`, and the `time` and the position
+   * (`after`) before which no node had it. A command also has its `user` and its `outcome`.
+   */
+  writes = new Map();
+  /** The log as it was first read, so with the data of events that were erased later. */
+  history = [];
+  /** The model of `history`. */
+  past = new Model([]);
+  /** The versions of the application, each with the positions between which some node may have had it. */
+  releases = [{ version: 0, from: 0, to: Infinity }];
+  /** For each stream whose erasure was asked for, the time from which no node may send it. */
+  erased = new Map();
+  /** The names of the boards. */
+  boards = [];
+  /** The last position that was acknowledged or read. */
+  head = 0;
+  #marks = 0;
+
+  get version() {
+    return this.releases.at(-1).version;
+  }
+
+  get commands() {
+    return [...this.writes.values()].filter(({ user }) => user);
+  }
+
+  /** Notes a write before it is sent. Returns it with a mark in its data. */
+  note(type, stream, data) {
+    const mark = `mark-${this.#marks++}-end`;
+    const write = { mark, type, stream, data: { ...data, mark }, time: performance.now(), after: this.head };
+    this.writes.set(mark, write);
+    return write;
+  }
+
+  /** Adds the new events of a log to the history. */
+  remember(log) {
+    this.history = this.history.concat(log.slice(this.history.length));
+    this.past = new Model(this.history);
+    this.head = log.length;
+  }
+
+  versionsAt(position) {
+    return this.releases.filter(({ from, to }) => from <= position && position <= to).map(({ version }) => version);
+  }
+
+  /** Returns true if a user's right to a stream was as given at some position of a range. */
+  wasEver(isAllowed, { user, stream, from, to }) {
+    for (let at = from; at <= Math.min(to, Math.max(from, this.head)); at += 1) {
+      if (this.versionsAt(at).some((version) => this.past.may(user, stream, { version, at }) === isAllowed))
+        return true;
+    }
+    return false;
+  }
+
+  /** Returns a function that forgets all that comes from now on, as a restore does. Erasures stand. */
+  savepoint() {
+    const { history, past, boards, head } = this;
+    const saved = {
+      history,
+      past,
+      boards,
+      head,
+      writes: new Map(this.writes),
+      releases: structuredClone(this.releases),
+    };
+    return () => Object.assign(this, saved);
+  }
+}

@@ -1,0 +1,74 @@
+// Computes rights and rows from events, without the product.
+
+const hidesClosed = (version) => version % 2 === 1;
+
+export const sortedBySubject = (rows) => rows.toSorted((one, other) => (one.subject < other.subject ? -1 : 1));
+
+export class Model {
+  #streams = new Map();
+  #positions = new Map();
+
+  /** Each event has its `position`. Those of the audit and erased ones are left out. */
+  constructor(log) {
+    this.events = log.filter(({ subject }) => !subject.startsWith("$"));
+    for (const event of this.events) {
+      if (!this.#streams.has(event.subject)) this.#streams.set(event.subject, []);
+      this.#streams.get(event.subject).push(event);
+      if (event.data.mark) this.#positions.set(event.data.mark, event.position);
+    }
+  }
+
+  positionOf(mark) {
+    return this.#positions.get(mark);
+  }
+
+  ofType(type) {
+    return this.events.filter((event) => event.type === type);
+  }
+
+  #eventsOf(stream, at) {
+    return this.#streams.get(stream)?.filter(({ position }) => position <= at) ?? [];
+  }
+
+  /** Returns an account after a position, or undefined if the stream is none. */
+  account(subject, at = Infinity) {
+    let row;
+    for (const { type, data, everviewuser } of this.#eventsOf(subject, at)) {
+      if (type === "Opened") row = { subject, team: data.team, cents: 0, who: null, memo: null, closed: null };
+      if (type === "Moved") row.team = data.team;
+      if (type === "Closed") row.closed = true;
+      if (type === "Withdrawn") row.cents -= data.cents;
+      if (type === "Deposited" || type === "Rewarded") {
+        Object.assign(row, { cents: row.cents + data.cents, who: everviewuser, memo: data.memo ?? null });
+      }
+    }
+    return row;
+  }
+
+  /** Returns the rows of the view `accounts` in a version of the application. */
+  accounts({ version, at }) {
+    const all = sortedBySubject([...this.#streams.keys()].flatMap((stream) => this.account(stream, at) ?? []));
+    return all.map(({ closed, ...row }) => ({ ...row, edition: version, ...(hidesClosed(version) && { closed }) }));
+  }
+
+  /** Returns true if a user may read a stream after a position, in a version of the application. */
+  may({ name, teams = [] }, stream, { version, at = Infinity }) {
+    const account = this.account(stream, at);
+    if (account?.closed && hidesClosed(version)) return false;
+    const group = account?.team ?? stream;
+    const members = new Set();
+    for (const { type, data } of this.#eventsOf(group, at)) {
+      if (type === "Joined") members.add(data.user);
+      if (type === "Left") members.delete(data.user);
+      // A removal that names no user is quarantined, which closes the group.
+      if (type === "Left" && !data.user) return false;
+    }
+    return members.has(name) || (teams.includes(group) && (account !== undefined || members.size > 0));
+  }
+
+  /** Returns the model of the events that a user may read now. */
+  slice(user, version) {
+    const streams = new Set([...this.#streams.keys()].filter((stream) => this.may(user, stream, { version })));
+    return new Model(this.events.filter(({ subject }) => streams.has(subject)));
+  }
+}

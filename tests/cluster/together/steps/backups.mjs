@@ -1,0 +1,64 @@
+// Backups and restores.
+
+import { check } from "../check.mjs";
+import { erase } from "../erasure.mjs";
+import { backUp, releaseNext, restore, saveBoard } from "../operator.mjs";
+import { EVERYBODY, NOBODY, SHARED } from "../world.mjs";
+
+/** The log moves through a backup while commands and reactions are under way, and loses nothing. */
+export const wholeRestore = {
+  async run(world) {
+    const { bank } = world;
+    await saveBoard(world);
+    const [first, ...others] = bank.nodes;
+    for (const node of others) await node.kill("SIGTERM");
+    // After a write of its own, the first node has all that the others have written.
+    await world.append(["Deposited", SHARED, { cents: 1 }]);
+    await first.kill("SIGTERM");
+    await restore(world, await backUp(world));
+    await bank.startNodes();
+  },
+};
+
+/** An operator goes back to before a release, a board and changes of rights, which all clients have seen. */
+export const restoreUntil = {
+  isQuiet: true,
+  async run(world) {
+    const { bank, ledger, devices } = world;
+    await saveBoard(world);
+    const leaving = await world.openAccount(EVERYBODY);
+    const entering = await world.openAccount(NOBODY);
+    const position = ledger.head;
+    const forget = ledger.savepoint();
+
+    await world.append(["Moved", leaving, { team: NOBODY }], ["Moved", entering, { team: EVERYBODY }]);
+    await releaseNext(world);
+    await saveBoard(world);
+    for (const device of devices) device.send("Deposit", entering, { cents: 1 });
+    await check(world);
+
+    const backup = await backUp(world);
+    await bank.stopNodes();
+    forget();
+    await restore(world, backup, "--until", position);
+    await bank.startNodes();
+    for (const device of devices) device.send("Deposit", leaving, { cents: 1 });
+  },
+};
+
+export const restoreFromBeforeErasure = {
+  needs: ({ isEncrypted }) => isEncrypted,
+  isQuiet: true,
+  async run(world) {
+    const account = await world.openAccount(EVERYBODY);
+    await check(world);
+    const backup = await backUp(world);
+    const forget = world.ledger.savepoint();
+    await erase(world, account);
+    await check(world);
+    await world.bank.stopNodes();
+    forget();
+    await restore(world, backup);
+    await world.bank.startNodes();
+  },
+};

@@ -1,0 +1,58 @@
+// What goes on beside a step: users send commands, the office changes rights, and networks are bad.
+
+import { setTimeout as pause } from "node:timers/promises";
+
+import { disturb, LINES } from "../faults.mjs";
+import { NOBODY, SHARED } from "./world.mjs";
+
+/** The turns of each sender beside one step. The upper limit keeps a slow machine from getting more work. */
+const MIN_TURNS = 3;
+const MAX_TURNS = 8;
+
+/** Sends a command, for an account in or outside the slice. */
+function sendCommand(world, device, { dice, name }) {
+  const account = dice.pick([...world.accounts, SHARED, SHARED]);
+  const deposit = () => device.send("Deposit", account, { cents: 1 + dice.below(50) });
+  const withdraw = () => device.send("Withdraw", account, { cents: 1 + dice.below(150) });
+  const claim = () => device.send("Claim", account, { name });
+  const open = () => device.send("Open", world.newName("account"), { team: dice.pick(world.groups) });
+  dice.pick([deposit, deposit, withdraw, withdraw, claim, claim, open])();
+}
+
+function changeRights(world, dice) {
+  const member = (type) => () => [type, dice.pick(world.groups), { user: dice.pick(world.devices).user.name }];
+  const move = () => ["Moved", dice.pick(world.accounts), { team: dice.pick([...world.groups, NOBODY]) }];
+  const deposit = () => ["Deposited", dice.pick(world.accounts), { cents: 1 + dice.below(50) }];
+  const kinds = [member("Joined"), member("Joined"), member("Left"), move, move, deposit, deposit];
+  return world.append(...Array.from({ length: 1 + dice.below(3) }, () => dice.pick(kinds)()));
+}
+
+/** Makes traffic until a promise has settled. */
+export function trafficDuring(work, world, dice) {
+  let isOver = false;
+  Promise.allSettled([work]).then(() => {
+    isOver = true;
+  });
+  const repeat = async (act) => {
+    const own = dice.fork();
+    for (let turn = 0; turn < (isOver ? MIN_TURNS : MAX_TURNS); turn += 1) {
+      await pause(own.below(60 + 25 * turn ** 2));
+      await act(own, turn);
+    }
+  };
+  // All users want the same name in a turn.
+  const names = world.newName("name");
+  const user = (device) => repeat((dice, turn) => sendCommand(world, device, { dice, name: `${names}-${turn}` }));
+  return Promise.all([repeat((dice) => changeRights(world, dice)), ...world.devices.map(user)]);
+}
+
+/** Gives each device another of the lines until a promise has settled, and lets it go away or cut answers. */
+export function badNetworksDuring(work, { devices }, dice) {
+  const lines = dice.shuffled(LINES);
+  const spoil = async ({ networks }, at) => {
+    for (const network of networks) Object.assign(network, lines[at % lines.length]);
+    await Promise.allSettled([work, disturb(networks, dice.fork().below)]);
+    for (const network of networks) Object.assign(network, { latency: 0, rate: Infinity, buffering: 0 });
+  };
+  return Promise.all(devices.map(spoil));
+}

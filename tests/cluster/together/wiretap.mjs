@@ -1,0 +1,63 @@
+// Records the answers that the clients of a user get, also from nodes that they have found by themselves.
+
+import { MARKS } from "./ledger.mjs";
+
+/** The comma shows that the line was not cut in the middle of the number. */
+const HEARTBEATS = /"sent":(\d+),/g;
+
+/** Returns the name in the token of a request. */
+export function userOf(headers) {
+  const [, claims] = new Headers(headers).get("authorization")?.split(".") ?? [];
+  return claims && JSON.parse(Buffer.from(claims, "base64url")).sub;
+}
+
+const wiretaps = new Map();
+const plainFetch = fetch;
+globalThis.fetch = (address, request) => {
+  const wiretap = wiretaps.get(userOf(request?.headers));
+  return wiretap ? wiretap.fetch(address, request) : plainFetch(address, request);
+};
+
+export class Wiretap {
+  #answers = [];
+  hasSeenGzip = false;
+
+  constructor(name, ledger) {
+    this.ledger = ledger;
+    wiretaps.set(name, this);
+  }
+
+  async fetch(address, request) {
+    // All nodes had the history when it was read.
+    const kept = { address: String(address), asked: performance.now(), from: this.ledger.history.length, text: "" };
+    const answer = await plainFetch(address, request);
+    if (!answer.body) return answer;
+    this.#answers.push(kept);
+    this.hasSeenGzip ||= answer.headers.get("content-encoding") === "gzip";
+    const transform = (bytes, passed) => {
+      kept.text += Buffer.from(bytes).toString("latin1");
+      kept.last = performance.now();
+      passed.enqueue(bytes);
+    };
+    const tapped = new Response(answer.body.pipeThrough(new TransformStream({ transform })), answer);
+    return Object.defineProperties(tapped, { url: { value: answer.url }, redirected: { value: answer.redirected } });
+  }
+
+  /**
+   * Returns the marks that have come since the last call. Each has the `address` and the times of its answer (`asked`,
+   * `last`). The node's rights were at least those of the heartbeat before it (`from`), and at most those of the next (`to`).
+   */
+  drain() {
+    return this.#answers.flatMap((answer) => {
+      const { text, from, ...rest } = answer;
+      const beats = [...text.matchAll(HEARTBEATS)];
+      const marks = [...text.matchAll(MARKS)];
+      const before = (index) => Math.max(from, beats.findLast((beat) => beat.index < index)?.[1] ?? 0);
+      const after = (index) => Number(beats.find((beat) => index < beat.index)?.[1] ?? Infinity);
+      // The end may be the first half of a mark.
+      answer.text = text.slice(Math.max(text.lastIndexOf("\n"), marks.at(-1)?.index ?? -1) + 1);
+      answer.from = before(Infinity);
+      return marks.map(({ 0: mark, index }) => ({ ...rest, mark, from: before(index), to: after(index) }));
+    });
+  }
+}

@@ -1,0 +1,111 @@
+// All that steps act on and invariants look at: the bank, its users' devices, and the test's ledger.
+
+import { moduleOf } from "./app.mjs";
+import { Bank } from "./bank.mjs";
+import { EngineClient, PageClient } from "./clients.mjs";
+import { Device } from "./device.mjs";
+import { Ledger } from "./ledger.mjs";
+import { Receiver } from "./receiver.mjs";
+import { Wiretap } from "./wiretap.mjs";
+
+/** The group that all users have at all times, and an account that stays in it. */
+export const EVERYBODY = "everybody";
+export const SHARED = "shared-account";
+/** A group that no user ever has. */
+export const NOBODY = "nobody";
+
+/** The bytes of the old events, which are more than a node's window. */
+const ARCHIVE_BYTES = 2_200_000;
+
+export class World {
+  bank = new Bank();
+  ledger = new Ledger();
+  receiver = new Receiver();
+  /** The groups and accounts that the traffic changes. */
+  groups = ["north", "south", "west"];
+  accounts = [];
+  #names = 0;
+
+  constructor(setup) {
+    this.setup = setup;
+    const device = (name, Client, { keep, ...claims } = {}) =>
+      new Device(this.ledger, { user: { name, ...claims }, Client, keep });
+    this.keepingPage = device("bob", PageClient, {
+      seconds: 4,
+      keep: { user: "bob", folder: this.bank.newPath("kept") },
+    });
+    this.plainPage = device("dee", PageClient);
+    /** The devices that follow a slice. */
+    this.devices = [
+      device("ann", EngineClient),
+      this.keepingPage,
+      device("cy", EngineClient, { seconds: 3, teams: ["west"] }),
+      this.plainPage,
+    ];
+    /** The device that follows the whole log. */
+    this.auditor = device("eve", EngineClient, { role: "viewer" });
+    this.wiretaps = new Map(this.devices.map(({ user }) => [user, new Wiretap(user.name, this.ledger)]));
+  }
+
+  async open(dice) {
+    await this.receiver.open();
+    await this.bank.open(this.setup, this.receiver.url);
+    await this.bank.demand("/app", { method: "PUT", body: this.module(0) });
+    for (const [at, { user }] of this.devices.entries()) {
+      await this.append(...[EVERYBODY, this.groups[at % 2]].map((group) => ["Joined", group, { user: user.name }]));
+    }
+    await this.openAccount(EVERYBODY, SHARED);
+    for (const group of [...this.groups, ...this.groups]) this.accounts.push(await this.openAccount(group));
+    await this.#fillArchive(dice);
+    await this.bank.settle();
+    await Promise.all([...this.devices, this.auditor].map((device) => device.start(this.bank.nodes)));
+  }
+
+  /** Pushes the first events of all groups and accounts out of the window. */
+  async #fillArchive(dice) {
+    const { archivedEvents } = this.setup;
+    for (let first = 0; first < archivedEvents; first += 500) {
+      const event = (_, at) => {
+        const data = { scan: dice.base64(Math.ceil((0.75 * ARCHIVE_BYTES) / archivedEvents)) };
+        return { id: `${first + at}`, source: "/archive", type: "Archived", subject: `archive-${at % 20}`, data };
+      };
+      await this.bank.post("/events", Array.from({ length: 500 }, event));
+    }
+  }
+
+  module(version) {
+    return moduleOf({ version, receiver: this.receiver.url });
+  }
+
+  /** Returns a name that is no part of any other. */
+  newName(kind) {
+    return `${kind}-${this.#names++}-x`;
+  }
+
+  /** Notes an event in the ledger, and returns it as a CloudEvent. */
+  event(type, subject, fields) {
+    const { mark, data } = this.ledger.note(type, subject, fields);
+    return { specversion: "1.0", id: mark, source: "/office", type, subject, data };
+  }
+
+  /** Appends events in one write. Each is a type, a stream and data. */
+  async append(...events) {
+    const { positions } = await this.bank.post(
+      "/events",
+      events.map((event) => this.event(...event)),
+    );
+    this.ledger.head = Math.max(this.ledger.head, ...positions);
+  }
+
+  /** Opens an account with 100 cents, and returns its stream. */
+  async openAccount(team, stream = this.newName("account")) {
+    await this.append(["Opened", stream, { team }], ["Deposited", stream, { cents: 100 }]);
+    return stream;
+  }
+
+  async close() {
+    for (const device of [...this.devices, this.auditor]) device.close();
+    this.receiver.close();
+    await this.bank.end();
+  }
+}
