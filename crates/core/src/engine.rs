@@ -33,6 +33,7 @@ mod stored;
 mod successor;
 mod timeline;
 mod unmatched;
+mod view;
 mod warning;
 mod why;
 mod window;
@@ -49,12 +50,11 @@ use crate::projection::{
 };
 use crate::query::Query;
 use crate::reading::Index;
-use crate::table::{CellChange, Slot, Table};
+use crate::table::{CellChange, Table};
 use crate::upcast::{Coded, Upcasters};
 use crate::{
-    AppendError, ColumnType, DefineError, Definitions, Digest, Epoch, EvaluateError,
-    IndexDefinition, Key, Limits, Log, NewEvent, Notice, OverBudget, Position, Projector, Row,
-    Value,
+    AppendError, DefineError, Definitions, Digest, Epoch, IndexDefinition, Limits, Log, NewEvent,
+    Notice, OverBudget, Position, Projector,
 };
 pub use basis::Basis;
 use build::Build;
@@ -81,6 +81,7 @@ use retaining::Retaining;
 pub use snapshot::RestoreError;
 use timeline::Timeline;
 pub use unmatched::Unmatched;
+pub use view::View;
 pub use warning::{Concern, Warning};
 pub use why::{Cause, Contribution, SourceRow, Why, WhyError};
 
@@ -469,131 +470,6 @@ impl ViewState {
     /// outer view.
     fn definition(&self) -> &str {
         self.outer_view.as_ref().unwrap_or(&self.name)
-    }
-}
-
-/// A view at the playhead, borrowed from its engine.
-#[derive(Debug, Clone, Copy)]
-pub struct View<'a> {
-    state: &'a ViewState,
-    all: &'a [ViewState],
-    dictionary: &'a Dictionary,
-}
-
-impl<'a> View<'a> {
-    /// Returns the name of the view.
-    pub fn name(self) -> &'a str {
-        &self.state.name
-    }
-
-    /// Returns the names of the columns.
-    pub fn columns(self) -> &'a [String] {
-        &self.state.table.columns
-    }
-
-    /// Returns the type of each column, where the definition of a table view declares it or its
-    /// clauses imply it.
-    pub fn column_types(self) -> impl Iterator<Item = Option<ColumnType>> + 'a {
-        let declared = match &self.state.fold {
-            Fold::Declared(declared) => &*declared.types,
-            Fold::Projector(_) | Fold::Batched(_) | Fold::Query { .. } => &[],
-        };
-        let unknown = core::iter::repeat(None);
-        declared.iter().copied().chain(unknown).take(self.columns().len())
-    }
-
-    /// Returns the number of columns that show the key. They are the first ones. A derived view has
-    /// none.
-    pub fn key_columns(self) -> usize {
-        self.state.key_columns
-    }
-
-    /// Returns true if the view is a query over other views.
-    pub fn is_derived(self) -> bool {
-        matches!(self.state.fold, Fold::Query { .. })
-    }
-
-    /// Returns the reason if the view has outgrown its budget. It has no rows then.
-    pub const fn failure(self) -> Option<OverBudget> {
-        self.state.failure
-    }
-
-    /// Returns the number of rows.
-    pub fn len(self) -> usize {
-        self.state.table.len()
-    }
-
-    /// Returns true if the view has no rows.
-    pub fn is_empty(self) -> bool {
-        self.len() == 0
-    }
-
-    /// Returns a digest that is equal for equal rows.
-    pub fn digest(self) -> Digest {
-        self.state.table.digest(self.dictionary)
-    }
-
-    /// Returns the rows in the order of `ORDER BY`. Rows that are equal there, and rows of views
-    /// without `ORDER BY`, are in the order of their keys.
-    pub fn rows(self) -> impl Iterator<Item = Row> + 'a {
-        self.page(0, usize::MAX)
-    }
-
-    /// Returns at most `count` of the [`View::rows`], beginning with the index `first`.
-    pub fn page(self, first: usize, count: usize) -> impl Iterator<Item = Row> + 'a {
-        let slots = self.slots().skip(first).take(count);
-        slots.filter_map(move |slot| Some(self.dictionary.values(self.state.table.row(slot)?)))
-    }
-
-    /// Returns the rows of [`View::page`] with their keys, for use with [`View::get`],
-    /// [`Engine::why`] and [`Engine::history`]. In a derived view, the key need not be among the
-    /// columns.
-    ///
-    /// ```
-    /// # let engine = everview_core::Engine::default();
-    /// for view in engine.views() {
-    ///     for (key, row) in view.keyed(0, 10) {
-    ///         assert_eq!(view.get(&key), Some(row));
-    ///     }
-    /// }
-    /// ```
-    pub fn keyed(self, first: usize, count: usize) -> impl Iterator<Item = (Key, Row)> + 'a {
-        let Self { state: ViewState { table, .. }, dictionary, .. } = self;
-        let entry = move |slot| {
-            Some((dictionary.values(table.key(slot)), dictionary.values(table.row(slot)?)))
-        };
-        self.slots().skip(first).take(count).filter_map(entry)
-    }
-
-    fn slots(self) -> impl Iterator<Item = Slot> + 'a {
-        let ordered = match &self.state.fold {
-            Fold::Query { query, .. } => query.ordered(),
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => None,
-        };
-        let by_key = ordered.is_none().then(|| self.state.table.ordered(self.dictionary));
-        ordered.into_iter().flatten().chain(by_key.into_iter().flatten())
-    }
-
-    pub(crate) fn key_width(self) -> usize {
-        self.state.table.key_width()
-    }
-
-    /// Returns the row with this key. In a derived view, the key is the group's values or the key
-    /// of the source row.
-    pub fn get(self, key: &[Value]) -> Option<Row> {
-        let slot = self.state.table.find_values(key, self.dictionary)?;
-        Some(self.dictionary.values(self.state.table.row(slot)?))
-    }
-
-    /// Returns the errors of a derived view, with the keys of the rows that are left out because of
-    /// them. They include the errors of its nested SELECTs.
-    pub fn errors(self) -> impl Iterator<Item = (&'a Key, &'a EvaluateError)> {
-        let own = self.all.iter().filter(move |view| view.definition() == self.state.name);
-        let queries = own.filter_map(|view| match &view.fold {
-            Fold::Query { query, .. } => Some(&**query),
-            _ => None,
-        });
-        queries.flat_map(Query::errors)
     }
 }
 
