@@ -33,7 +33,7 @@ pub(crate) fn close_to_others(folder: &Path) {
     let is_own = |name: &str| {
         // Some have a number or a time in their names.
         let name = name.replace(|sign: char| sign.is_ascii_digit(), "");
-        let logs = ["lock", "log", "log.", "copy", "unreadable-", "lost-.sqlite"];
+        let logs = ["lock", "watermark", "log", "log.", "copy", "unreadable-", "lost-.sqlite"];
         let views = ["views.toml", "views.proposed.toml"];
         logs.contains(&&*name) || views.contains(&&*name)
     };
