@@ -479,11 +479,11 @@ pub(crate) fn open_log(
     let failed = |error| ServeError::File { file: folder.display().to_string(), error };
     crate::log::create_folder_for_owner(folder).map_err(failed)?;
     check_not_in_cluster(folder)?;
-    let log = SqliteLog::open_with(folder, keys.clone())?;
+    let log = SqliteLog::open_with(folder, keys)?;
     // With `--data . --views views.toml`, every change of the stored file is meant.
     let stored = folder.join(CHOSEN).canonicalize().ok();
     if given.is_none_or(|given| given.canonicalize().ok() != stored) {
-        DefinitionsMismatch::repair(folder, keys.as_deref())?;
+        DefinitionsMismatch::repair(folder, log.keys().as_deref())?;
     }
     if let Some(bytes) = log.cut() {
         logging::warn!(

@@ -125,7 +125,7 @@ impl StoredDefinitions {
         }
         match known.filter(|known| known.are_chosen) {
             Some(known) if self.are_chosen => {
-                write_for_owner(&folder.join(REPLACED), &known.bytes)?
+                write_for_owner(&folder.join(REPLACED), &known.bytes)?;
             }
             // They would count before proposed ones.
             Some(_) => fs::rename(folder.join(CHOSEN), folder.join(REPLACED))?,

@@ -3,7 +3,7 @@
 //! An erasure is noted by its slot. Another history may give that slot to another stream, so before
 //! the copy is made anew, the notes are changed to name the streams.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 
 use rusqlite::Connection;
 use rusqlite::types::FromSql;
@@ -21,7 +21,7 @@ pub(super) const CLEAR_OTHER_NOTES: &str = "
 
 /// The streams that were erased in the histories that a copy had before.
 #[derive(Debug, Default)]
-pub(crate) struct ErasedStreams(HashSet<Fingerprint>);
+pub(crate) struct ErasedStreams(BTreeSet<Fingerprint>);
 
 impl ErasedStreams {
     /// Returns the slots that a group uses for these streams.
@@ -53,7 +53,7 @@ impl SqliteLog {
     pub(crate) fn erasures(&mut self) -> Result<(BTreeSet<u32>, ErasedStreams), LogError> {
         self.with_connection(|log, connection| {
             let mut slots: BTreeSet<u32> = noted(connection, "slot")?;
-            let streams: HashSet<Fingerprint> = noted(connection, "stream")?;
+            let streams: BTreeSet<Fingerprint> = noted(connection, "stream")?;
             for &stream in &streams {
                 let last = log.shared.recent.last(connection, Column::Stream, stream)?;
                 slots.extend(last.and_then(|(_, end)| end.slot));

@@ -8,7 +8,17 @@ const SHORT_BYTES: usize = 768;
 
 /// The first 16 bytes of a BLAKE3 hash.
 #[derive(
-    Debug, Clone, Copy, Default, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize,
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    serde::Serialize,
+    serde::Deserialize,
 )]
 pub(super) struct Fingerprint([u8; 16]);
 

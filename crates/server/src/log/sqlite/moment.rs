@@ -5,7 +5,7 @@
 
 mod time;
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use everview_core::{Position, Timestamp};
@@ -100,11 +100,11 @@ impl Memos<'_> {
         loop {
             let memo = name_of(saves.len() as u64 + 1);
             let Some(row) = self.row(&memo)? else { return Ok(saves) };
-            let saved: Value = self.parse(&memo)?.unwrap_or_default();
+            let content: Value = self.parse(&memo)?.unwrap_or_default();
             // An import into a store gives all rows the position of its last event.
-            let position = saved["position"].as_u64().map_or(row.position, Position::new);
-            let time = saved["time"].as_str().and_then(|time| time.parse().ok());
-            let time = time.or_else(|| saved["time_ms"].as_i64().map(Timestamp::from_millis));
+            let position = content["position"].as_u64().map_or(row.position, Position::new);
+            let time = content["time"].as_str().and_then(|time| time.parse().ok());
+            let time = time.or_else(|| content["time_ms"].as_i64().map(Timestamp::from_millis));
             saves.push(Save { memo, position, time });
         }
     }
@@ -131,7 +131,7 @@ pub(super) struct Rewind {
     /// None if the log does not tell them.
     pub(super) definitions: Option<StoredDefinitions>,
     /// The memos that were written after the moment, though maybe before the next event.
-    pub(super) later: HashSet<Fingerprint>,
+    pub(super) later: BTreeSet<Fingerprint>,
     /// The memos that belong to the moment, though they were written after the next event.
     pub(super) needed: Vec<StoredAnswer>,
 }
@@ -159,7 +159,7 @@ impl Rewind {
         let later = later.map(|save| memos.key(&save.memo)).collect();
         let definitions = definitions_of(version as u64, memos, latest)?;
 
-        let mut names = HashSet::new();
+        let mut names = BTreeSet::new();
         for save in &versions[..version] {
             let release: Release = memos.parse(&save.memo)?.unwrap_or_default();
             let text = memos.text(&text_memo(&release.hash))?.unwrap_or_default();

@@ -5,7 +5,7 @@
 
 mod audit;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::{Connection, params};
 
@@ -20,7 +20,7 @@ const TABLE: &str = "CREATE TABLE IF NOT EXISTS tombstones \
 
 /// Erased streams, each with the slot of its secret if the log has events of it.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Tombstones(pub(super) HashMap<Fingerprint, Option<u32>>);
+pub(crate) struct Tombstones(pub(super) BTreeMap<Fingerprint, Option<u32>>);
 
 impl Tombstones {
     /// Reads those of a log, or of a node's copy. Returns none if its release wrote no such table.
@@ -33,7 +33,7 @@ impl Tombstones {
         }
         let mut select = log.prepare("SELECT stream, slot, checksum FROM tombstones")?;
         let mut rows = select.query([])?;
-        let mut found = HashMap::new();
+        let mut found = BTreeMap::new();
         while let Some(row) = rows.next()? {
             let stream = row.get(0)?;
             let slot = row.get(1)?;
@@ -59,9 +59,9 @@ impl Tombstones {
     }
 
     fn of_copy(copy: &Connection) -> Result<Self, LogError> {
-        let slots: HashSet<u32> = erased::noted(copy, "slot")?;
-        let streams: HashSet<Fingerprint> = erased::noted(copy, "stream")?;
-        let mut found: HashMap<_, _> = streams.into_iter().map(|stream| (stream, None)).collect();
+        let slots: BTreeSet<u32> = erased::noted(copy, "slot")?;
+        let streams: BTreeSet<Fingerprint> = erased::noted(copy, "stream")?;
+        let mut found: BTreeMap<_, _> = streams.into_iter().map(|stream| (stream, None)).collect();
         if !slots.is_empty() || !found.is_empty() {
             salvage::for_each_subject(copy, |row| {
                 if slots.contains(&row.slot) || found.contains_key(&row.stream) {

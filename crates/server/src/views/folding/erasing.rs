@@ -63,7 +63,7 @@ impl Folding {
             }
             // The writer may have given up.
             ErasureStep::Check { head, answer } => {
-                drop(answer.send(self.check_erasure(&plan, head)))
+                drop(answer.send(self.check_erasure(&plan, head)));
             }
             ErasureStep::Abandon => drop(self.erasing.take_if(|it| Arc::ptr_eq(&it.plan, &plan))),
         }

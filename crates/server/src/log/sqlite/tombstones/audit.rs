@@ -4,7 +4,7 @@
 //! The audit names slots, and an import may have given those to other streams. So a record counts
 //! only if the stream in its slot fits it, and no other erased stream explains it.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use everview_core::Position;
 use everview_protocol::wire::{AUDIT_STREAM, AUDIT_TYPE};
@@ -38,12 +38,12 @@ impl Tombstones {
         keys: &LogKeys,
     ) -> Result<Self, LogError> {
         let audited = read_audit(log, shared, keys)?;
-        let mut erased = HashSet::new();
+        let mut erased = BTreeSet::new();
         for slot in 0..keys.subjects.count() {
             erased.extend(keys.subjects.is_erased(slot)?.then_some(slot));
         }
-        let named: HashSet<u32> = audited.iter().map(|erasure| erasure.slot).collect();
-        let mut last_rows = HashMap::new();
+        let named: BTreeSet<u32> = audited.iter().map(|erasure| erasure.slot).collect();
+        let mut last_rows = BTreeMap::new();
         if !erased.is_empty() || !named.is_empty() {
             salvage::for_each_subject(log, |row| {
                 if erased.contains(&row.slot) || named.contains(&row.slot) {
@@ -52,7 +52,7 @@ impl Tombstones {
             })?;
         }
         // For each length of a stream, how many more erasures the audit has than the secrets.
-        let mut undone: HashMap<u64, i64> = HashMap::new();
+        let mut undone: BTreeMap<u64, i64> = BTreeMap::new();
         for erasure in &audited {
             *undone.entry(erasure.events).or_default() += 1;
         }
@@ -68,7 +68,7 @@ impl Tombstones {
                 *undone -= 1;
             }
         }
-        let mut found = HashMap::new();
+        let mut found = BTreeMap::new();
         for row in last_rows.into_values().filter(|row| erased.contains(&row.slot)) {
             // The slot of a damaged row may be that of another stream.
             if salvage::event_at(log, row.position, Some(keys))?.is_some() {
@@ -89,7 +89,7 @@ fn read_audit(log: &Connection, shared: &Shared, keys: &LogKeys) -> Result<Vec<A
     let positions = shared.recent.positions(log, stream, whole, usize::MAX).or_else(|_| {
         let mut found = Vec::new();
         salvage::for_each_subject(log, |row| {
-            found.extend((row.stream == stream).then_some(row.position))
+            found.extend((row.stream == stream).then_some(row.position));
         })?;
         Ok::<_, LogError>(found)
     });

@@ -227,7 +227,7 @@ fn an_erased_stream_leaves_its_slices_and_nobody_gets_an_event_again() {
         ann.reach(&["n"]);
         bob.reach(&["s", "s2", "i2"]);
         cy.reach(&["s2", "i2"]);
-        assert_eq!([ann, bob, cy].map(|it| it.bytes.matches("\"source\"").count()), [0, 1, 1]);
+        assert_eq!([&ann, &bob, &cy].map(|it| it.bytes.matches("\"source\"").count()), [0, 1, 1]);
     }
 }
 
