@@ -60,7 +60,11 @@ fn every_example_of_the_openapi_document_gets_a_documented_status() {
             let status = send_example(&node, method, path, operation);
             let documented = operation["responses"].as_object().unwrap();
             assert!(documented.contains_key(&status.to_string()), "{method} {path}: {status}");
-            assert!(status < 400, "{method} {path}: {status}");
+            // This log is not encrypted.
+            assert!(
+                status < 400 || (*path == "/erasures" && status == 409),
+                "{method} {path}: {status}"
+            );
         }
     }
 }
