@@ -22,6 +22,17 @@ pub(crate) use sqlite::{DefinitionsMismatch, ERASED_SECRET, ErasedStreams, Group
 pub(crate) use sqlite::{Locations, Moment, Salvage, Tombstones, restore};
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
 
+/// The words for an event whose checksum matches, so that its secret is the likely damage.
+const UNDECRYPTABLE: &str = "cannot be decrypted";
+
+fn remedy_of(damage: &str) -> &'static str {
+    if damage.contains(UNDECRYPTABLE) {
+        "put back a good copy of the secrets and the keys, and restore the log only if that does not help"
+    } else {
+        "restore the rest from a backup"
+    }
+}
+
 /// The most JSON that is read at once, in bytes. Only a single event may have more.
 const PAGE_BYTES: usize = 8 << 20;
 
@@ -169,7 +180,8 @@ pub enum LogError {
     },
     /// An event was changed or lost after it was written. The events before it can be read.
     #[error(
-        "event {position} of the log is damaged: {detail}. Events before it can be read; restore the rest from a backup"
+        "event {position} of the log is damaged: {detail}. Events before it can be read; {}",
+        remedy_of(detail)
     )]
     Damaged {
         /// The first event that is damaged.
@@ -178,7 +190,9 @@ pub enum LogError {
         detail: String,
     },
     /// The log accepts no events, because one of its events is damaged.
-    #[error("the log is read-only, since event {position} is damaged: restore it from a backup")]
+    #[error(
+        "the log is read-only, since event {position} is damaged: restore the file that `everview verify` blames from a backup"
+    )]
     ReadOnly {
         /// The first event that is damaged.
         position: Position,
@@ -238,7 +252,7 @@ pub enum LogError {
     /// The log is a copy, and an erasure would destroy a secret of its original.
     #[error(
         "this log cannot erase, since it is a copy and {secrets} belongs to the log in {folder}. \
-         If it has replaced that log, delete that folder. To try an erasure out, copy the file of \
+         If it has replaced that log, rename that log's folder `log`, and keep the secrets. To try an erasure out, copy the file of \
          secrets and name the copy with --log-subjects"
     )]
     #[non_exhaustive]

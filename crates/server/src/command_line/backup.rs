@@ -100,13 +100,26 @@ impl Restore {
             "everview: restored the log in {} up to event {head}",
             folder.display()
         ));
-        source::tell_needed_files(&source::open(&folder)?);
+        let mut log = source::open(&folder)?;
+        match self.keys()? {
+            None => source::tell_needed_files(&log),
+            Some(keys) => {
+                if let Err(error) = log.unlock(keys).and_then(|()| log.check_secrets_reach()) {
+                    eprint_line(&format!("everview: note: no node can start with it yet: {error}"));
+                }
+            }
+        }
         if let Some(kept) = restored.replaced {
             eprint_line(&format!("everview: the old log is in {}", kept.display()));
         }
         if before.is_some() && before != definitions() {
             let kept = folder.join(REPLACED);
             eprint_line(&format!("everview: the old definitions are in {}", kept.display()));
+            if self.until.is_none() {
+                eprint_line(
+                    "everview: note: a start with --views or --app replaces the restored ones",
+                );
+            }
         }
         Ok(())
     }

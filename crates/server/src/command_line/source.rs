@@ -25,13 +25,27 @@ pub(super) fn open(path: &Path) -> Result<SourceLog, LogError> {
     }
     let copy = path.join(COPY);
     let is_copy = !SqliteLog::is_in(path) && SqliteLog::is_in(&copy);
-    SourceLog::open(if is_copy { &copy } else { path })
+    SourceLog::open(if is_copy { &copy } else { path }).map_err(|error| match error {
+        // A repair has two logs.
+        LogError::Corrupt { detail } => {
+            LogError::Corrupt { detail: format!("{}: {detail}", path.display()) }
+        }
+        other => other,
+    })
 }
 
 /// Returns the moment of a log at a position or time, or none for a time after all that it has.
 pub(super) fn moment(log: &SourceLog, point: PointInTime) -> Result<Option<Moment>, LogError> {
     match point {
-        PointInTime::Position(position) => Ok(Some(Moment::of_event(position))),
+        PointInTime::Position(position) => {
+            if log.head < position {
+                eprint_line(&format!(
+                    "everview: note: the log ends at event {}, before {position}",
+                    log.head
+                ));
+            }
+            Ok(Some(Moment::of_event(position)))
+        }
         PointInTime::Time(time) => {
             log.moment_at(time, |note| eprint_line(&format!("everview: note: {note}")))
         }
@@ -46,7 +60,7 @@ pub(super) fn tell_needed_files(log: &SourceLog) {
             format!("the keys in {keys}, and the secrets in {secrets}")
         }
         Some(Locations { secrets, .. }) => format!(
-            "the cluster's --log-keys, and the secrets in {secrets}. Name those with \
+            "the cluster's --log-keys, and the secrets in {secrets}. Name a copy of those with \
              --log-subjects, or with --secrets for `import` and `verify`"
         ),
         None => "the node's --log-keys, and its secrets: KEYFILE.subjects, the file of \

@@ -138,6 +138,7 @@ pub(super) fn progress(Progress { done, total }: Progress) -> Value {
             example = json!({ "position": 1, "digest": "…", "rows": [{ "subject": "order-1", "region": "north" }] })),
         (status = 404, description = "There is no such view"),
         (status = 500, description = "The view has outgrown its budget"),
+        (status = 503, description = "The views have stopped before the end of the log, as at a damaged event"),
         (status = 504, description = "The views did not reach the position within 10 s"),
     )
 )]
@@ -162,7 +163,12 @@ pub(super) async fn read(
     let at = query.at.map(|at| at.parse::<PointInTime>()).transpose();
     let at = at.map_err(|detail| Problem::bad_request("moment-invalid", detail))?;
     if at.is_none() && slice.is_none() {
-        return write(&view, node.views.query(read).await??, None, form);
+        let answer = node.views.query(read).await?;
+        // These would pass for the latest rows.
+        if let Some(failure) = node.views.state().failure {
+            return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", failure));
+        }
+        return write(&view, answer?, None, form);
     }
     if at.is_some() && slice.is_some() {
         // Nobody learns the head, or makes the node fold its past, for rows that are closed.

@@ -431,7 +431,12 @@ impl EventLog for SqliteLog {
 
     fn erased_number(&mut self, stream: &str) -> Result<Option<u32>, LogError> {
         self.shared.keys.as_ref().ok_or(LogError::NotEncrypted)?;
-        Ok(self.end_of(stream)?.slot)
+        let slot = self.end_of(stream)?.slot;
+        // A damaged event may be of this stream.
+        if slot.is_none() {
+            self.check_whole()?;
+        }
+        Ok(slot)
     }
 
     fn head(&self) -> Position {

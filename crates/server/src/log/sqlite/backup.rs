@@ -88,6 +88,17 @@ impl Contents {
         let head = moment.map_or(head, |moment| moment.position.min(head));
         Ok(Self { head, rewind, pending, tombstones })
     }
+
+    /// Adds the erasures of the log that it replaces, as far as they could be read.
+    fn add_erasures(&mut self, read: Result<Option<Tombstones>, LogError>) {
+        match read {
+            Ok(Some(later)) => self.tombstones.get_or_insert_default().extend(later),
+            Ok(None) => {}
+            Err(error) => crate::logging::warn!(
+                "only the latest secrets have the erasures since the backup, since the old log cannot be read: {error}"
+            ),
+        }
+    }
 }
 
 /// Copies a log and its definitions to a new file. Until the copy is complete, its name ends with `.part`.
@@ -148,14 +159,14 @@ pub(crate) fn restore(
     }
     let moment = moment.filter(|moment| moment.position <= from.shared.head());
     let mut contents = Contents::at(moment, &from, own_keys)?;
+    if known_seal.is_some() && contents.tombstones.is_none() && contents.head < from.shared.head() {
+        crate::logging::warn!(
+            "the later erasures of this backup can be read only with --log-keys. Restore it with them, \
+             or start the node with the latest secrets: older ones would show erased subjects"
+        );
+    }
     if known_seal.is_some() && log.exists() {
-        match erasures_of_replaced(&log.join(file::NAME), &from, own_keys) {
-            Ok(Some(later)) => contents.tombstones.get_or_insert_default().extend(later),
-            Ok(None) => {}
-            Err(error) => crate::logging::warn!(
-                "only the latest secrets have the erasures since the backup, since the old log cannot be read: {error}"
-            ),
-        }
+        contents.add_erasures(erasures_of_replaced(&log.join(file::NAME), &from, own_keys));
     }
     if let (Some(plain), Some(_)) = (&mut contents.rewind.definitions, new_keys) {
         *plain = StoredDefinitions::new(&plain.text(None)?, plain.are_chosen, new_keys)?;

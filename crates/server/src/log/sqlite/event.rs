@@ -9,7 +9,7 @@ use super::index::IndexEntry;
 use super::insert::{insert_rows, statements};
 use super::keys::{LogKeys, Sealed};
 use super::terms::End;
-use crate::log::{LogError, PAGE_BYTES, Record};
+use crate::log::{LogError, PAGE_BYTES, Record, UNDECRYPTABLE};
 
 /// A row of the table.
 #[derive(Debug)]
@@ -127,7 +127,7 @@ impl StoredEvent {
         })
     }
 
-    /// Reads a row. Returns None if its checksum does not match, or if it cannot be decrypted.
+    /// Reads a row. Returns None if its checksum does not match.
     /// `previous` is the checksum of the event before.
     fn from_row(
         (row, position): (&Row<'_>, u64),
@@ -145,15 +145,22 @@ impl StoredEvent {
         let json = match (&sealed, keys) {
             (None, None) => Some(row.get(6)?),
             // Anybody could have written it: checksums need no key.
-            (None, Some(_)) => None,
+            (None, Some(_)) => return Ok(None),
             (Some(_), None) => Some(String::new()),
             (Some((slot, sealed)), Some(keys)) => keys.open_event((position, *slot), sealed)?,
         };
-        let Some(json) = json else { return Ok(None) };
+        let unfit_keys = keys.filter(|_| json.is_none());
+        let json = json.unwrap_or_default();
         let (epoch, version) = (Epoch::new(number(2)?), number(3)?);
         let record = Record { position: Position::new(position), epoch, version, json };
         let event = Self::new(record, [row.get(4)?, row.get(5)?], previous, sealed);
-        Ok((event.checksum == row.get(1)?).then_some(event))
+        if event.checksum != row.get(1)? {
+            return Ok(None);
+        }
+        let Some((keys, slot)) = unfit_keys.zip(event.slot()) else { return Ok(Some(event)) };
+        let secrets = keys.subjects.file().display();
+        let detail = format!("it {UNDECRYPTABLE} with the secret in slot {slot} of {secrets}");
+        Err(LogError::Damaged { position: event.record.position, detail })
     }
 }
 

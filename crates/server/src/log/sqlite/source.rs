@@ -153,6 +153,20 @@ impl SourceLog {
         Ok(())
     }
 
+    /// Returns an error if the secrets are an older copy, which lacks subjects of this log.
+    pub(crate) fn check_secrets_reach(&self) -> Result<(), LogError> {
+        let Some(secrets) = self.keys.as_ref().map(|keys| &keys.subjects) else { return Ok(()) };
+        let select = "SELECT min(position) FROM events WHERE ?1 <= slot";
+        let first: Option<i64> =
+            self.reader.connection.query_row(select, [secrets.count()], |row| row.get(0))?;
+        let Some(first) = first else { return Ok(()) };
+        let problem = format!(
+            "it lacks the secret for event {first}: put back its latest copy, or restore with --until {}",
+            first - 1
+        );
+        Err(LogError::Keys { file: secrets.file().display().to_string(), problem })
+    }
+
     /// Returns some events after a position, decrypted, and none at the head.
     pub(crate) fn events(&self, after: Position) -> Result<Vec<MovedEvent>, LogError> {
         self.read(after, PAGE)
@@ -166,11 +180,11 @@ impl SourceLog {
             event::read_after(file, skipped, self.head, most, keys)
         });
         let stored = match stored {
-            Err(LogError::Damaged { position, .. })
+            Err(LogError::Damaged { position, detail })
                 if event::read(file, after, self.head, 1, None).is_ok() =>
             {
                 let problem = format!(
-                    "event {position} cannot be decrypted: expected every key of the log, and the \
+                    "event {position}: {detail}. Expected every key of the log, and the \
                      secrets of its subjects. Name another file of them with --secrets"
                 );
                 return Err(LogError::Keys { file: self.file.display().to_string(), problem });

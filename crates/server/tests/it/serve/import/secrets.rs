@@ -204,3 +204,35 @@ fn a_backup_names_the_files_that_it_needs() {
         site.expect(line, 0, &format!("keys, and the secrets in {}", secrets.display()));
     }
 }
+
+#[test]
+fn a_damaged_secret_is_named_and_can_be_given_up() {
+    let site = Site::with_subjects();
+    let mut secrets = fs::read(site.path("keys.subjects")).unwrap();
+    secrets[2 * 32] ^= 1;
+    site.write("keys.subjects", &secrets);
+
+    site.expect("verify data --log-keys keys", 1, "the secret in slot 2 of keys.subjects");
+    let node = site.node("data");
+    let (status, problem) = node.get("/views/any");
+    assert_eq!(status, 503, "{problem}");
+    assert!(problem["detail"].as_str().unwrap().contains("good copy of the secrets"), "{problem}");
+    assert_eq!(node.agent.delete(node.address("/streams/gone")).call().unwrap().status(), 503);
+    drop(node);
+
+    secrets[2 * 32..3 * 32].copy_from_slice(b"everview: this subject is erased");
+    site.write("keys.subjects", &secrets);
+    let node = site.node("data");
+    assert_erased(&node, "gone");
+    add(&node, "kept", "3");
+}
+
+#[test]
+fn a_restore_tells_of_secrets_that_are_too_old_and_of_erasures_that_it_cannot_read() {
+    let site = Site::with_subjects();
+    site.write("short", &fs::read(site.path("older")).unwrap()[..2 * 32]);
+    site.expect("restore before --data a --log-keys keys --log-subjects short", 0, "--until 2");
+
+    site.as_released("data");
+    site.expect("restore data/log/log.sqlite --data b --until 2", 0, "would show erased subjects");
+}
