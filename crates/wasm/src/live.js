@@ -160,6 +160,8 @@ class Connection {
   /** Queues a command, and shows the `expected` events or those of its decider. */
   async send(command, options, expected) {
     if (!/^[!-~]+$/.test(command?.key)) throw invalid("letters, digits and signs of ASCII", "key", command?.key);
+    // A node refuses such a URL before it reads it, and the command would wait for ever.
+    if (`${new URLSearchParams({ [command.type]: command.stream })}`.length > 32_000) throw invalid("at most 32,000 bytes in a URL", "stream", "more");
     const ticket = (this.#tickets += 1);
     if (this.#options.keeping) options.written.then(() => this.#step("written", ticket));
     const login = options?.login ?? this.#options.currentLogin?.(this.#options.token);

@@ -155,7 +155,11 @@ impl Client {
             (None, Some(problem)) => problem,
             (None, None) => "no node has answered it",
         };
-        Some(format!("a command waits: {cause}"))
+        let pause_ms =
+            self.queue.barred.iter().min().map_or(0, |until| until.saturating_sub(self.now));
+        let pause =
+            if ATTEMPT_MS < pause_ms { ", and Retry-After asks for a long pause" } else { "" };
+        Some(format!("a command waits: {cause}{pause}"))
     }
 
     /// Tells the outcomes whose events have arrived, and makes the attempt that is due.

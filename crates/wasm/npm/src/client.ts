@@ -222,8 +222,7 @@ export class Everview<Types extends AppTypes = any> {
    * Throws `storage-failed`.
    */
   withdraw(key: string): Promise<boolean> {
-    this.#handover.release(key);
-    return this.#handover.isLoaded ? this.#engine.call("withdraw", key) : this.#handover.withdraw(key);
+    return this.#handover.withdraw(key, () => this.#engine.call("withdraw", key));
   }
 
   /** Removes a command from `rejected`, in all tabs. */

@@ -22,6 +22,12 @@ interface Entry extends Sending {
   isEarly: boolean;
 }
 
+/** A withdrawal that the engine has not confirmed. */
+interface Withdrawing {
+  key: string;
+  alone?: Promise<boolean>;
+}
+
 /** The codes of errors after which a command stays in the storage. */
 const STILL_KEPT = ["closed", "not-loaded", "user-changed", "worker-failed"];
 
@@ -31,6 +37,7 @@ export class Handover {
   isLoaded = false;
   #listed: readonly PendingCommand[] = [];
   #entries = new Set<Entry>();
+  #withdrawals = new Set<Withdrawing>();
   #servers: string[] | undefined;
   #user = "";
   #store: Promise<Store | undefined> | undefined;
@@ -92,13 +99,18 @@ export class Handover {
     this.#list();
   }
 
-  /** Sees to it that a command is not written when the engine ends. */
-  release(key: string): void {
+  /** Withdraws a command through the engine, or by itself if that has not loaded or ends meanwhile. */
+  async withdraw(key: string, inEngine: () => Promise<boolean>): Promise<boolean> {
     for (const entry of this.#withKey(key)) entry.servers = undefined;
+    if (!this.isLoaded) return this.#withdrawAlone(key);
+    const withdrawal: Withdrawing = { key };
+    this.#withdrawals.add(withdrawal);
+    return inEngine()
+      .catch((error) => withdrawal.alone ?? Promise.reject(error))
+      .finally(() => this.#withdrawals.delete(withdrawal));
   }
 
-  /** Withdraws a command while the engine has not loaded. */
-  async withdraw(key: string): Promise<boolean> {
+  async #withdrawAlone(key: string): Promise<boolean> {
     const own = this.#withKey(key);
     for (const entry of own) {
       this.#entries.delete(entry);
@@ -114,6 +126,7 @@ export class Handover {
   /** Writes the commands that an engine has left unwritten, and takes no more. */
   end(): Promise<unknown> {
     this.#write([...this.#entries].filter(({ isKept }) => !isKept));
+    for (const withdrawal of this.#withdrawals) withdrawal.alone ??= this.#withdrawAlone(withdrawal.key);
     this.#store = undefined;
     this.isLoaded = true;
     return this.#work;

@@ -140,6 +140,20 @@ describe("a command", { concurrency: 3, timeout: 300_000 }, () => {
     assert.deepEqual([await again, await done(other), other.rejected], ["accepted", ["new-2 ann", "new-1 ann"], []]);
   });
 
+  test("stays withdrawn if `close` comes at once, and is refused if no URL can hold it", async (context) => {
+    const { network, visit, done } = await device(context);
+    for (const worker of [false, inThread(inPackage("worker.js"))]) {
+      const db = await visit({ worker });
+      assert.equal(await send(db, "x".repeat(40_000), { key: "long" }), "argument-invalid");
+      network.isAway = true;
+      const sent = send(db, "new-1");
+      await kept(db, 1);
+      await Promise.all([sent, db.withdraw("new-1"), db.close()]);
+      network.isAway = false;
+    }
+    assert.deepEqual(await done(await visit()), []);
+  });
+
   for (const awaited of ["the engine", "the first events"]) {
     test(`is kept and can be withdrawn while a page waits for ${awaited}`, async (context) => {
       const { network, open, follow, done } = await device(context);
