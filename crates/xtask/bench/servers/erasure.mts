@@ -6,7 +6,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 
@@ -24,9 +24,8 @@ const run = (...words: string[]) => execFileSync(everview, words, { cwd: folder,
 const ADMIN_KEY = run("key", "root", "--role", "admin");
 const USER_KEY = run("key", USER, "--role", "user");
 run("log-key", "log.keys");
-const files = { data: "data", views: "views.toml", access: "access.toml", "log-keys": "log.keys" };
+const files = { data: "data", access: "access.toml", "log-keys": "log.keys" };
 const options = Object.entries(files).flatMap(([option, file]) => [`--${option}`, join(folder, file)]);
-writeFileSync(join(folder, files.views), `${readFileSync(ORDERS, "utf8")}\n${SLICES}`);
 const node = await listening(
   everview,
   ["serve", ...options, "--app", module, "--listen", "127.0.0.1:0"],
@@ -40,6 +39,14 @@ async function ask(key: string, path: string, body?: string, type = "application
   assert(answer.ok, text);
   return JSON.parse(text);
 }
+
+const { app } = await ask(ADMIN_KEY, "/definitions?original=true");
+const defined = await fetch(`${node.address}/definitions`, {
+  method: "PUT",
+  headers: { authorization: `Bearer ${ADMIN_KEY}` },
+  body: `app = "${app}"\n${readFileSync(ORDERS, "utf8")}\n${SLICES}`,
+});
+assert(defined.ok, await defined.text());
 
 let orders = 0;
 
