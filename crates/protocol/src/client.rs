@@ -226,7 +226,7 @@ impl Client {
     /// Returns how far it has got while it loads the log, or is at least 1,000 events behind.
     pub fn progress(&self) -> Option<Progress> {
         let link = self.link()?;
-        let (loaded, head) = (link.reached(), link.head);
+        let (loaded, head) = (link.received(), link.head);
         let total = match self.phase {
             Phase::Loading | Phase::Reloading => head.max(self.opening.goal.unwrap_or_default()),
             Phase::Following if head.get().saturating_sub(loaded.get()) >= BEHIND => head,
@@ -254,7 +254,7 @@ impl Client {
         self.mirror.as_ref().map(Mirror::link)
     }
 
-    /// Returns the position, in the server's log, of the last event that has arrived.
+    /// Returns the position, in the server's log, of the last event whose transaction has arrived.
     pub fn position(&self) -> Position {
         self.link().map_or(Position::START, Link::position)
     }

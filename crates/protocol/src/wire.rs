@@ -15,6 +15,7 @@ mod piece;
 mod resume;
 mod slice;
 mod status;
+pub mod transaction;
 
 use alloc::string::String;
 use core::fmt::Write as _;

@@ -155,9 +155,9 @@ impl Client {
             // The client knows the line, so it decides how long a node may be silent.
             mirror.link_mut().follower.keep_until(now.plus_millis(1));
             let (was_followed, position) =
-                (mirror.link().address().is_some(), mirror.link().position());
+                (mirror.link().address().is_some(), mirror.link().last_received());
             let wanted = mirror.step(now, input);
-            if position != mirror.link().position() {
+            if position != mirror.link().last_received() {
                 self.opening.note_progress(self.now);
             }
             let (node, is_pausing) = (mirror.link().asked, mirror.link().follower.is_pausing());

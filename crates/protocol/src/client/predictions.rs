@@ -3,7 +3,8 @@
 //! An event belongs to a command if its id has the command's key, as a node's events do. Other
 //! servers choose their own ids. For a command that went to one of them, an event of its stream
 //! counts if it has the predicted type and data. One with other data may be somebody else's, so it
-//! counts only after the answer. Each event replaces at most one predicted event.
+//! counts only after the answer. Each event replaces at most one predicted event, unless it is of
+//! a node's transaction: that arrives at once, and a filter or slice may never get the rest of it.
 
 use alloc::borrow::Cow;
 use alloc::format;
@@ -18,7 +19,7 @@ use everview_core::{
 };
 
 use super::Identity;
-use crate::wire::own_key;
+use crate::wire::{own_key, transaction};
 
 /// The type of the commands whose data is the events that are expected.
 const EXPECTED: &str = "everview.expected";
@@ -75,11 +76,19 @@ struct Shown {
     /// The last confirmed position before it was shown.
     after: Position,
     /// The predicted events that no event has replaced.
-    events: Vec<Draft>,
+    events: Vec<Predicted>,
+    /// The stream of the command, and all that events were ever predicted for.
+    streams: Vec<String>,
     /// True if the outbox does not know yet that one was replaced.
     is_changed: bool,
     /// True if an event has come that may have been its own.
     has_candidate: bool,
+}
+
+#[derive(Debug)]
+struct Predicted {
+    stream: String,
+    draft: Draft,
 }
 
 impl Predictions {
@@ -128,6 +137,7 @@ impl Predictions {
         let (is_changed, has_candidate) = (false, false);
         self.shown.push(Shown {
             key,
+            streams: vec![command.stream.clone()],
             command,
             now,
             stage,
@@ -136,7 +146,15 @@ impl Predictions {
             is_changed,
             has_candidate,
         });
-        self.look(ahead, self.shown.len() - 1);
+        let at = self.shown.len() - 1;
+        self.look(ahead, at);
+        // A command that is sent again may have its events only in other streams.
+        let others = self.shown.get(at).map_or(&[][..], |shown| &shown.streams[1..]);
+        let is_own = |event: Event<'_>| event.position <= after && is_named(&event.id, &named);
+        if others.iter().any(|stream| ahead.engine.log().stream(stream).any(is_own)) {
+            self.shown[at].stage = CommandStage::Done;
+            self.settle(ahead);
+        }
         None
     }
 
@@ -200,10 +218,10 @@ impl Predictions {
             }
             return;
         }
-        // A node puts the events of a command into its stream, so the others need not be unpacked.
-        let code =
-            |shown: &Shown| log.stream_code(log.stream(&shown.command.stream).next()?.position);
-        let codes: Vec<u32> = self.shown.iter().filter_map(code).collect();
+        // Events of other streams double no prediction, so they need not be unpacked.
+        let code = |stream: &String| log.stream_code(log.stream(stream).next()?.position);
+        let codes: Vec<u32> =
+            self.shown.iter().flat_map(|it| &it.streams).filter_map(code).collect();
         for position in (seen.max(log.base()).get() + 1..=last.get()).map(Position::new) {
             if log.stream_code(position).is_some_and(|code| codes.contains(&code))
                 && let Some(event) = log.get(position)
@@ -216,20 +234,22 @@ impl Predictions {
     /// Gives an event to the command that it belongs to, if there is one.
     fn place(&mut self, event: &Event<'_>) {
         // An event without a subject has its source for one.
-        let is_near =
-            |shown: &Shown| event.subject == shown.command.stream || event.subject == event.source;
+        let is_in = |stream: &String| event.subject == stream || event.subject == event.source;
+        let is_near = |shown: &Shown| shown.streams.iter().any(is_in);
+        let is_marked = transaction::is_marked(&event.raw);
         let is_open = |shown: &Shown| {
             is_near(shown) && shown.stage != CommandStage::Queued && shown.after < event.position
         };
         let has_key = event.id.starts_with("command/");
-        let is_same_type = |draft: &Draft| draft.event_type == event.event_type;
-        let is_equal = |draft: &Draft| {
-            let data = || Json::parse(&draft.data).ok().zip(Json::parse(&event.data).ok());
-            is_same_type(draft) && data().is_some_and(|(one, other)| agree(one, other))
+        let is_same_type =
+            |it: &Predicted| it.draft.event_type == event.event_type && is_in(&it.stream);
+        let is_equal = |it: &Predicted| {
+            let data = || Json::parse(&it.draft.data).ok().zip(Json::parse(&event.data).ok());
+            is_same_type(it) && data().is_some_and(|(one, other)| agree(one, other))
         };
         let tests: [&dyn Fn(&Shown) -> bool; 3] = [
             &|shown| {
-                (is_near(shown) || has_key && shown.stage != CommandStage::Queued)
+                (is_near(shown) || has_key && (is_marked || shown.stage != CommandStage::Queued))
                     && is_named(&event.id, &self.named(&shown.key))
             },
             &|shown| !has_key && is_open(shown) && shown.events.iter().any(is_equal),
@@ -240,10 +260,12 @@ impl Predictions {
             },
         ];
         if let Some(at) = tests.iter().find_map(|test| self.shown.iter().position(test)) {
-            let Shown { events, is_changed, has_candidate, .. } = &mut self.shown[at];
+            let Shown { stage, events, is_changed, has_candidate, .. } = &mut self.shown[at];
             let same =
                 events.iter().position(is_equal).or_else(|| events.iter().position(is_same_type));
-            if !events.is_empty() {
+            if *stage == CommandStage::Queued || has_key && is_marked {
+                events.clear();
+            } else if !events.is_empty() {
                 events.remove(same.unwrap_or(0));
             }
             (*is_changed, *has_candidate) = (true, true);
@@ -269,10 +291,15 @@ impl Predictions {
             if let Ok(Outcome::Accepted { positions, .. }) = &pending.prediction {
                 let events =
                     positions.iter().filter_map(|position| ahead.engine.log().get(*position));
-                shown.events.extend(events.map(|event| Draft {
-                    event_type: String::from(event.event_type).into(),
-                    data: event.data.into_owned(),
-                }));
+                for event in events {
+                    let stream = String::from(event.subject);
+                    if !shown.streams.contains(&stream) {
+                        shown.streams.push(stream.clone());
+                    }
+                    let event_type = String::from(event.event_type).into();
+                    let draft = Draft { event_type, data: event.data.into_owned() };
+                    shown.events.push(Predicted { stream, draft });
+                }
             }
             at += 1;
         }
@@ -287,9 +314,11 @@ impl Shown {
     /// Replaces the command by one that causes only the events that have not come.
     fn expect_rest(&mut self) {
         let mut data = String::new();
-        for draft in &self.events {
+        for Predicted { stream, draft } in &self.events {
             data.push_str(if data.is_empty() { "[{\"type\":" } else { ",{\"type\":" });
             quote(&draft.event_type, &mut data);
+            data.push_str(",\"stream\":");
+            quote(stream, &mut data);
             data.extend([",\"data\":", &draft.data, "}"]);
         }
         data.push(']');

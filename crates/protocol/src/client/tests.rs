@@ -5,6 +5,7 @@ mod keeping;
 mod phases;
 mod pieces;
 mod snapshots;
+mod transactions;
 mod waiting;
 
 use everview_cluster::{History, Lineage, Role, Term};

@@ -45,6 +45,9 @@ pub(super) enum Heard {
     Left(Vec<String>),
     /// The follower of a slice has to list its streams.
     Compare,
+    /// The messages [`BEGIN`](super::transaction::BEGIN) and [`END`](super::transaction::END).
+    Begin,
+    End,
 }
 
 /// Reads server-sent events from chunks of any size.
@@ -95,7 +98,7 @@ impl Decoder {
                     take(Frame::Event { lineage: piece.lineage, position, json: json.into() });
                 }
             }
-            Heard::Left(_) | Heard::Compare => {}
+            Heard::Left(_) | Heard::Compare | Heard::Begin | Heard::End => {}
         })
     }
 
@@ -156,6 +159,8 @@ impl Decoder {
             let heard = match self.event.as_str() {
                 "left" => Some(Heard::Left(names(&self.data).ok_or_else(|| self.wrong("names"))?)),
                 "compare" => Some(Heard::Compare),
+                "begin" if self.data.is_empty() => Some(Heard::Begin),
+                "end" if self.data.is_empty() => Some(Heard::End),
                 _ => self.frame()?.map(|frame| Heard::Frame(frame, self.notes)),
             };
             // No node begins with a message about a slice.

@@ -3,6 +3,7 @@
 //! The link decides which address to request, and what to do with the answer. It has no network,
 //! clock or views.
 
+mod held;
 mod kept;
 mod part;
 mod pieces;
@@ -21,7 +22,8 @@ use everview_core::json::Json;
 use everview_core::{Epoch, NewEvent, Position, Timestamp};
 
 use super::decode::Heard;
-use super::{Decoder, Frame, Pulse, PulseNotes, Resume};
+use super::{Decoder, Frame, Pulse, PulseNotes, Resume, transaction};
+use held::Held;
 pub(crate) use part::Proof;
 use part::{Part, Slice};
 pub(super) use part::{Splice, Spliced};
@@ -118,6 +120,8 @@ pub struct Link {
     pub(crate) head: Position,
     /// The time since which events wait for the end of their piece.
     held_since: Option<Timestamp>,
+    /// The changes that wait for the end of their transaction.
+    held: Option<Held>,
     /// True if it has begun after a snapshot that no node has gone on from.
     pub(crate) is_unconfirmed: bool,
 }
@@ -170,6 +174,7 @@ impl Link {
             part: None,
             head: Position::START,
             held_since: None,
+            held: None,
             is_unconfirmed: false,
         }
     }
@@ -193,14 +198,25 @@ impl Link {
     /// Returns the position in the node's log of the event at a position of the engine. The two
     /// differ if only a part of the log is followed.
     pub fn server_position(&self, position: Position) -> Option<Position> {
-        let Some(part) = &self.part else {
+        let Some(positions) = self.positions() else {
             return Some(position).filter(|it| (Position::new(1)..=self.position()).contains(it));
         };
-        part.positions.get(usize::try_from(position.get().checked_sub(1)?).ok()?).copied()
+        positions.get(usize::try_from(position.get().checked_sub(1)?).ok()?).copied()
+    }
+
+    /// Returns the position in the node's log up to which all wanted events were passed on.
+    pub(crate) fn reached(&self) -> Position {
+        self.held.as_ref().map_or_else(|| self.received(), |held| held.after)
+    }
+
+    /// Returns the position of the last event that has arrived, also within a transaction.
+    pub(crate) fn last_received(&self) -> Position {
+        let last = |part: &Part| part.positions.last().copied().unwrap_or_default();
+        self.part.as_ref().map_or(self.follower.position(), last)
     }
 
     /// Returns the position in the node's log up to which all wanted events have arrived.
-    pub(crate) fn reached(&self) -> Position {
+    pub(crate) fn received(&self) -> Position {
         self.part
             .as_ref()
             .map_or(Position::START, |part| part.presumed)
@@ -212,14 +228,14 @@ impl Link {
         self.follower.health(now)
     }
 
-    /// Returns the position of the last event.
+    /// Returns the position of the last event that was passed on. Events wait for the end of their
+    /// [`transaction`].
     pub const fn position(&self) -> Position {
-        match &self.part {
-            None => self.follower.position(),
-            Some(part) => match part.positions.as_slice().last() {
-                Some(last) => *last,
-                None => Position::START,
-            },
+        match (self.positions(), &self.held) {
+            (Some([.., last]), _) => *last,
+            (Some([]), _) => Position::START,
+            (None, Some(held)) => held.after,
+            (None, None) => self.follower.position(),
         }
     }
 
@@ -338,12 +354,27 @@ impl Link {
             }
             Heard::Piece(piece) => return self.hear_piece(now, &piece, out),
             Heard::Frame(Frame::Heartbeat(pulse), notes) => {
+                // With a filter, a node that is written to may never have sent all up to its latest head.
+                let heads = [self.head, pulse.head];
                 self.hear_heartbeat(now, (pulse, notes), out);
+                for head in heads {
+                    self.release_at(head, out);
+                }
                 return Ok(());
             }
+            Heard::Left(_) | Heard::Begin if self.followed_slice().is_none() => return Ok(()),
             Heard::Left(streams) => {
-                let part = self.part.as_mut().filter(|_| self.follower.node().is_some());
-                out.extend(part.and_then(|part| part.leave(&streams)).map(Action::Splice));
+                self.hear_left(&streams);
+                return Ok(());
+            }
+            Heard::Begin => {
+                self.hold_all();
+                return Ok(());
+            }
+            Heard::End => {
+                if self.follower.node().is_some() && !self.slice().is_some_and(Slice::is_waiting) {
+                    self.release(out);
+                }
                 return Ok(());
             }
             Heard::Compare => {
@@ -375,6 +406,7 @@ impl Link {
         };
         if let Some(entry) = entry {
             self.pass_on(now, entry, out);
+            self.release_at(self.head, out);
         }
         Ok(())
     }
@@ -440,10 +472,12 @@ impl Link {
         if part.slice.is_some() {
             let proven = notes.sum.and_then(|sum| part.prove(sum, self.follower.position()));
             let Some((splice, later)) = proven else { return };
+            self.release(out);
             out.extend(splice.map(Action::Splice));
             for entry in later {
                 self.pass_on(now, entry, out);
             }
+            self.release(out);
         }
         self.follower.pass_over(sent);
     }
@@ -456,32 +490,39 @@ impl Link {
 
     fn carry_out(&mut self, outputs: Vec<FollowerOutput>, out: &mut Vec<Action>) {
         for output in outputs {
-            out.push(Action::Link(match output {
+            let output = match output {
                 FollowerOutput::Connect { node, session, after, .. } => {
                     self.request = session.0;
                     (self.decoder, self.held_since) = (Decoder::default(), None);
                     self.asked = usize::from(node.get());
                     LinkOutput::Open { request: self.request, address: self.ask(&after) }
                 }
-                FollowerOutput::Apply(Entry { mut position, epoch, event }) => {
-                    if let Some(part) = &mut self.part {
-                        position = part.push(position, &event.subject);
-                    }
-                    LinkOutput::Apply { epoch, position, json: Arc::unwrap_or_clone(event).data }
+                FollowerOutput::Apply(Entry { position: in_log, epoch, event }) => {
+                    let part = self.part.as_mut();
+                    let position = part.map_or(in_log, |part| part.push(in_log, &event.subject));
+                    let json = Arc::unwrap_or_clone(event).data;
+                    let is_end = transaction::is_end(&json);
+                    let apply = Action::Link(LinkOutput::Apply { epoch, position, json });
+                    self.deliver(apply, in_log, is_end, out);
+                    continue;
                 }
                 FollowerOutput::Rewind(last) => {
                     let kept = self.part.as_mut().map_or(Some(last), |part| part.rewind(last));
-                    let Some(kept) = kept else { continue };
-                    LinkOutput::Rewind(kept)
+                    self.deliver_rewind(kept.map(LinkOutput::Rewind).map(Action::Link), last, out);
+                    continue;
                 }
-                FollowerOutput::Forget => LinkOutput::Forget,
+                FollowerOutput::Forget => {
+                    self.held = None;
+                    LinkOutput::Forget
+                }
                 FollowerOutput::WaitUntil(time) => {
                     self.until = time;
                     continue;
                 }
                 // The follower requests every event, so it gets no snapshot.
                 FollowerOutput::Restore(_) | FollowerOutput::Refuse { .. } => continue,
-            }));
+            };
+            out.push(Action::Link(output));
         }
     }
 

@@ -13,15 +13,20 @@ use crate::wire::decode::{history, number};
 use crate::wire::write_history;
 
 impl Link {
-    /// Returns the number of events that have arrived.
+    /// Returns the number of events that were passed on.
     pub(crate) fn count(&self) -> u64 {
-        self.part.as_ref().map_or(self.position().get(), |part| part.positions.len() as u64)
+        self.positions().map_or(self.position().get(), |positions| positions.len() as u64)
     }
 
     /// Appends the cursor as members of a JSON object. The epoch is left out: a server that is
     /// restored meanwhile may have an earlier one.
     pub(crate) fn write_cursor(&self, out: &mut String) {
-        let cursor = self.follower.cursor();
+        let mut cursor = self.follower.cursor();
+        if let Some(held) = &self.held {
+            cursor.history = cursor.history.until(held.after);
+            cursor.position = held.after;
+            cursor.event_id = None;
+        }
         // Writing to a String cannot fail.
         let _ = write!(out, "\"position\":{},", cursor.position.get());
         write_history(&cursor.history, out);

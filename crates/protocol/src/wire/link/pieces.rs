@@ -10,6 +10,7 @@ use everview_core::{Position, Timestamp};
 
 use super::{Action, Link};
 use crate::wire::piece::Piece;
+use crate::wire::transaction::is_end;
 
 /// The longest time for which events wait for the end of their piece, in milliseconds. On a line that
 /// slow, there is time to take them one by one.
@@ -72,7 +73,20 @@ impl Link {
                 end = part.push(position, streams.get(at).map_or("", |stream| stream));
             }
         }
-        out.push(Action::Lines { epoch, last: end, lines: lines.into() });
+        // The lines at the end whose transaction goes on in the next piece.
+        let open = lines.rsplit('\n').take_while(|json| !is_end(last_json) && !is_end(json));
+        let (count, bytes) =
+            open.fold((0, 0), |(count, bytes), it| (count + 1, bytes + it.len() + 1));
+        if let Some(whole) = lines.len().checked_sub(bytes) {
+            let last = Position::new(end.get() - count as u64);
+            let events = Action::Lines { epoch, last, lines: lines[..whole].into() };
+            self.deliver(events, piece.positions[1], true, out);
+        }
+        if 0 < count {
+            let lines = lines[lines.len() + 1 - bytes..].into();
+            let first = piece.positions[piece.positions.len() - 1 - count];
+            self.deliver(Action::Lines { epoch, last: end, lines }, first, false, out);
+        }
         self.follower.pass_over(last.previous());
         self.hear_event(now, (piece.lineage, last), last_json.into(), out)
     }

@@ -1,0 +1,109 @@
+//! Holds changes back until their transaction has ended.
+//!
+//! The follower takes each event as it comes, so a large transaction arrives also on a line that often
+//! breaks. Only the engine waits, and the positions that a link tells are those of the engine.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use everview_core::Position;
+
+use super::{Action, Link};
+
+/// The changes that the engine must not have yet.
+#[derive(Debug)]
+pub(super) struct Held {
+    actions: Vec<Action>,
+    /// The position in the node's log up to which the engine has all wanted events.
+    pub(super) after: Position,
+    /// The number of the engine's events, if only a part of the log is followed.
+    count: usize,
+    /// True while streams enter or leave a slice, so that only the node knows the end.
+    is_begun: bool,
+    /// The positions of the engine's events, if some of them have left the slice since.
+    positions: Option<Vec<Position>>,
+}
+
+impl Link {
+    /// Returns the held changes. If there are none yet, they begin after this position.
+    fn hold_after(&mut self, after: Position) -> &mut Held {
+        self.held.get_or_insert_with(|| {
+            let positions = self.part.as_ref().map_or(&[][..], |part| &part.positions);
+            let count = positions.partition_point(|position| *position <= after);
+            Held { actions: Vec::new(), after, count, is_begun: false, positions: None }
+        })
+    }
+
+    /// Passes on the events from `first` on with all before them if they end a transaction, or else
+    /// holds them.
+    pub(super) fn deliver(
+        &mut self,
+        events: Action,
+        first: Position,
+        is_end: bool,
+        out: &mut Vec<Action>,
+    ) {
+        if is_end && self.held.as_ref().is_none_or(|held| !held.is_begun) {
+            self.release(out);
+            out.push(events);
+        } else {
+            self.hold_after(first.previous()).actions.push(events);
+        }
+    }
+
+    /// Passes on a rewind. The engine waits for it if it removes only events that are held.
+    pub(super) fn deliver_rewind(
+        &mut self,
+        rewind: Option<Action>,
+        last: Position,
+        out: &mut Vec<Action>,
+    ) {
+        if let Some(held) = self.held.as_mut().filter(|held| held.after <= last) {
+            held.actions.extend(rewind);
+        } else {
+            self.release(out);
+            out.extend(rewind);
+        }
+    }
+
+    /// Holds all changes until the node tells their end.
+    pub(super) fn hold_all(&mut self) -> &mut Held {
+        let held = self.hold_after(self.follower.position());
+        held.is_begun = true;
+        held
+    }
+
+    /// Removes streams from the slice, together with the rest of the node's change.
+    pub(super) fn hear_left(&mut self, streams: &[String]) {
+        let positions = self.positions().map(Vec::from);
+        let splice = self.part.as_mut().and_then(|part| part.leave(streams));
+        let held = self.hold_all();
+        held.positions = positions;
+        held.actions.extend(splice.map(Action::Splice));
+    }
+
+    pub(super) fn release(&mut self, out: &mut Vec<Action>) {
+        if let Some(mut held) = self.held.take() {
+            out.append(&mut held.actions);
+        }
+    }
+
+    /// Passes on the held events if they are all up to a head of the node's log. That may end with an
+    /// erased event, or have been cut within a transaction. A slice has its sums instead.
+    pub(super) fn release_at(&mut self, head: Position, out: &mut Vec<Action>) {
+        let has_all = (self.last_received()..=self.received()).contains(&head);
+        if has_all && self.slice().is_none() && self.follower.node().is_some() {
+            self.release(out);
+        }
+    }
+
+    /// Returns the positions in the node's log of the engine's events, if only a part is followed.
+    pub(super) const fn positions(&self) -> Option<&[Position]> {
+        let Some(part) = &self.part else { return None };
+        Some(match &self.held {
+            None => part.positions.as_slice(),
+            Some(Held { positions: Some(positions), .. }) => positions.as_slice(),
+            Some(held) => part.positions.as_slice().split_at(held.count).0,
+        })
+    }
+}
