@@ -26,6 +26,7 @@ mod slices;
 mod status;
 mod tls;
 mod traces;
+mod transaction;
 mod views;
 mod watched;
 mod writer;

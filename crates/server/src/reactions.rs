@@ -11,6 +11,7 @@ mod ledger;
 mod look;
 mod report;
 mod settings;
+mod transaction;
 mod worker;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -21,10 +21,11 @@ use super::source::{self, SecretsOption};
 use super::store::StoreOptions;
 use crate::log::{Arrival, LogError, LogKeys, MovedEvent, SourceLog};
 use crate::tls::CertificateError;
+use crate::transaction::may_end_batch;
 use crate::views::PointInTime;
 
-/// The most bytes that are written at once, unless one event has more. Stores and proxies often
-/// take 1 MiB.
+/// The most bytes that are written at once, apart from the rest of a transaction. Stores and proxies
+/// often take 1 MiB.
 const BATCH_BYTES: usize = 512 << 10;
 
 /// The options of `everview import`.
@@ -235,13 +236,16 @@ impl ImportOptions {
     }
 }
 
-/// Divides items into batches of at most [`BATCH_BYTES`], or of a single item.
+/// Divides events into batches of at most [`BATCH_BYTES`] and the rest of a transaction.
 fn batches<T>(mut items: &[T], text: impl Fn(&T) -> &str) -> impl Iterator<Item = &[T]> {
     std::iter::from_fn(move || {
         let mut bytes = 0;
+        let mut may_end = false;
         let fits = |item: &&T| {
             bytes += text(item).len();
-            bytes <= BATCH_BYTES
+            let fits = bytes <= BATCH_BYTES || !may_end;
+            may_end = may_end_batch(text(item), bytes);
+            fits
         };
         let count = items.iter().take_while(fits).count().max(1);
         items.split_off(..count)

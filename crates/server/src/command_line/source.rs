@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use everview_protocol::wire::transaction::is_marked;
+
 use super::eprint_line;
 use super::output::printable;
 use super::progress::counted;
@@ -36,7 +38,7 @@ pub(super) fn open(path: &Path) -> Result<SourceLog, LogError> {
 
 /// Returns the moment of a log at a position or time, or none for a time after all that it has.
 pub(super) fn moment(log: &SourceLog, point: PointInTime) -> Result<Option<Moment>, LogError> {
-    match point {
+    let moment = match point {
         PointInTime::Position(position) => {
             if log.head < position {
                 eprint_line(&format!(
@@ -44,12 +46,23 @@ pub(super) fn moment(log: &SourceLog, point: PointInTime) -> Result<Option<Momen
                     log.head
                 ));
             }
-            Ok(Some(Moment::of_event(position)))
+            Some(Moment::of_event(position))
         }
         PointInTime::Time(time) => {
-            log.moment_at(time, |note| eprint_line(&format!("everview: note: {note}")))
+            log.moment_at(time, |note| eprint_line(&format!("everview: note: {note}")))?
         }
+    };
+    // A log can be restored without its keys, and up to its damage.
+    if let Some(last) = moment.map(|it| it.position).filter(|last| 0 < last.get())
+        && let Ok(events) = log.events(last.previous())
+        && events.first().is_some_and(|event| is_marked(&event.json))
+    {
+        eprint_line(&format!(
+            "everview: note: event {last} is not the last of its command or batch, so only a part of \
+             that is kept. To keep all or none of it, choose an event without `everviewmore`"
+        ));
     }
+    Ok(moment)
 }
 
 /// Prints the files without which a log cannot be read.

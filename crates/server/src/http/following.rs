@@ -10,7 +10,7 @@ use axum::body::Body;
 use bytes::Bytes;
 use everview_cluster::History;
 use everview_core::{Digest, Position};
-use everview_protocol::wire::{Frame, PulseNotes};
+use everview_protocol::wire::{Frame, PulseNotes, transaction};
 use futures_util::{Stream, StreamExt as _, stream};
 use http_body_util::StreamBody;
 use hyper::body::Frame as Piece;
@@ -38,6 +38,8 @@ pub(super) struct FollowerStream {
     /// The slice of an end user. The stream that is followed may leave it at any time.
     slice: Option<Slice>,
     position: Position,
+    /// True if the follower may wait for the end of a transaction that its filter leaves out.
+    lacks_end: bool,
     /// The first event of the response, until it is sent.
     answer: Option<Bytes>,
     heads: watch::Receiver<Position>,
@@ -85,6 +87,7 @@ impl FollowerStream {
             limited,
             slice,
             position,
+            lacks_end: Position::START < position,
             answer,
             heads,
             stream,
@@ -140,6 +143,8 @@ impl FollowerStream {
             match piece.unwrap_or_else(|| feed.after(self.position, &self.wanted)) {
                 Next::Frames(bytes, last) => {
                     self.position = last;
+                    // With a filter, these are whole commits.
+                    let bytes = self.tell_end(bytes, true);
                     if !bytes.is_empty() {
                         return Some(bytes);
                     }
@@ -168,18 +173,40 @@ impl FollowerStream {
         }
     }
 
+    /// Returns the next events, and tells a follower with a filter if a transaction ends after them.
+    fn tell_end(&mut self, events: Bytes, is_end: bool) -> Bytes {
+        if !self.takes_pieces || self.wanted.is_all() {
+            return events;
+        }
+        self.lacks_end |= !events.is_empty();
+        if is_end && std::mem::take(&mut self.lacks_end) {
+            return [&events, transaction::END.as_bytes()].concat().into();
+        }
+        events
+    }
+
     /// Reads the next events from the log, because the feed no longer has them.
     async fn read(&mut self) -> Result<Bytes, LogError> {
         let range = (self.position, self.node.feed.head());
-        let (mut records, last) = self.node.page(&self.wanted, range).await?;
+        let (mut records, mut last) = self.node.page(&self.wanted, range).await?;
+        let mut is_end = last == range.1;
+        // Otherwise the follower might wait for an end through all pages.
+        if !is_end
+            && !self.wanted.is_all()
+            && let Some(at) = records.iter().rposition(|it| transaction::is_end(&it.json))
+        {
+            last = records[at].position;
+            records.truncate(at + 1);
+            is_end = true;
+        }
         // A term may have begun meanwhile, which this follower was not told.
         if self.node.feed.lineage(Followed::Log) == self.history.lineage() {
             self.position = last;
         } else {
-            records.clear();
+            return Ok(Bytes::new());
         }
         Ok(if self.takes_pieces {
-            pieces(&records, (&self.history, range.1), &self.wanted)
+            self.tell_end(pieces(&records, (&self.history, range.1), &self.wanted), is_end)
         } else {
             frames(&records, &self.history, &self.wanted)
         })

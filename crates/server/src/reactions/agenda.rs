@@ -13,6 +13,7 @@ use super::chain::{Chain, ChainCounts};
 use super::journal::Journal;
 use super::ledger::{Id, LedgerChange, Outcome, Work, WorkState, WorkTrouble, shortened};
 use super::look::{Cause, Columns, Look, Sight, key_id};
+use super::transaction::OpenTransaction;
 
 /// The most work of a reaction that is under way at a time. Each command may need a commit of its own,
 /// and the writes of clients wait behind them.
@@ -53,6 +54,7 @@ pub(super) struct Agenda {
     name: String,
     /// It may be ahead of the ledger's, over events that made no work.
     pub(super) cursor: u64,
+    open: OpenTransaction,
     pub(super) problem: Option<String>,
     is_at_head: bool,
     /// True if the last look got further, but not to its end.
@@ -79,6 +81,12 @@ impl Agenda {
         *self = Self { cursor: self.cursor, flights, ..Self::new(&self.name) };
     }
 
+    /// Follows the events after a position again, and those of an open transaction in any case.
+    pub(super) fn rewind(&mut self, position: u64) {
+        self.cursor = self.cursor.min(position);
+        self.open = OpenTransaction::after(self.cursor);
+    }
+
     /// Returns the time at which a look has something to do without further events, if there is one.
     pub(super) fn wake(&self) -> Option<i64> {
         if self.is_under_way || self.is_at_head && !self.is_located {
@@ -98,6 +106,9 @@ impl Agenda {
         let ledger = turn.journal.ledger(&self.name);
         let saved = ledger.cursor.unwrap_or_default();
         self.cursor = if ledger.wants_old { saved } else { self.cursor.max(saved) };
+        if self.open.after != self.cursor || ledger.wants_old {
+            self.open = OpenTransaction::after(self.cursor);
+        }
         let free = AT_ONCE.saturating_sub(self.flights.len());
         let due = self.queue.iter().take_while(|((time, _), _)| *time <= turn.now);
         let due = due.filter_map(|(_, id)| Some((*id, Arc::clone(&self.rows.get(id)?.0))));
@@ -105,6 +116,7 @@ impl Agenda {
         Look {
             reaction: Arc::clone(reaction),
             cursor: self.cursor,
+            open: std::mem::take(&mut self.open),
             wants_old: ledger.wants_old,
             sought: seeks.then(|| ledger.by_key.keys().copied().collect()),
             revisited: self.lost.keys().copied().take(REVISITS).collect(),
@@ -116,7 +128,7 @@ impl Agenda {
 
     /// Takes in the answer of the views. Returns the work to do once the journal is saved.
     pub(super) fn take(&mut self, look: Look, turn: &mut Turn<'_>) -> Vec<DueWork> {
-        let Look { reaction, cursor, wants_old, sought, due, sight, problem, .. } = look;
+        let Look { reaction, cursor, open, wants_old, sought, due, sight, problem, .. } = look;
         if problem.is_some() {
             self.forget();
             self.problem = problem;
@@ -124,7 +136,9 @@ impl Agenda {
         }
         let Sight { columns, changes, appeared, is_at_head, found, rows } = sight;
         let view = Id::of(&turn.definitions, reaction.view.as_bytes());
-        self.is_under_way = !is_at_head && self.cursor < cursor || !appeared.is_empty();
+        let has_moved = self.cursor < open.reached();
+        self.open = open;
+        self.is_under_way = !is_at_head && has_moved || !appeared.is_empty();
         (self.problem, self.is_at_head) = (None, is_at_head);
         for (cause, delta) in changes {
             self.follow(turn, (&columns, view), cause, delta);

@@ -1,18 +1,19 @@
 //! A turn on the thread of the views: the rows that came and went since a cursor, and some at the head.
 //!
 //! A row may leave and come back within a commit, or while no node works. So the views go back to the
-//! cursor, and on from there event by event.
+//! cursor, and on from there event by event. Only the rows at the ends of transactions count.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_core::{Delta, Engine, Key, Position, Read, Row, Timestamp, Value, View};
+use everview_core::{Delta, Digest, Engine, Key, Position, Read, Row, Timestamp, Value, View};
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
 
 use super::chain::Chain;
 use super::ledger::Id;
 use super::settings::Unfit;
+use super::transaction::OpenTransaction;
 use crate::command_line::output::json::push_value;
 use crate::log::ERASED_STREAM;
 use crate::views::Past;
@@ -53,6 +54,17 @@ impl Columns {
     /// Returns the numbers of the columns that say when and where the work is done.
     pub(super) fn named(&self) -> impl Iterator<Item = usize> {
         self.at.into_iter().chain(self.stream)
+    }
+
+    /// Returns true if the work of two rows has another time or stream.
+    pub(super) fn differ(&self, one: &[Value], other: &[Value]) -> bool {
+        self.named().any(|column| one[column] != other[column])
+    }
+
+    /// Returns true if the command of a reaction has caused an event in the stream of a row's work.
+    pub(super) fn is_target(&self, row: &[Value], cause: Cause) -> bool {
+        let both = self.stream.zip(cause.stream);
+        both.is_some_and(|(at, stream)| Digest::of(row[at].to_string().as_bytes()) == stream)
     }
 
     /// Returns the time of a row's work if it has one, or why the work cannot be done.
@@ -118,6 +130,10 @@ pub(super) struct Cause {
     /// The work whose command caused the event.
     pub(super) parent: Option<(Id, Chain)>,
     pub(super) is_erased: bool,
+    /// The digest of its stream, if it has a parent.
+    stream: Option<Digest>,
+    /// True if a transaction ends with it.
+    is_end: bool,
 }
 
 /// The question of one reaction to the views, which fill in the rest.
@@ -126,6 +142,8 @@ pub(super) struct Look {
     pub(super) reaction: Arc<Reaction>,
     /// Moves on with `changes`.
     pub(super) cursor: u64,
+    /// The events after the cursor that were followed already.
+    pub(super) open: OpenTransaction,
     pub(super) wants_old: bool,
     /// The keys of open work, if its rows must be searched.
     pub(super) sought: Option<BTreeSet<Id>>,
@@ -178,7 +196,7 @@ impl Subscriptions {
         }
         // An engine that has forgotten the events after a cursor gets them back later.
         let known = past.engine().log().base().get()..=past.head.get();
-        let place = |look: &Look| look.problem.is_none().then_some(look.cursor);
+        let place = |look: &Look| look.problem.is_none().then_some(look.open.reached());
         looks.sort_by_key(place);
         for group in looks.chunk_by_mut(|one, other| place(one) == place(other)) {
             if place(&group[0]).is_some_and(|cursor| known.contains(&cursor))
@@ -201,7 +219,7 @@ impl Subscriptions {
 
     /// Follows the events after the cursor that some looks share.
     fn follow(&mut self, looks: &mut [Look], past: &mut Past<'_>) -> Result<(), String> {
-        let (mut cursor, start) = (looks[0].cursor, Instant::now());
+        let (mut cursor, start) = (looks[0].open.reached(), Instant::now());
         for look in looks.iter_mut().filter(|look| look.wants_old) {
             past.go_to(Position::new(cursor))?;
             let old =
@@ -226,16 +244,19 @@ impl Subscriptions {
                 for view in &views {
                     let deltas = self.poll(past.engine(), view)?;
                     for look in looks.iter_mut().filter(|look| look.reaction.view == *view) {
-                        look.take(past.engine(), cause, &deltas);
+                        look.open.add(cause, &deltas);
                     }
+                }
+            }
+            for look in &mut *looks {
+                look.open.events += 1;
+                if cause.is_end {
+                    look.end_transaction(past.engine());
                 }
             }
             if allowed.unwrap_or(TURN_TIME) < start.elapsed() {
                 break;
             }
-        }
-        for look in looks {
-            look.cursor = cursor;
         }
         Ok(())
     }
@@ -284,10 +305,11 @@ impl Subscriptions {
 
 /// Returns the type of an event, and the event as a cause.
 fn cause_at(past: &mut Past<'_>, position: u64) -> Result<(String, Cause), String> {
-    let event = past.event(Position::new(position))?;
+    let (event, is_end) = past.event(Position::new(position))?;
     let (parent, is_erased) =
         (Chain::of_event(&event.id), event.subject.starts_with(ERASED_STREAM));
-    Ok((event.event_type, Cause { position, time: event.time, parent, is_erased }))
+    let stream = parent.map(|_| Digest::of(event.subject.as_bytes()));
+    Ok((event.event_type, Cause { position, time: event.time, parent, is_erased, stream, is_end }))
 }
 
 impl Look {
@@ -304,14 +326,15 @@ impl Look {
         }
     }
 
-    fn take(&mut self, engine: &Engine, cause: Cause, deltas: &[Delta]) {
+    fn end_transaction(&mut self, engine: &Engine) {
         let Sight { columns, changes, .. } = &mut self.sight;
-        let matters = |delta: &&Delta| match (&delta.before, &delta.after) {
-            (Some(before), Some(after)) => columns.named().any(|it| before[it] != after[it]),
+        let matters = |(cause, delta): &(Cause, Delta)| match (&delta.before, &delta.after) {
+            (Some(before), Some(after)) => columns.differ(before, after),
             (None, Some(row)) => !cause.is_erased && !is_erased(engine, &delta.key, row),
             (_, None) => true,
         };
-        changes.extend(deltas.iter().filter(matters).map(|delta| (cause, delta.clone())));
+        changes.extend(self.open.end(columns).into_iter().filter(matters));
+        self.cursor = self.open.after;
     }
 
     fn read_rows(&mut self, engine: &Engine, salt: &[u8; 32]) {

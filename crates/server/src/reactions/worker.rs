@@ -179,7 +179,7 @@ impl Worker {
         if journal.has_unsaved() {
             // The work that was found must be found again.
             for agenda in self.agendas.values_mut() {
-                agenda.cursor = 0;
+                agenda.rewind(0);
             }
             return false;
         }
@@ -240,7 +240,7 @@ impl Worker {
                 history.terms().iter().map(plain).collect::<History>()
             });
             let shared = old.parting(self.node.feed.head(), &new).get();
-            self.agendas.values_mut().for_each(|agenda| agenda.cursor = agenda.cursor.min(shared));
+            self.agendas.values_mut().for_each(|agenda| agenda.rewind(shared));
             self.history = history;
         }
         if is_outdated {

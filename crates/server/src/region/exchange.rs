@@ -23,6 +23,7 @@ use crate::logging;
 use crate::node::Node;
 use crate::tls::client::with_key;
 use crate::tls::{CertificateError, client};
+use crate::transaction::{halves, may_end_batch};
 use crate::writer::{Append, WriteError};
 
 /// The time between two requests, as in the simulation.
@@ -125,7 +126,7 @@ impl Exchange {
                 bytes += line.len();
                 events.push((NewEvent::from_json(&line)?, line.trim_end().to_owned()));
             }
-            if is_end || BATCH_BYTES < bytes {
+            if is_end || BATCH_BYTES < bytes && may_end_batch(line.trim_end(), bytes) {
                 append(&*held()?, &std::mem::take(&mut events))?;
                 bytes = 0;
             }
@@ -174,7 +175,10 @@ fn append(node: &Node, events: &[(NewEvent, String)]) -> Result<(), WriteError> 
             logging::warn!("left out an event of the other region: {reason}");
             Ok(())
         }
-        count => events.chunks(count.div_ceil(2)).try_for_each(|half| append(node, half)),
+        _ => {
+            let (first, second) = halves(events, |(_, json)| json);
+            append(node, first).and_then(|()| append(node, second))
+        }
     }
 }
 

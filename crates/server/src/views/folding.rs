@@ -13,6 +13,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use everview_core::{Engine, Position};
+use everview_protocol::wire::transaction;
 use tokio::sync::watch;
 
 use super::dry_run::DryRuns;
@@ -149,11 +150,19 @@ impl Folding {
             let (start, left) = (Instant::now(), last.get() - self.current.engine().head().get());
             let most = usize::try_from(left).map_or(PAGE_EVENTS, |left| left.min(PAGE_EVENTS));
             match self.current.folded.read(&mut *self.archive.log, most) {
+                // The followers of slices would get the state within the transaction.
+                Ok(true) if self.relations.has_index() && self.is_in_transaction(last) => {}
                 Ok(true) => self.after_folding(start),
                 Ok(false) => break,
                 Err(problem) => self.fail(problem),
             }
         }
+    }
+
+    /// Returns true if the transaction of the last folded event may go on. One ends at `last`.
+    fn is_in_transaction(&self, last: Position) -> bool {
+        let log = self.current.engine().log();
+        log.head() < last && log.get(log.head()).is_some_and(|it| !transaction::is_end(&it.raw))
     }
 
     /// Passes the new events on before they can be forgotten, and bounds the memory.

@@ -1,6 +1,7 @@
 //! Takes the views back to a position of the log and on from there, for a task that must see each event.
 
 use everview_core::{Engine, NewEvent, Position};
+use everview_protocol::wire::transaction;
 
 use super::LogEngine;
 use crate::log::LogReader;
@@ -20,19 +21,25 @@ impl Past<'_> {
         &mut self.views.engine
     }
 
-    /// Returns the event at a position of the log, without its data.
-    pub(crate) fn event(&mut self, position: Position) -> Result<NewEvent, String> {
+    /// Returns the event at a position of the log, without its data, and whether a transaction ends
+    /// with it.
+    pub(crate) fn event(&mut self, position: Position) -> Result<(NewEvent, bool), String> {
+        let is_end = |json: &str| position == self.head || transaction::is_end(json);
         let event = if self.is_merged {
             let records = self.log.read(position.previous(), 1);
-            records.ok().and_then(|records| records.first()?.event().ok())
+            let record = records.ok().and_then(|mut records| records.pop());
+            record.and_then(|record| Some((record.event().ok()?, is_end(&record.json))))
         } else {
-            self.views.engine.log().get(position).map(|event| NewEvent {
-                id: event.id.into_owned(),
-                event_type: event.event_type.into(),
-                subject: event.subject.into(),
-                time: event.time,
-                source: String::new(),
-                data: String::new(),
+            self.views.engine.log().get(position).map(|event| {
+                let envelope = NewEvent {
+                    id: event.id.into_owned(),
+                    event_type: event.event_type.into(),
+                    subject: event.subject.into(),
+                    time: event.time,
+                    source: String::new(),
+                    data: String::new(),
+                };
+                (envelope, is_end(&event.raw))
             })
         };
         event.ok_or_else(|| format!("the event at {position} cannot be read"))

@@ -9,7 +9,7 @@ use super::{Append, Appended, Group, WriteError, WriterThread};
 use crate::log::{EventLog, LogError};
 
 impl<L: AsMut<dyn EventLog>> WriterThread<L> {
-    /// Adds events to a group, except those that the log already has.
+    /// Adds events to a group as one transaction, except those that the log already has.
     pub(super) fn append(
         &mut self,
         group: &mut Group,
@@ -20,6 +20,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         if result.is_err() {
             group.roll_back(start);
         }
+        group.close_transaction(start)?;
         result
     }
 

@@ -92,6 +92,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         };
         let outcome = bus.dispatch_envelope(&mut store, epoch, clock::now(), &envelope);
         let failure = store.failure.take();
+        group.close_transaction(start)?;
         match failure {
             // The command was decided without some events, rows or receipts, so neither its events nor its
             // receipt may be written.

@@ -4,9 +4,10 @@ use std::collections::{BTreeSet, HashMap};
 use std::hash::BuildHasher as _;
 
 use everview_core::{NewEvent, Position};
+use everview_protocol::wire::{EventStamp, transaction};
 use hashbrown::HashTable;
 
-use super::{Answer, WriteError};
+use super::{Answer, WriteError, check_length};
 use crate::log::{Draft, EventLog, LogError, Remembered};
 use crate::traces::Spans;
 
@@ -146,6 +147,19 @@ impl Group {
         self.names.insert_unique(hash, (hash, index), |(hash, _)| *hash);
         self.drafts.push(Draft { event, json, version });
         self.position(index)
+    }
+
+    /// Makes one transaction of the events that were added after a savepoint. If its mark makes one of
+    /// them too long, this rolls back to there.
+    pub(super) fn close_transaction(&mut self, start: Savepoint) -> Result<(), WriteError> {
+        let [earlier @ .., _] = &mut self.drafts[start.drafts..] else { return Ok(()) };
+        // The events of another region have the marks of their own transactions.
+        let mut own = earlier.iter_mut().filter(|draft| EventStamp::of(&draft.json).is_none());
+        let marked = own.try_for_each(|draft| {
+            transaction::mark(&mut draft.json);
+            check_length(&draft.json)
+        });
+        Ok(marked.inspect_err(|_| self.roll_back(start))?)
     }
 
     /// Removes the events and answers that were added after a savepoint.

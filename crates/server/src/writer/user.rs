@@ -2,18 +2,23 @@
 
 use everview_core::json::{Json, quote};
 use everview_core::{RefuseReason, USER_ATTRIBUTE};
+use everview_protocol::wire::transaction;
 
 use super::check_length;
 
-/// Returns the JSON of an event with this user or with none, whichever it named before.
+/// The attributes that only a node sets.
+const OWN: [&str; 2] = [USER_ATTRIBUTE, transaction::ATTRIBUTE];
+
+/// Returns the JSON of an event with this user or with none, whichever it named before, and without the
+/// mark of another transaction.
 pub(crate) fn with_user(mut json: String, user: Option<&str>) -> Result<String, RefuseReason> {
     // The name of an attribute may be written with escapes.
-    if json.contains(USER_ATTRIBUTE) || json.contains("\\u00") {
+    if OWN.iter().any(|name| json.contains(name)) || json.contains("\\u00") {
         let event = Json::parse(&json)?;
-        if event.get(USER_ATTRIBUTE).is_some() {
+        if OWN.iter().any(|name| event.get(name).is_some()) {
             let (mut members, mut kept) = (event.members(), Vec::new());
             while let Some((name, value)) = members.next_as_written() {
-                if name.as_str().as_deref() != Some(USER_ATTRIBUTE) {
+                if name.as_str().is_none_or(|name| !OWN.contains(&&*name)) {
                     kept.push(format!("{}:{}", name.text(), value.text()));
                 }
             }

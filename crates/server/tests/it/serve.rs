@@ -29,6 +29,7 @@ mod scans;
 mod slow;
 mod status;
 mod times;
+mod transactions;
 mod views;
 mod views_file;
 

@@ -13,6 +13,7 @@ use crate::command_line::input::Input;
 use crate::command_line::replay::{FileOptions, ReplayError};
 use crate::command_line::report::Report;
 use crate::log::MovedEvent;
+use crate::transaction::may_end_batch;
 use crate::writer::{check_unreserved, with_event};
 
 /// The attributes that every event is given. The stamp of a region holds only in that region's log.
@@ -117,7 +118,9 @@ impl<'a> EventBatch<'a> {
         }
         match self.moved(event, record) {
             Ok(moved) => {
-                if BATCH_BYTES < self.bytes + moved.json.len() {
+                if BATCH_BYTES < self.bytes + moved.json.len()
+                    && self.events.last().is_some_and(|last| may_end_batch(&last.json, self.bytes))
+                {
                     self.flush(tally)?;
                 }
                 self.bytes += moved.json.len() + 1;

@@ -6,6 +6,7 @@
 use std::collections::HashMap;
 
 use everview_core::Position;
+use everview_protocol::wire::transaction::is_end;
 use serde_json::{Value, json};
 
 use super::files::EventBatch;
@@ -17,6 +18,7 @@ use crate::log::{
     Arrival, EventLog as _, LogError, MovedAnswer, MovedEvent, Salvage, SourceLog, Tombstones,
     epoch_of_clock,
 };
+use crate::transaction::MAX_BATCH_BYTES;
 
 /// The new position and version of each event that has left its own position.
 type NewPlaces = HashMap<u64, (Position, u64)>;
@@ -94,10 +96,22 @@ fn for_each_page(
     tally: &mut ImportTally,
     mut take: impl FnMut(&[MovedEvent], &mut ImportTally) -> Result<(), ImportError>,
 ) -> Result<(), ImportError> {
+    let mut page = Vec::new();
     while after < source.head {
-        let page = source.events(after)?;
-        take(&page, tally)?;
-        after = Position::new(after.get() + page.len() as u64);
+        // The events before a damaged one are still imported.
+        let read =
+            source.events(after).or_else(|error| take(&page, tally).and(Err(error.into())))?;
+        after = Position::new(after.get() + read.len() as u64);
+        page.extend(read);
+        let bytes: usize = page.iter().map(|moved| moved.json.len()).sum();
+        // The beginning of a transaction waits for the next page.
+        let count = match page.iter().rposition(|moved| is_end(&moved.json)) {
+            Some(last) if after < source.head => last + 1,
+            None if after < source.head && bytes < MAX_BATCH_BYTES => 0,
+            _ => page.len(),
+        };
+        let rest = page.split_off(count);
+        take(&std::mem::replace(&mut page, rest), tally)?;
         tally.bar.show(after.get());
     }
     Ok(())

@@ -13,6 +13,7 @@ use super::{EventTarget, ImportError};
 use crate::command_line::output::printable;
 use crate::log::{Arrival, MovedEvent};
 use crate::tls::client::{self, with_key};
+use crate::transaction::halves;
 
 /// How long a request may take, and for how long one that fails is repeated.
 const PATIENCE: Duration = Duration::from_mins(1);
@@ -117,7 +118,7 @@ impl EventTarget for RunningNode {
                 Ok(positions.iter().map(stored).collect())
             }
             (409 | 410 | 413 | 422, _, [_, _, ..]) => {
-                let (first, second) = events.split_at(events.len() / 2);
+                let (first, second) = halves(events, |moved| &moved.json);
                 Ok([self.append(first)?, self.append(second)?].concat())
             }
             (410, ..) => Ok(vec![Arrival::Erased]),

@@ -13,6 +13,7 @@ use crate::log::{
     Arrival, EventLog as _, LogError, LogKeys, MovedAnswer, MovedEvent, MovedRows, SourceLog,
     SqliteLog, StoredDefinitions, Tombstones, new_term,
 };
+use crate::transaction::halves;
 
 pub(super) enum LogTarget {
     Folder {
@@ -106,7 +107,7 @@ impl LogTarget {
                 &format!("expected at most {most} bytes for the store, found {found}"),
             )),
             (Err(LogError::TooLarge { .. }), [_, _, ..]) => {
-                let (first, second) = events.split_at(events.len() / 2);
+                let (first, second) = halves(events, |moved| &moved.json);
                 Ok([self.write(first, is_whole)?, self.write(second, is_whole)?].concat())
             }
             (made, _) => {

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use everview_cluster::{History, Lineage};
 use everview_core::Position;
 use everview_protocol::wire::{
-    COMPARE, PieceWriter, PulseNotes, SliceSum, write_event, write_later, write_left,
+    COMPARE, PieceWriter, PulseNotes, SliceSum, transaction, write_event, write_later, write_left,
 };
 use futures_util::{StreamExt as _, stream};
 use tokio::time::{Instant, sleep_until, timeout};
@@ -48,6 +48,8 @@ pub(super) struct Sending {
     sum: SliceSum,
     /// The events of that change that are not sent yet, with their streams, the last one first.
     unsent: Vec<(Position, Arc<str>)>,
+    /// True if the follower has to be told the end of that change.
+    lacks_end: bool,
     /// The sum of the JSON that was sent.
     sent: SliceSum,
     pause: Duration,
@@ -79,6 +81,7 @@ impl Sending {
             position,
             sum: SliceSum::default(),
             unsent: Vec::new(),
+            lacks_end: false,
             sent: SliceSum::default(),
             pause,
             heartbeat: Instant::now(),
@@ -131,9 +134,16 @@ impl Sending {
                 return Ok(());
             };
             write_left(change.left.iter().map(|stream| &**stream), text);
+            let may_enter =
+                Position::START < self.position && change.missing.iter().any(|it| it.had == 0);
             if !self.begin(change, claim).await? {
                 self.compare(text);
                 return Ok(());
+            }
+            // The past of a stream must not show before the transaction that lets it enter.
+            self.lacks_end = may_enter && 1 < self.unsent.len();
+            if self.lacks_end && self.takes_pieces {
+                text.push_str(transaction::BEGIN);
             }
         }
         if !self.unsent.is_empty() {
@@ -154,6 +164,8 @@ impl Sending {
             (notes.sent, notes.sum) = (Some(self.position), Some(self.sum.with(self.sent)));
             let beat = heartbeat(&self.node, Followed::Slice, Limited(true), notes);
             text.push_str(&String::from_utf8_lossy(&beat));
+        } else if self.unsent.is_empty() && self.lacks_end && self.takes_pieces {
+            text.push_str(transaction::END);
         }
         Ok(())
     }
@@ -261,6 +273,7 @@ impl Sending {
                 _ => write_event(lineage, position, json, text),
             }
             self.sent.add_json(json);
+            self.lacks_end |= self.unsent.is_empty() && !transaction::is_end(json);
         }
     }
 }

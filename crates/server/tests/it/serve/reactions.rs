@@ -149,15 +149,34 @@ fn a_row_is_work_each_time_it_appears_and_not_when_it_changes_or_leaves_first() 
     node.define(&[TASKS, &receiver.reaction("view = 'tasks'")]);
 
     node.record(&[("Opened", "a", ""), ("Opened", "brief", ""), ("Closed", "brief", "")]);
-    node.reaction("notify", &[("done", 1), ("left", 1)]);
+    node.reaction("notify", &[("done", 1), ("left", 0)]);
     node.record(&[("Opened", "a", PAST)]);
-    node.record(&[("Closed", "a", ""), ("Opened", "a", ""), ("Opened", "a", FUTURE)]);
+    node.record(&[("Closed", "a", "")]);
+    node.record(&[("Opened", "a", ""), ("Opened", "a", FUTURE)]);
 
-    node.reaction("notify", &[("done", 2), ("left", 1), ("waiting", 0)]);
+    node.reaction("notify", &[("done", 2), ("left", 0), ("waiting", 0)]);
     let [first, second] = &receiver.posts()[..] else { panic!("{:?}", receiver.posts()) };
     assert_ne!(first.id, second.id);
     assert_eq!(second.body["type"], "notify");
     assert_eq!(second.body["data"], json!({ "subject": "a", "due": FUTURE, "owner": "ann" }));
+}
+
+#[test]
+fn states_within_a_transaction_make_no_work_however_many_turns_it_takes() {
+    let receiver = Receiver::accepting();
+    let node = receiver.node();
+    node.define(&[TASKS, &receiver.reaction("view = 'tasks'\nat = 'due'")]);
+    node.record(&[("Opened", "back", PAST), ("Opened", "schedule", PAST)]);
+    node.reaction("notify", &[("done", 2)]);
+
+    let mut events =
+        vec![("Closed", "back", ""), ("Closed", "schedule", ""), ("Opened", "new", PAST)];
+    events.extend([("Opened", "brief", PAST), ("Closed", "brief", "")].repeat(3_000));
+    events.extend([("Opened", "back", PAST), ("Opened", "schedule", FUTURE)]);
+    node.record(&events);
+
+    node.reaction("notify", &[("done", 3), ("left", 0), ("waiting", 1)]);
+    assert_eq!(receiver.subjects(), ["back", "new", "schedule"]);
 }
 
 #[test]

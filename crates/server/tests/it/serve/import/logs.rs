@@ -82,7 +82,9 @@ fn positions_are_given_up_for_another_log_or_a_running_node_only_on_request() {
         site.expect(&format!("import data {target} --append"), 0, "imported 3 events");
     }
 
-    assert_eq!(running.text("/events"), site.start("data").text("/events"));
+    // A request is one transaction.
+    let unmarked = running.text("/events").replace(r#","everviewmore":true"#, "");
+    assert_eq!(unmarked, site.start("data").text("/events"));
     assert_eq!(place(&site.start("other"), "o-2", "accepted").1["positions"], json!([3]));
 }
 

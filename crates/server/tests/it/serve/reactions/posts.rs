@@ -81,7 +81,8 @@ fn a_receiver_that_hangs_delays_only_the_later_posts_of_its_keys() {
     node.record(&[("Opened", "again", "")]);
     until("the first post hangs", || slow.posts().len() == 1 && quick.posts().len() == 1);
 
-    node.record(&[("Closed", "again", ""), ("Opened", "again", "")]);
+    node.record(&[("Closed", "again", "")]);
+    node.record(&[("Opened", "again", "")]);
     let subjects: Vec<String> = (0..40).map(|number| number.to_string()).collect();
     node.record(&subjects.iter().map(|it| ("Opened", &**it, "")).collect::<Vec<_>>());
 
