@@ -67,12 +67,13 @@ export function writeAccess(folder) {
 
 export class Shop extends Cluster {
   /** Starts nodes that ask for tokens, and have the definitions. */
-  async open(store, { isEncrypted, options = [] } = {}) {
+  async open(store, { isEncrypted, rate, options = [] } = {}) {
     const access = writeAccess(this.folder);
     const keys = join(this.folder, "log.keys");
     if (isEncrypted) everview("log-key", keys);
     await this.start(store, {
       count: store instanceof Disk ? 1 : 2,
+      rate,
       options: ["--access", access, ...(isEncrypted ? ["--log-keys", keys] : []), ...options],
       headers: { authorization: `Bearer ${token("root", { role: "admin" })}` },
     });

@@ -11,6 +11,7 @@ import assert from "node:assert/strict";
 import { Disk, JetStream, Postgres } from "../stores.mjs";
 import { Dice } from "./dice.mjs";
 import * as backups from "./steps/backups.mjs";
+import * as batches from "./steps/batches.mjs";
 import * as damage from "./steps/damage.mjs";
 import * as devices from "./steps/devices.mjs";
 import * as erasures from "./steps/erasures.mjs";
@@ -18,7 +19,7 @@ import * as faults from "./steps/faults.mjs";
 import * as people from "./steps/people.mjs";
 import * as releases from "./steps/releases.mjs";
 
-const STEPS = { ...backups, ...damage, ...devices, ...erasures, ...faults, ...people, ...releases };
+const STEPS = { ...backups, ...damage, ...devices, ...erasures, ...faults, ...people, ...releases, ...batches };
 
 const STORES = [
   { store: "one node", isCluster: false, createStore: () => new Disk() },

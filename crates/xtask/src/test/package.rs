@@ -64,6 +64,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "slices.test.mjs",
         "rules.test.mjs",
         "start.test.mjs",
+        "transactions.test.mjs",
     ];
     let files: &[&str] = if gate.is_full { &[] } else { &quick };
     test.args(TESTS)
