@@ -56,7 +56,8 @@ impl Cell {
     pub(crate) const TRUE: Self = Self(1 << KIND_BITS | BOOL);
     pub(crate) const FALSE: Self = Self(BOOL);
 
-    /// Stands for a number that is too large, until a view reads it.
+    /// Stands for a number that is too large, until a view reads it, and for an unknown value in
+    /// what a quarantined event would do.
     pub(crate) const UNREADABLE: Self = Self(NOTHING);
 
     /// Returns the cell of a small count.

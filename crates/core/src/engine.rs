@@ -29,6 +29,7 @@ mod reading;
 mod retaining;
 mod search;
 mod snapshot;
+mod stale;
 mod stored;
 mod successor;
 mod timeline;
@@ -79,6 +80,7 @@ use reading::Subscriptions;
 pub use reading::{Scan, ScanStep};
 use retaining::Retaining;
 pub use snapshot::RestoreError;
+pub use stale::StreamReader;
 use timeline::Timeline;
 pub use unmatched::Unmatched;
 pub use view::View;
@@ -167,6 +169,7 @@ struct Program {
     upcasters: Vec<Coded>,
     /// The beginning of the names of streams that a window does not forget.
     kept_streams: Option<String>,
+    streams: Option<Rc<dyn StreamReader>>,
 }
 
 /// The views of one set of definitions.

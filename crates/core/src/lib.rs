@@ -31,6 +31,7 @@ mod rng;
 mod simd;
 mod sorted;
 mod sql;
+mod stale;
 mod table;
 #[cfg(feature = "testkit")]
 pub mod testkit;
@@ -55,8 +56,8 @@ pub use engine::{
     Basis, Capsule, CapsuleError, Cause, Checkpointed, CompareError, Concern, Contribution, Diff,
     Divergence, Doubt, Edit, Engine, Fork, ForkError, ForkPlan, Forks, ImageReader, ImageWriter,
     InsertError, Inserted, Intake, LogEnd, LogHalf, Memory, Progress, Quarantined, Rehearsal,
-    RestoreError, RowHistory, SourceRow, Unmatched, View, ViewsHalf, Warning, Why, WhyError,
-    Written,
+    RestoreError, RowHistory, SourceRow, StreamReader, Unmatched, View, ViewsHalf, Warning, Why,
+    WhyError, Written,
 };
 pub use engine::{Changeover, Scan, ScanStep};
 pub use event::{Event, NewEvent, USER_ATTRIBUTE};
@@ -75,6 +76,7 @@ pub use reading::{
 };
 pub use rng::Rng;
 pub use sql::{EvaluateError, SqlError, SqlProblem};
+pub use stale::{Stale, StaleRow};
 pub use table::Delta;
 pub(crate) use time::Civil;
 pub use time::zone::missing_zones;

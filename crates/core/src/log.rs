@@ -51,6 +51,9 @@ pub use transfer::Stretch;
 pub(crate) use transfer::{LogRemains, Transferred};
 pub(crate) use window::LogImage;
 
+/// The beginning of the name that a node gives an erased stream.
+pub(crate) const ERASED_STREAM: &str = "$erased-";
+
 /// The default number of latest events among which a log recognises repeated ones.
 /// [`crate::Limits::duplicate_window`] changes it.
 pub const DUPLICATE_WINDOW: usize = 1 << 24;

@@ -20,7 +20,7 @@ use crate::{Position, UpcastError};
 pub(crate) use batch::{BATCH_EVENTS, BatchEvent, BatchSource, EventBatch, KindOf};
 pub use batched::{BatchProjector, RowChange};
 pub(crate) use batched::{Batched, PendingEvent};
-pub(crate) use declared::{Declared, Scratch, Traced};
+pub(crate) use declared::{Declared, HeldEvent, Scratch, Traced};
 pub(crate) use field::Paths;
 pub(crate) use projector::AnyProjector;
 pub use projector::{Projector, Rows};

@@ -13,6 +13,7 @@ mod join;
 mod meter;
 mod over;
 mod result;
+mod stale;
 mod stream;
 mod top;
 mod unnest;
@@ -32,6 +33,7 @@ use group::{Group, GroupState};
 use join::{Join, JoinState};
 use meter::Meter;
 use result::{Items, ResultRows, ResultState};
+pub(crate) use stale::QueryView;
 use stream::{Stream, StreamChange};
 pub(crate) use top::Term;
 use unnest::Unnest;
@@ -106,7 +108,14 @@ pub(crate) struct QueryState {
 }
 
 /// The rows that could not be computed, by stage and key.
-type Errors = BTreeMap<(u16, Key), EvaluateError>;
+type Errors = BTreeMap<(u16, Key), Failed>;
+
+/// An error, and the row that came to its stage. The key of a group says all that is known of it.
+#[derive(Debug, Clone)]
+struct Failed {
+    error: EvaluateError,
+    row: Vec<Cell>,
+}
 
 /// The data that all operators use.
 struct QueryContext<'a> {
@@ -121,19 +130,34 @@ struct QueryContext<'a> {
 impl QueryContext<'_> {
     /// Notes why a row could not be computed at a stage. Without an error, removes an earlier one.
     #[inline]
-    fn record(&mut self, stage: u16, error: Option<EvaluateError>, key: &[&[Cell]]) {
+    fn record(
+        &mut self,
+        stage: u16,
+        error: Option<EvaluateError>,
+        key: &[&[Cell]],
+        row: &[Option<&[Cell]>],
+    ) {
         if error.is_some() || !self.errors.is_empty() {
-            self.note(stage, error, key);
+            self.note(stage, error, key, row);
         }
     }
 
     #[cold]
     #[inline(never)]
-    fn note(&mut self, stage: u16, error: Option<EvaluateError>, key: &[&[Cell]]) {
+    fn note(
+        &mut self,
+        stage: u16,
+        error: Option<EvaluateError>,
+        key: &[&[Cell]],
+        row: &[Option<&[Cell]>],
+    ) {
         let key: Vec<Cell> = key.concat();
         let place = (stage, self.dictionary.values(&key));
         match error {
-            Some(error) => drop(self.errors.insert(place, error)),
+            Some(error) => {
+                let row = row.iter().flat_map(|part| part.unwrap_or_default()).copied().collect();
+                self.errors.insert(place, Failed { error, row });
+            }
             None => drop(self.errors.remove(&place)),
         }
     }
@@ -176,7 +200,7 @@ impl Query {
 
     /// Returns the rows that are left out because they could not be computed, with the error.
     pub(crate) fn errors(&self) -> impl Iterator<Item = (&Key, &EvaluateError)> {
-        self.errors.iter().map(|((_, key), error)| (key, error))
+        self.errors.iter().map(|((_, key), failed)| (key, &failed.error))
     }
 
     /// Prepares a new, empty result. Without GROUP BY, an aggregate has its one row from the start.
@@ -425,7 +449,7 @@ impl Branch {
                 error
             }
         };
-        context.record(self.stage + EACH, error, &[change.key]);
+        context.record(self.stage + EACH, error, &[change.key], &[change.after]);
     }
 
     /// Computes the rows of the groups that changed.
@@ -443,7 +467,7 @@ impl Branch {
             result.put(self.items.branch, slot, row, context);
             if error.is_some() || !context.errors.is_empty() {
                 let key = context.table.key(slot).to_vec();
-                context.record(self.stage + GROUPED, error, &[&key]);
+                context.record(self.stage + GROUPED, error, &[&key], &[]);
             }
         }
     }

@@ -3,6 +3,7 @@
 mod aside;
 mod away;
 mod digest;
+mod held;
 mod history;
 mod key_order;
 mod recorder;
@@ -20,6 +21,7 @@ use crate::pages::{List, Pages};
 use crate::{Digest, Key, Position, Row, Value};
 use aside::Aside;
 use digest::RowsDigest;
+pub(crate) use held::{Candidates, FROZEN, Held, HeldEffect, HeldKey, LOOSE};
 pub(crate) use history::{CellChange, History};
 use key_order::KeyOrder;
 pub(crate) use recorder::Recorder;
@@ -86,6 +88,7 @@ pub(crate) struct Table {
     order: KeyOrder,
     digest: RefCell<RowsDigest>,
     pub(crate) aside: Aside,
+    pub(crate) held: Held,
     /// The rule by which old rows are removed, if there is one.
     pub(crate) retention: Option<Retention>,
 }
@@ -223,6 +226,7 @@ impl Table {
             order: KeyOrder::default(),
             digest: RefCell::default(),
             aside: Aside::default(),
+            held: Held::default(),
             retention: None,
         }
     }
@@ -391,6 +395,7 @@ impl Table {
     /// Drops what it keeps of the events after a position, apart from the rows.
     pub(crate) fn truncate(&mut self, last: Position) {
         self.aside.truncate(last);
+        self.held.truncate(last);
         if let Some(retention) = &mut self.retention {
             retention.truncate(last);
         }

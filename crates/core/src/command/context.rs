@@ -90,7 +90,8 @@ impl<'a> Context<'a> {
     /// Returns the row of a view that has this key, after all events before the command. No other
     /// event can come between, so a rule like "this name is taken" holds under races.
     ///
-    /// If the row cannot be read, as when there is no such view, this returns none, and the command
+    /// If the row cannot be read, as when there is no such view or the row is
+    /// [stale](Engine::stale_row), this returns none, and the command
     /// is [`DispatchError::Undecided`] whatever the decider returns.
     ///
     /// ```

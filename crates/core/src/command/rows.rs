@@ -1,7 +1,7 @@
 //! The rows of views that a decider reads.
 
 use alloc::format;
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cell::{Cell, OnceCell};
@@ -70,14 +70,10 @@ pub(super) fn at_playhead(engine: &Engine, name: &str, key: &[Value]) -> RowAnsw
         let found = key.len();
         return Err(format!("expected {expected} values for a key of `{name}`, found {found}"));
     }
-    if let Some(cells) = view.get(key) {
-        return Ok(Some(FoundRow {
-            columns: view.columns().into(),
-            cells,
-            nested: view.nested_columns(),
-        }));
+    if let Some(stale) = engine.stale_row(name, key) {
+        return Err(format!("a row of `{name}` is stale, since {stale}"));
     }
-    // Such a row is left out of the view, and yet it is not free.
-    let error = view.errors().find(|(failed, _)| ***failed == *key);
-    error.map_or(Ok(None), |(_, error)| Err(error.to_string()))
+    let found =
+        |cells| FoundRow { columns: view.columns().into(), cells, nested: view.nested_columns() };
+    Ok(view.get(key).map(found))
 }

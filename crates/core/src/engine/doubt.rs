@@ -19,7 +19,8 @@ use crate::table::{ChangedRow, FrozenRows, Slot, Table};
 use crate::{Key, OverBudget, Row};
 
 /// The rows that some views would lose if doubtful rows of table views were missing, or if keys whose
-/// events are set aside had a row, as in a list of exclusions.
+/// events are set aside had a row, as in a list of exclusions. [`Engine::stale_rows`] needs no list of
+/// doubtful rows, and is what nodes use.
 #[derive(Debug)]
 pub struct Doubt {
     views: Vec<String>,

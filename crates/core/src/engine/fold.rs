@@ -72,6 +72,7 @@ impl Views {
         refused.retain(|(position, ..)| !log.is_erased(*position));
         order::sort(&mut refused, |(a, ..), (b, ..)| a.cmp(b));
         for (position, index, error) in refused {
+            self.hold(index, position, log);
             let ViewState { quarantine, name, .. } = &mut self.all[index];
             quarantine.add(position, name, error, self.kept);
         }

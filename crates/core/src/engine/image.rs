@@ -17,7 +17,7 @@ use crate::json::Json;
 use crate::log::{EnvelopePaths, Log, LogImage, Seen};
 use crate::pack::{fold_sign, unfold_sign};
 use crate::pages::Pages;
-use crate::table::{Clock, FrozenRows, Moment, Slot};
+use crate::table::{Clock, FrozenRows, Held, Moment, Slot};
 use crate::{Digest, Epoch, Position, Timestamp, Value};
 
 /// The bytes after which a piece takes no more rows.
@@ -121,6 +121,7 @@ impl Engine {
             }
         });
         view.quarantine.write(out);
+        table.held.write(out, dictionary);
     }
 }
 
@@ -288,11 +289,14 @@ impl Engine {
             let (count, digest) = (piece.number()?, piece.list(Blob::array)?.pop());
             let aside = piece.list(|piece| Ok((piece.number()?, piece.list(Blob::value)?)))?;
             let quarantine = Quarantine::read(piece, name, image.head)?;
+            let held = Held::read(piece, &mut self.views.dictionary)?;
             let Some(index) = self.views.index(name) else { return Ok(()) };
             let view = &mut self.views.all[index];
-            if *view.table.columns != *columns {
+            if *view.table.columns != *columns || !held.fits(view.table.key_width(), columns.len())
+            {
                 return Err(piece.damaged("other columns"));
             }
+            view.table.held = held;
             for (position, key) in aside {
                 let key = match (view.has_declared_keys(), &key[..]) {
                     (true, _) if key.len() == view.table.key_width() => {

@@ -68,6 +68,18 @@ impl Quarantine {
         self.all.binary_search(&position).is_ok()
     }
 
+    /// Returns the events that were refused themselves. Once `limit` errors are kept, any later one
+    /// may be such an event.
+    pub(super) fn refused(&self, limit: usize) -> Vec<Position> {
+        let refused = self.kept.iter().filter(|kept| kept.behind().is_none());
+        let mut refused: Vec<_> = refused.map(|kept| kept.position).collect();
+        if limit <= refused.len() {
+            let last = refused.last().copied();
+            refused.extend(self.all.iter().filter(|position| last < Some(**position)));
+        }
+        refused
+    }
+
     pub(super) fn kept(&self) -> &[Quarantined] {
         &self.kept
     }

@@ -412,6 +412,7 @@ impl Engine {
         let events = if version >= 3 { engine.restore_commands(&mut blob)? } else { &[] };
         blob.end()?;
         engine.check_restored(&restored)?;
+        engine.views.hold_restored(&engine.log);
         engine.views.budget.events = head.get();
         engine.views.settle();
         let found = engine.digest();

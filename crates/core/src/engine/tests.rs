@@ -7,6 +7,7 @@ mod lists;
 mod overs;
 mod quarantine;
 mod retention;
+mod stale;
 mod values;
 mod window;
 

@@ -168,6 +168,7 @@ impl ViewState {
         let bytes = table.memory()
             + (table.history.memory() - table.history.blocks_memory())
             + table.retention.as_ref().map_or(0, Retention::memory)
+            + table.held.memory(table.columns.len())
             + size_of_val(self.quarantine.positions());
         bytes as u64
     }

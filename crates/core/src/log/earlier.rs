@@ -9,6 +9,11 @@ use super::{Log, Seen};
 use crate::{Epoch, Position};
 
 impl Log {
+    /// Returns the stream of an event before [`Log::base`], if the snapshot had that event.
+    pub(crate) fn earlier_stream_at(&self, position: Position) -> Option<&str> {
+        self.earlier.as_ref()?.stream_at(position)
+    }
+
     /// Returns all events that are kept, as stored events. Returns no bytes if a part of them
     /// cannot be read back.
     pub(crate) fn store_kept(&self) -> Vec<u8> {

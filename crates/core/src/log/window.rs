@@ -39,7 +39,7 @@ impl Log {
 
     /// Returns true if a node has erased the event at `position`. Only nodes can name a stream so.
     pub(crate) fn is_erased(&self, position: Position) -> bool {
-        self.stream_at(position).is_some_and(|stream| stream.starts_with("$erased-"))
+        self.stream_at(position).is_some_and(|stream| stream.starts_with(super::ERASED_STREAM))
     }
 
     /// Returns the end of the last full segment up to a position. Returns none if there is none, or

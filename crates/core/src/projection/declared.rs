@@ -4,6 +4,7 @@
 mod column;
 mod compile;
 mod flat;
+mod holding;
 mod item;
 mod list;
 mod pending;
@@ -20,6 +21,7 @@ use crate::cell::Cell;
 use crate::sql::{Name, Nesting};
 use crate::table::{Recorder, Table};
 use flat::FlatPlan;
+pub(crate) use holding::HeldEvent;
 use item::ArrayItem;
 use pending::PendingRows;
 use plan::{ClauseScope, CompiledClause, Compute, Effect};

@@ -251,6 +251,11 @@ impl Aggregates {
             .chain(self.collectors.iter_mut().map(|collector| &mut collector.argument))
     }
 
+    /// Returns the number of measures.
+    pub(super) const fn count(&self) -> usize {
+        self.measures.len()
+    }
+
     /// Returns the argument of a measure, or `None` for `COUNT(*)`.
     pub(super) fn argument(&self, measure: usize) -> Option<&Expr<Operand>> {
         Some(match self.measures[measure] {

@@ -212,6 +212,11 @@ impl Group {
         Some(slot)
     }
 
+    /// Returns the number of rows of a group.
+    pub(super) fn size(&self, slot: Slot) -> u32 {
+        self.tallies.get(slot as usize).map_or(0, |tally| tally[0].rows)
+    }
+
     /// Writes the group's keys and aggregates to `row`. Returns true if the group is in the result.
     pub(super) fn result(
         &self,
@@ -220,7 +225,7 @@ impl Group {
         dictionary: &mut Dictionary,
         row: &mut Vec<Cell>,
     ) -> Result<bool, EvaluateError> {
-        let rows = self.tallies.get(slot as usize).map_or(0, |tally| tally[0].rows);
+        let rows = self.size(slot);
         if rows == 0 && !self.keys.is_empty() {
             return Ok(false);
         }

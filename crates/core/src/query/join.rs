@@ -3,6 +3,7 @@
 mod pairing;
 mod ranges;
 mod side;
+mod stale;
 
 use alloc::vec::Vec;
 

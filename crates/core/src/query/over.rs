@@ -23,7 +23,7 @@ use values::OverValues;
 
 /// The stage under which errors are noted. Only a query without further branches has window
 /// functions, so no other stage has this number.
-const STAGE: u16 = u16::MAX;
+pub(super) const STAGE: u16 = u16::MAX;
 
 /// The most ranks of a SELECT for which a limit is looked for. Each search reads the whole statement.
 const MOST_RANKS: usize = 8;
@@ -68,6 +68,14 @@ impl Overs {
         let (state, marked) =
             (OverValues::new(functions), alloc::vec![BTreeSet::new(); orders.len()]);
         Self { orders, computed, state, marked, touched: BTreeSet::new() }
+    }
+
+    pub(super) fn orders(&self) -> impl Iterator<Item = &Top> {
+        self.orders.iter().map(|(order, _)| order)
+    }
+
+    pub(super) fn computes(&self, column: usize) -> bool {
+        self.computed.iter().any(|(computed, _)| *computed == column)
     }
 
     fn functions(&self) -> impl Iterator<Item = &OverColumn> {
@@ -195,7 +203,7 @@ impl Overs {
             context.table.put(slot, shown.as_deref(), &mut |_| {});
             if error.is_some() || !context.errors.is_empty() {
                 let key = context.table.key(slot).to_vec();
-                context.record(STAGE, error, &[&key]);
+                context.record(STAGE, error, &[&key], &[]);
             }
         }
     }

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use super::over::{OverState, Overs};
 use super::top::{Ground, ResultCells, Shown, Term, Top, TopState};
 use super::{Operand, QueryContext, RowScope};
+use crate::Value;
 use crate::cell::{Cell, Dictionary};
 use crate::sql::{EvaluateError, Expr};
 use crate::table::{Slot, Table};
@@ -134,6 +135,28 @@ impl ResultRows {
     pub(super) fn terms(&self) -> Option<&[Term]> {
         let terms = self.order.as_ref()?.terms();
         terms.iter().all(|term| term.column < self.columns).then_some(terms)
+    }
+
+    /// Returns true if a row of a branch affects others, by a limit or a window function. Only the
+    /// values that it shares with those then stay known.
+    pub(super) fn widen(&self, items: &Items, cells: &mut [Option<Value>]) -> bool {
+        let limited = self.order.as_ref().filter(|order| order.limit < usize::MAX);
+        let mut tops = Vec::new();
+        for top in [limited, self.skipped.as_ref(), self.qualify[items.branch].as_ref()] {
+            tops.extend(top);
+        }
+        if let Some(overs) = &self.overs {
+            tops.extend(overs.orders());
+        }
+        for (column, cell) in cells.iter_mut().enumerate() {
+            let is_same = |at: &usize| items.exprs[*at] == items.exprs[column];
+            if self.overs.as_ref().is_some_and(|overs| overs.computes(column))
+                || !tops.iter().all(|top| top.partition.iter().any(is_same))
+            {
+                *cell = None;
+            }
+        }
+        !tops.is_empty()
     }
 
     /// Returns the key of a row: the prefix of its branch and the source key, padded to `width`.

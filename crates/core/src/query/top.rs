@@ -84,9 +84,9 @@ pub(super) struct RowAt {
 #[derive(Debug, Clone)]
 pub(super) struct Top {
     /// The columns that divide the rows into partitions.
-    partition: Vec<usize>,
+    pub(super) partition: Vec<usize>,
     terms: Vec<Term>,
-    limit: usize,
+    pub(super) limit: usize,
     /// The number of each partition. A partition without rows keeps its number.
     numbers: HashMap<Box<[Cell]>, u32, FixedState>,
     state: TopState,

@@ -33,7 +33,7 @@ pub(super) enum ClauseOperand {
 }
 
 /// The values that the expressions of a clause can use.
-pub(super) struct ClauseScope<'s, 'a> {
+pub(crate) struct ClauseScope<'s, 'a> {
     pub(super) event: &'s mut EventScope<'a>,
     pub(super) item: Option<ArrayItem<'s>>,
     /// The current row. A new row has its key and the defaults.
@@ -56,8 +56,10 @@ impl Scope<ClauseOperand> for ClauseScope<'_, '_> {
         Ok(match *source {
             ClauseOperand::Constant(cell) => cell,
             ClauseOperand::Data(slot) => event.data(slot)?,
-            ClauseOperand::Column(index) => self.row[index],
-            ClauseOperand::Previous(index) => self.previous.map_or(Cell::NULL, |row| row[index]),
+            ClauseOperand::Column(index) => known(self.row[index])?,
+            ClauseOperand::Previous(index) => {
+                known(self.previous.map_or(Cell::NULL, |row| row[index]))?
+            }
             ClauseOperand::Event(field) => event.field(field),
             ClauseOperand::Attribute(number) => event.attribute(number)?,
             ClauseOperand::Item(path) => match &self.item {
@@ -74,6 +76,18 @@ impl Scope<ClauseOperand> for ClauseScope<'_, '_> {
     fn dictionary(&mut self) -> &mut Dictionary {
         self.event.dictionary
     }
+}
+
+/// Returns an error for a cell that a quarantined event has left unknown.
+fn known(cell: Cell) -> Result<Cell, EvaluateError> {
+    if cell == Cell::UNREADABLE {
+        return Err(EvaluateError::Type {
+            operation: "column",
+            expected: "a value",
+            found: "none",
+        });
+    }
+    Ok(cell)
 }
 
 /// A compiled expression. All but the simplest ones are trees.
@@ -134,7 +148,7 @@ impl Condition {
     }
 
     #[inline]
-    fn holds(&self, scope: &mut ClauseScope<'_, '_>) -> Result<bool, EvaluateError> {
+    pub(super) fn holds(&self, scope: &mut ClauseScope<'_, '_>) -> Result<bool, EvaluateError> {
         match self {
             Self::Compare(operator, a, b) => {
                 let (a, b) = (scope.leaf(a)?, scope.leaf(b)?);
@@ -226,7 +240,7 @@ pub(super) struct ColumnStep {
 }
 
 impl ColumnStep {
-    fn run(&self, scope: &mut ClauseScope<'_, '_>) -> Result<Cell, ProjectError> {
+    pub(super) fn run(&self, scope: &mut ClauseScope<'_, '_>) -> Result<Cell, ProjectError> {
         let result = self.value.compute(scope).and_then(|value| {
             let dictionary = &mut *scope.event.dictionary;
             let result = self.action.result(scope.row[self.column], value, dictionary)?;

@@ -31,7 +31,7 @@ pub(in crate::query) struct JoinParts {
 
 #[derive(Debug, Clone)]
 pub(super) struct Pairing {
-    residual: Option<Expr<Operand>>,
+    pub(super) residual: Option<Expr<Operand>>,
     /// The numbers of the pairs, by which a further join recognises them.
     numbers: Option<HashMap<(Slot, Slot), Slot, FixedState>>,
     pub(super) stage: u16,
@@ -91,7 +91,12 @@ impl Pairing {
         let is = self.holds(left.after, right.after, context);
         if self.residual.is_some() {
             let error = is.as_ref().err().cloned();
-            context.record(self.stage + 2, error, &[left.key, right.key]);
+            context.record(
+                self.stage + 2,
+                error,
+                &[left.key, right.key],
+                &[left.after, right.after],
+            );
         }
         (was.unwrap_or(Verdict::Unknown), is.unwrap_or(Verdict::Unknown))
     }

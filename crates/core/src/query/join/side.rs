@@ -44,7 +44,7 @@ pub(super) struct Meeting {
 pub(super) struct Side {
     pub(super) key_width: usize,
     pub(super) width: usize,
-    parts: SideParts,
+    pub(super) parts: SideParts,
     /// All join values that ever occurred, one after the other, and the number of each. A number
     /// stays with its values even if no row has them any more.
     common: Vec<Cell>,
@@ -160,7 +160,7 @@ impl Side {
     }
 
     /// Returns the key and the cells of a row.
-    fn stored(&self, slot: Slot) -> (&[Cell], &[Cell]) {
+    pub(super) fn stored(&self, slot: Slot) -> (&[Cell], &[Cell]) {
         self.state.cells.get(slot as usize).unwrap_or(&self.nobody).split_at(self.key_width)
     }
 
@@ -201,7 +201,7 @@ impl Side {
             Ok(presence)
         });
         let error = computed.as_ref().err().cloned();
-        context.record(stage, error, &[change.key]);
+        context.record(stage, error, &[change.key], &[change.after]);
         self.presence = computed.unwrap_or(Presence::Absent);
     }
 
@@ -342,6 +342,26 @@ impl Side {
     /// Returns the number of these join values, if a row ever had them.
     fn find(&self, equal: &[Cell]) -> Option<u32> {
         self.numbers.find(HASHER.hash_one(equal), |number| self.common(*number) == equal).copied()
+    }
+
+    /// Returns the rows with these join values, of which some may be unknown.
+    pub(super) fn rows_like(&self, equal: &[Cell], work: &mut usize) -> Vec<Slot> {
+        let numbers = if equal.contains(&Cell::UNREADABLE) {
+            0..u32::try_from(self.numbers.len()).unwrap_or(u32::MAX)
+        } else {
+            self.find(equal).map_or(0..0, |number| number..number + 1)
+        };
+        *work += numbers.len();
+        let mut rows = Vec::new();
+        for number in numbers {
+            let mut cells = self.common(number).iter().zip(equal);
+            if cells.all(|(cell, known)| cell == known || *known == Cell::UNREADABLE) {
+                rows.extend(core::iter::successors(self.first(number), |at| {
+                    self.link_of(*at).next
+                }));
+            }
+        }
+        rows
     }
 
     fn first(&self, number: u32) -> Option<Slot> {

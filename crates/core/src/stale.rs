@@ -1,0 +1,162 @@
+//! Stale rows: those that would differ if all events were folded and all rows computed.
+//!
+//! A view is stale by rows that may go and rows that may come. A row that may change is one of each.
+
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::fmt;
+
+use crate::cell::{Cell, Dictionary};
+use crate::{EvaluateError, Position, Value};
+
+/// The work of a search after which whole views count as stale. A compared row counts as 1.
+const MAX_WORK: usize = 1 << 24;
+
+/// The work of making a row.
+pub(crate) const ROW_WORK: usize = 32;
+
+/// The reason why a row is stale.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Stale {
+    /// The view that has quarantined an event, or cannot compute a row.
+    pub view: String,
+    /// The quarantined event, if it is a table view.
+    pub event: Option<Position>,
+    /// The error, if it is a derived view.
+    pub error: Option<EvaluateError>,
+}
+
+/// The alternate form leaves out the error, which may have data of events.
+impl fmt::Display for Stale {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the view `{}` ", self.view)?;
+        match (self.event, &self.error) {
+            (Some(event), _) => write!(f, "has quarantined event {event}"),
+            (_, Some(error)) if !f.alternate() => write!(f, "cannot compute a row ({error})"),
+            _ => f.write_str("cannot compute a row"),
+        }
+    }
+}
+
+/// Values of which some are unknown. An unknown one stands for any value.
+pub(crate) type Pattern = Vec<Option<Value>>;
+
+/// A row that a view may have wrongly, or may lack. With unknown values, it stands for all rows that
+/// have the known ones.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct StaleRow {
+    /// Its key, as far as that is known.
+    pub key: Vec<Option<Value>>,
+    /// Its columns, as far as they are known.
+    pub cells: Vec<Option<Value>>,
+    /// True if the view may lack it, and false if the view may have it wrongly.
+    pub is_missing: bool,
+    /// The reason.
+    pub cause: Arc<Stale>,
+}
+
+impl StaleRow {
+    /// Returns its key, if all of that is known.
+    pub fn whole_key(&self) -> Option<Vec<Value>> {
+        known(&self.key)
+    }
+
+    /// Returns another row that is stale in the same way.
+    pub(crate) fn with(&self, key: Pattern, cells: Pattern) -> Self {
+        Self { key, cells, is_missing: self.is_missing, cause: Arc::clone(&self.cause) }
+    }
+
+    pub(crate) fn opposite(&self) -> Self {
+        Self { is_missing: !self.is_missing, ..self.clone() }
+    }
+
+    /// Returns the two rows which say that nothing is certain.
+    pub(crate) fn everything(cause: Arc<Stale>, key_width: usize, width: usize) -> Vec<Self> {
+        let row = Self { key: unknown(key_width), cells: unknown(width), is_missing: true, cause };
+        vec![row.opposite(), row]
+    }
+}
+
+pub(crate) fn unknown(width: usize) -> Pattern {
+    vec![None; width]
+}
+
+pub(crate) fn exactly(values: &[Value]) -> Pattern {
+    values.iter().cloned().map(Some).collect()
+}
+
+pub(crate) fn known(pattern: &[Option<Value>]) -> Option<Vec<Value>> {
+    pattern.iter().cloned().collect()
+}
+
+/// The rows of a view that a search is about.
+pub(crate) struct Wanted {
+    pub(crate) key: Pattern,
+    pub(crate) cells: Pattern,
+    /// For each column, true if a difference in it matters.
+    pub(crate) is_read: Vec<bool>,
+}
+
+impl Wanted {
+    pub(crate) fn new(key_width: usize, width: usize, is_read: bool) -> Self {
+        Self { key: unknown(key_width), cells: unknown(width), is_read: vec![is_read; width] }
+    }
+}
+
+/// A search for stale rows. It computes in a dictionary of its own, since it only borrows the engine.
+pub(crate) struct StaleSearch<'a> {
+    pub(crate) dictionary: &'a Dictionary,
+    pub(crate) scratch: Dictionary,
+    pub(crate) work: usize,
+}
+
+impl StaleSearch<'_> {
+    pub(crate) const fn is_exhausted(&self) -> bool {
+        MAX_WORK < self.work
+    }
+
+    pub(crate) fn value(&self, cell: Cell) -> Option<Value> {
+        (cell != Cell::UNREADABLE).then(|| self.dictionary.value(cell))
+    }
+
+    pub(crate) fn pattern(&self, cells: &[Cell]) -> Pattern {
+        cells.iter().map(|cell| self.value(*cell)).collect()
+    }
+
+    /// Returns the value that represents all that `=` treats as equal to this one.
+    pub(crate) fn common(&mut self, value: &Value) -> Value {
+        if matches!(value, Value::Text(text) if text.starts_with(|it: char| it.is_ascii_alphabetic()))
+        {
+            return value.clone();
+        }
+        let cell = self.scratch.cell(value);
+        let cell = self.scratch.common(cell);
+        self.scratch.value(cell)
+    }
+
+    /// Returns true unless a cell differs from its wanted value.
+    pub(crate) fn may_have(&mut self, cells: &[Cell], wanted: &[Option<Value>]) -> bool {
+        cells.iter().zip(wanted).all(|(cell, wanted)| {
+            wanted.is_none() || self.may_equal(self.value(*cell).as_ref(), wanted.as_ref())
+        })
+    }
+
+    pub(crate) fn is_wanted(&mut self, row: &StaleRow, wanted: &Wanted) -> bool {
+        let mut cells = row.cells.iter().zip(&wanted.cells);
+        may_be_same(&row.key, &wanted.key)
+            && cells.all(|(cell, wanted)| self.may_equal(cell.as_ref(), wanted.as_ref()))
+    }
+
+    fn may_equal(&mut self, one: Option<&Value>, other: Option<&Value>) -> bool {
+        one.zip(other).is_none_or(|(one, other)| self.common(one) == self.common(other))
+    }
+}
+
+/// Returns true unless two patterns have different values in a place.
+pub(crate) fn may_be_same(one: &[Option<Value>], other: &[Option<Value>]) -> bool {
+    one.iter().zip(other).all(|(one, other)| one.is_none() || other.is_none() || one == other)
+}
