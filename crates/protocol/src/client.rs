@@ -246,7 +246,9 @@ impl Client {
             return self.problem.clone();
         }
         let problem = self.problem.clone().or_else(|| self.silence());
-        problem.or_else(|| self.delay()).or_else(|| self.disagreement().map(Into::into))
+        problem
+            .or_else(|| self.delay())
+            .or_else(|| self.disagreement().or(self.closure()).map(Into::into))
     }
 
     /// Returns the connection to the nodes, once they are found.

@@ -113,6 +113,8 @@ pub struct PulseNotes {
     pub sent: Option<Position>,
     /// For a follower of a slice, the sum over its events up to there.
     pub sum: Option<SliceSum>,
+    /// For a follower of a slice, true if a part of it is closed until the views are repaired.
+    pub is_closed: bool,
 }
 
 impl PulseNotes {
@@ -134,6 +136,9 @@ impl PulseNotes {
         }
         if let Some(sum) = self.sum {
             let _ = write!(out, ",\"sum\":\"{sum}\"");
+        }
+        if self.is_closed {
+            out.push_str(",\"closed\":true");
         }
         out.push_str("}\n\n");
     }

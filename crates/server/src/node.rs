@@ -28,7 +28,7 @@ use crate::metrics::Metrics;
 use crate::reactions::Reactions;
 use crate::server::{NodeSetup, ServeError};
 use crate::status::Status;
-use crate::views::{Archive, MemoryBudget, Views, ViewsState};
+use crate::views::{Archive, LogStreams, MemoryBudget, Views, ViewsState};
 use crate::writer::{LogChange, NodeLog, Publish, Writer, WriterSetup};
 pub use ahead::TimeAhead;
 pub(crate) use app::module_of;
@@ -110,7 +110,12 @@ impl Node {
         if region.is_some() {
             archive.keep_all();
         }
-        let (views, folding) = Views::start(archive, setup.make_engine)?;
+        let streams = LogStreams(log.reader()?.into());
+        let (views, folding) = Views::start(archive, move || {
+            let mut engine = (setup.make_engine)()?;
+            engine.set_stream_reader(streams);
+            Ok(engine)
+        })?;
         let metrics = Metrics::default();
         let publish = publisher(Arc::clone(&feed), views.clone());
         let writing = WriterSetup {

@@ -9,6 +9,7 @@ mod chain;
 mod journal;
 mod ledger;
 mod look;
+mod missing;
 mod report;
 mod settings;
 mod transaction;

@@ -129,6 +129,12 @@ impl Slice {
         Some(index.has(&self.reach, stream) || is_new && index.may_begin(&self.reach, stream))
     }
 
+    /// Returns true if a stream takes no commands of its user only because rights are closed, or has
+    /// come to take them just now.
+    pub(crate) fn may_open(&self, stream: &str) -> bool {
+        self.slices.state().index.as_ref().is_none_or(|index| index.may_open(&self.reach, stream))
+    }
+
     /// Returns true if events of some types may change the groups of users, or if events of the
     /// `own` types may change the group of their stream.
     pub(crate) fn may_change<'a>(
@@ -178,6 +184,11 @@ impl Following {
     /// Returns the change since the last one, or none if the index was dropped.
     pub(crate) fn next(&self) -> Option<SliceChange> {
         self.slices.state().index.as_mut()?.take_change(self.number)
+    }
+
+    /// Returns true if a part of the slice is closed until the views are repaired.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.slices.state().index.as_ref().is_some_and(|index| index.is_closed_for(self.number))
     }
 
     /// Returns true if the last change may have streams that are no longer in the slice.

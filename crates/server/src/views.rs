@@ -19,6 +19,7 @@ mod scans;
 mod second;
 mod snapshot;
 mod spill;
+mod streams;
 mod windowed;
 
 use std::collections::BTreeSet;
@@ -50,6 +51,7 @@ pub(crate) use past::Past;
 pub(crate) use point::{NotInLog, PointInTime};
 use scans::LatestQuery;
 use spill::Spilling;
+pub(crate) use streams::LogStreams;
 
 /// How long the start of a node waits for its views, so that the first requests find them.
 const START_TIMEOUT: Duration = Duration::from_millis(500);

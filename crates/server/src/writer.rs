@@ -139,6 +139,14 @@ pub enum WriteError {
     /// the rows that a decider reads.
     #[error("the views do not have the latest events yet: send the same again")]
     ViewsLate,
+    /// The decider has read a row that a quarantined event makes stale. No answer is stored.
+    #[error("the rules read a stale row, since {0}: send the same again once the view is repaired")]
+    RowStale(everview_core::Stale),
+    /// An end user's right to the stream is closed. No answer is stored.
+    #[error(
+        "the stream `{0}` is closed until an operator repairs the views: send the same again then"
+    )]
+    SliceClosed(String),
     /// The rules of the module are being loaded, or are busy with other commands.
     #[error("the rules are not ready for this command yet: send the same again")]
     RulesLate,

@@ -11,7 +11,8 @@ export function application({ version, receiver }) {
   const signs = { Deposited: 1, Rewarded: 1, Withdrawn: -1 };
   return {
     views: {
-      members: { key: ["subject", "data.user"], on: { Joined: {}, Left: { delete: true } } },
+      // Events with the version in their type are malformed. The next version repairs that by not reading them.
+      members: { key: ["subject", "data.user"], on: { Joined: {}, [`Left, Expelled${version}`]: { delete: true } } },
       accounts: {
         key: "subject",
         group: "team",
@@ -23,7 +24,13 @@ export function application({ version, receiver }) {
           ...(hidesClosed && { Closed: { set: { closed: "TRUE" } } }),
         },
       },
-      names: { key: "data.name", on: { Claimed: { set: { account: "subject", claim: "data.mark", due: "time" } } } },
+      names: {
+        key: "data.name",
+        on: {
+          Claimed: { set: { account: "subject", claim: "data.mark", due: "time" } },
+          [`Misdated${version}`]: { set: { due: "datetime(data.day)" } },
+        },
+      },
       payouts: { key: "data.mark", on: { Withdrawn: { set: { account: "subject", cents: "data.cents" } } } },
     },
     slices: {

@@ -60,8 +60,8 @@ export class Model {
     for (const { type, data } of this.#eventsOf(group, at)) {
       if (type === "Joined") members.add(data.user);
       if (type === "Left") members.delete(data.user);
-      // A removal that names no user is quarantined, which closes the group.
-      if (type === "Left" && !data.user) return false;
+      // A removal that names no user is quarantined, and may mean any member. The group in a token stays.
+      if (type === `Expelled${version}`) return teams.includes(group) && account !== undefined;
     }
     return members.has(name) || (teams.includes(group) && (account !== undefined || members.size > 0));
   }

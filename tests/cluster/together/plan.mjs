@@ -17,9 +17,10 @@ import * as devices from "./steps/devices.mjs";
 import * as erasures from "./steps/erasures.mjs";
 import * as faults from "./steps/faults.mjs";
 import * as people from "./steps/people.mjs";
+import * as quarantine from "./steps/quarantine.mjs";
 import * as releases from "./steps/releases.mjs";
 
-const STEPS = { ...backups, ...damage, ...devices, ...erasures, ...faults, ...people, ...releases, ...batches };
+const STEPS = { ...backups, ...damage, ...devices, ...erasures, ...faults, ...people, ...quarantine, ...releases, ...batches };
 
 const STORES = [
   { store: "one node", isCluster: false, createStore: () => new Disk() },

@@ -41,6 +41,12 @@ impl Client {
         self.identity = Identity { name: Some(decoded(name)), has_slice: slice.is_some(), tag };
     }
 
+    /// Returns a sentence if the node has closed a part of the slice.
+    pub(super) fn closure(&self) -> Option<&'static str> {
+        let text = "a part of this user's data is closed until an operator repairs the views";
+        self.link()?.decoder.notes.is_closed.then_some(text)
+    }
+
     /// Returns true if a new link has to follow a slice.
     pub(super) const fn needs_slice(&self) -> bool {
         self.identity.has_slice && self.filter.is_none()

@@ -220,6 +220,7 @@ impl Decoder {
                 followers: number(data, "followers"),
                 sent: number(data, "sent").map(Position::new),
                 sum: data.get("sum").and_then(|text| SliceSum::parse(&text.as_str()?)),
+                is_closed: data.get("closed").is_some_and(|it| it.text() == "true"),
             };
         }
         let needed = |found: Option<u64>, expected| found.ok_or_else(|| self.wrong(expected));

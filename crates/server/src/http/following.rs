@@ -249,6 +249,7 @@ pub(super) fn heartbeat(
     if is_limited {
         (pulse.position, pulse.digest) = (Position::START, Digest::default());
     }
+    notes.is_closed = own.is_closed;
     (notes.sent, notes.sum) = (own.sent, own.sum);
     notes.write(&pulse, &mut text);
     text.into()

@@ -217,6 +217,17 @@ impl From<WriteError> for Problem {
             WriteError::ViewsLate | WriteError::RulesLate => {
                 Self::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", detail).for_limited(None)
             }
+            WriteError::RowStale(stale) => {
+                let discreet = "the rules read a row that is stale until an operator repairs the \
+                                views: send the same again then";
+                Self::new(StatusCode::SERVICE_UNAVAILABLE, "row-stale", detail)
+                    .with("view", stale.view)
+                    .with("position", stale.event.map(everview_core::Position::get))
+                    .for_limited(Some(discreet))
+            }
+            WriteError::SliceClosed(_) => {
+                Self::new(StatusCode::SERVICE_UNAVAILABLE, "slice-closed", detail).for_limited(None)
+            }
             WriteError::Reserved(_) => Self::new(StatusCode::FORBIDDEN, "name-reserved", detail),
             WriteError::Event(_) => {
                 Self::new(StatusCode::UNPROCESSABLE_ENTITY, "event-invalid", detail)

@@ -41,6 +41,7 @@ type FailureKind = (u16, Option<&'static str>);
 pub(crate) struct Requests {
     all: Counter,
     slow: Counter,
+    stale: Counter,
     failed: Family<[(&'static str, u16); 1], Counter>,
     /// Each kind has its own, so that a flood of one hides no other.
     paces: Mutex<BTreeMap<FailureKind, Pace>>,
@@ -63,6 +64,7 @@ impl Requests {
             return;
         }
         self.failed.get_or_create(&[("status", status)]).inc();
+        self.stale.inc_by((code == Some("row-stale")).into());
         // Conflicts and rejections are answers like any other, and browsers ask for all sorts of files.
         if status == 412 || code == Some("command-rejected") || (status, method) == (404, "GET") {
             return;
@@ -101,6 +103,7 @@ impl Requests {
         }
         registry.register("requests", "Requests that were answered", self.all.clone());
         registry.register("slow_requests", "Answers that took over a second", self.slow.clone());
+        registry.register("stale_commands", "Commands that met a stale row", self.stale.clone());
         registry.register("failed_requests", "Answers with an error", self.failed.clone());
     }
 }

@@ -8,7 +8,7 @@ use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use everview_core::command::{Command, DispatchError, Outcome};
-use everview_core::{Key, Row, Timestamp};
+use everview_core::{Key, Row, Stale, Timestamp};
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
 use tokio::sync::oneshot;
 use ureq::Agent;
@@ -46,6 +46,8 @@ pub(super) enum Ending {
     Rejected(String),
     /// The row has changed or the node is not able now, which does not count against the work.
     Postponed,
+    /// Its row, or one that the rules read, is stale.
+    Stale(Stale),
     Failed {
         reason: String,
         /// The fewest milliseconds until the next attempt, or none if that would not help.
@@ -105,6 +107,7 @@ impl DueWork {
             Err(error) => error,
         };
         match &error {
+            WriteError::RowStale(stale) => Ending::Stale(stale.clone()),
             WriteError::Precondition { .. }
             | WriteError::ViewsLate
             | WriteError::RulesLate

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use everview_core::{Delta, Key, Row, Timestamp};
+use everview_core::{Delta, Key, Row, Stale, Timestamp};
 use everview_protocol::definitions::reactions::Reaction;
 
 use super::action::{DueWork, Ending};
@@ -13,6 +13,7 @@ use super::chain::{Chain, ChainCounts};
 use super::journal::Journal;
 use super::ledger::{Id, LedgerChange, Outcome, Work, WorkState, WorkTrouble, shortened};
 use super::look::{Cause, Columns, Look, Sight, key_id};
+use super::missing::MissingRows;
 use super::transaction::OpenTransaction;
 
 /// The most work of a reaction that is under way at a time. Each command may need a commit of its own,
@@ -28,6 +29,9 @@ const LONGEST_PAUSE_MILLIS: i64 = 3_600_000;
 
 /// The pause of work that the node could not try.
 const POSTPONED_MILLIS: i64 = 100;
+
+/// The pause before a stale row is looked at again. New definitions end it at once.
+const STALE_MILLIS: i64 = 2_000;
 
 /// The most events that are revisited in a turn.
 const REVISITS: usize = 1_000;
@@ -121,6 +125,7 @@ impl Agenda {
             sought: seeks.then(|| ledger.by_key.keys().copied().collect()),
             revisited: self.lost.keys().copied().take(REVISITS).collect(),
             due: due.take(if may_act && self.is_located { free } else { 0 }).collect(),
+            start: (!ledger.wants_old).then_some(self.cursor),
             sight: Sight::default(),
             problem: None,
         }
@@ -134,7 +139,8 @@ impl Agenda {
             self.problem = problem;
             return Vec::new();
         }
-        let Sight { columns, changes, appeared, is_at_head, found, rows } = sight;
+        let Sight { columns, changes, appeared, is_at_head, found, rows, missing, gone_missing } =
+            sight;
         let view = Id::of(&turn.definitions, reaction.view.as_bytes());
         let has_moved = self.cursor < open.reached();
         self.open = open;
@@ -144,6 +150,7 @@ impl Agenda {
             self.follow(turn, (&columns, view), cause, delta);
         }
         self.cursor = cursor;
+        self.note_missing(turn, view, gone_missing);
         if turn.journal.ledger(&self.name).wants_old && !wants_old {
             turn.journal.change(&self.name, LedgerChange::Cursor(cursor));
         }
@@ -151,7 +158,7 @@ impl Agenda {
             self.find_again(turn, view, cause, &keys);
         }
         if is_at_head && sought.is_some() {
-            self.locate(turn, (&columns, view), &found);
+            self.locate(turn, (&columns, view), &found, &missing);
         }
         let columns = Arc::new(columns);
         let start = |((id, _), row)| self.start(turn, (&reaction, &columns), id, row);
@@ -189,6 +196,41 @@ impl Agenda {
         let work = Work { key, position, time, view: view.1, chain, trouble };
         turn.journal.change(&self.name, LedgerChange::Note(id, work));
         self.plan(turn, view.0, id, (delta.key, row));
+    }
+
+    /// Makes work of rows that may be missing. Like old rows, they have no event that made them appear.
+    fn note_missing(&mut self, turn: &mut Turn<'_>, view: Id, rows: MissingRows) {
+        for (key, row) in rows {
+            if !turn.journal.ledger(&self.name).by_key.contains_key(&key) {
+                let name = format!("{key} missing {} {}", self.cursor, self.name);
+                let id = Id::of(&turn.salt, name.as_bytes());
+                let chain = Chain::begun_by(id);
+                let work = Work {
+                    key: Some(key),
+                    position: 0,
+                    time: turn.now,
+                    view,
+                    chain,
+                    trouble: None,
+                };
+                turn.journal.change(&self.name, LedgerChange::Note(id, work));
+                self.rows.insert(id, (row.key, None));
+                self.hold(turn, id, &row.cause);
+            }
+        }
+    }
+
+    /// Lets work wait for a stale row.
+    fn hold(&mut self, turn: &mut Turn<'_>, id: Id, stale: &Stale) {
+        let work = self.work(turn, id).filter(|work| work.state() != WorkState::Failed);
+        let Some(work) = work else { return };
+        // The journal keeps the reason, and must not have values.
+        let held = WorkTrouble::new(WorkState::Held, &format!("a row is stale, since {stale:#}"));
+        if work.trouble.is_none_or(|known| known.reason != held.reason) {
+            let held = WorkTrouble { next: turn.now, ..held };
+            turn.journal.change(&self.name, LedgerChange::Trouble(id, Some(held)));
+        }
+        self.enqueue(id, Some((turn.now + STALE_MILLIS, work.position)));
     }
 
     fn leave(&mut self, turn: &mut Turn<'_>, (key, id): (Id, Id), cause: Cause) {
@@ -240,7 +282,11 @@ impl Agenda {
         }
         let due = columns.due(row);
         let held = due.as_ref().err().map(|reason| WorkTrouble::new(WorkState::Held, reason));
-        if held != work.trouble && (held.is_some() || work.state() == WorkState::Held) {
+        // Only the next attempt shows whether a row is still stale.
+        let may_be_stale = work.is_stale()
+            && matches!(due, Ok(due) if due.is_none_or(|due| due.millis() <= turn.now));
+        let is_released = work.state() == WorkState::Held && !may_be_stale;
+        if held != work.trouble && (held.is_some() || is_released) {
             turn.journal.change(&self.name, LedgerChange::Trouble(id, held));
         }
         let time = due.ok()?.map_or(0, Timestamp::millis);
@@ -255,6 +301,7 @@ impl Agenda {
         turn: &mut Turn<'_>,
         view: (&Columns, Id),
         found: &BTreeMap<Id, (Key, Row)>,
+        missing: &MissingRows,
     ) {
         let open = turn.journal.ledger(&self.name).open.keys();
         let unknown: Vec<Id> = open.filter(|id| !self.rows.contains_key(id)).copied().collect();
@@ -265,11 +312,17 @@ impl Agenda {
                 self.plan(turn, view.0, id, (Arc::clone(key), row));
             } else if self.flights.values().any(|flying| *flying == id) {
                 // Its end is recorded when it comes.
+            } else if let Some(row) = work.key.and_then(|key| missing.get(&key)) {
+                self.rows.insert(id, (Arc::clone(&row.key), None));
+                self.hold(turn, id, &row.cause);
             } else if work.key.is_none() || work.view == view.1 {
                 // Only an erasure removes a row without an event.
                 self.finish(turn, id, Outcome::Left);
             } else if work.state() == WorkState::Failed {
                 // The operator knows of it.
+            } else if work.position == 0 && work.is_stale() {
+                // The repair has shown that there is no such row.
+                self.finish(turn, id, Outcome::Left);
             } else if work.position == 0 {
                 self.lose(turn, id);
             } else {
@@ -289,10 +342,14 @@ impl Agenda {
     /// Gives lost work the row that its event makes appear now, if there is no doubt which that is.
     fn find_again(&mut self, turn: &mut Turn<'_>, view: Id, cause: Cause, keys: &[Key]) {
         let lost = self.lost.remove(&cause.position).unwrap_or_default();
+        let names: BTreeSet<Id> = keys.iter().map(|key| key_id(&turn.salt, key)).collect();
         for &id in &lost {
             let Some(work) = self.work(turn, id) else { continue };
+            // Events that were quarantined before have removed its row, or kept it from appearing.
+            let has_left = work.key.is_some_and(|key| names.contains(&key))
+                || keys.is_empty() && work.is_stale();
             match keys {
-                _ if cause.is_erased => self.finish(turn, id, Outcome::Left),
+                _ if cause.is_erased || has_left => self.finish(turn, id, Outcome::Left),
                 [key] if lost.len() == 1 => {
                     let name = key_id(&turn.salt, key);
                     if turn.journal.ledger(&self.name).by_key.contains_key(&name) {
@@ -315,10 +372,10 @@ impl Agenda {
         turn: &mut Turn<'_>,
         (reaction, columns): (&Arc<Reaction>, &Arc<Columns>),
         id: Id,
-        row: Option<Row>,
+        row: Result<Option<Row>, Stale>,
     ) -> Option<DueWork> {
         let (key, work) = (Arc::clone(&self.rows.get(&id)?.0), self.work(turn, id)?);
-        let Some(row) = row else {
+        let Some(row) = row.map_err(|stale| self.hold(turn, id, &stale)).ok()? else {
             self.enqueue(id, None);
             self.rows.remove(&id);
             self.is_located = false;
@@ -348,6 +405,10 @@ impl Agenda {
             }
             (_, Some(Work { key: None, .. })) => self.finish(turn, id, Outcome::Left),
             (Ending::Postponed, _) => next += POSTPONED_MILLIS,
+            (Ending::Stale(stale), _) => {
+                self.hold(turn, id, stale);
+                next += STALE_MILLIS;
+            }
             (Ending::Failed { reason, wait }, Some(work)) => {
                 let attempts = work.trouble.map_or(0, |trouble| trouble.attempts) + 1;
                 let wait = wait.filter(|_| attempts < most);

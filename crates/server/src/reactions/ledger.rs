@@ -60,6 +60,11 @@ pub(super) struct Work {
 }
 
 impl Work {
+    /// Returns true if it waits for a stale row. Other held work has no next attempt.
+    pub(super) fn is_stale(&self) -> bool {
+        self.trouble.as_ref().is_some_and(|it| it.state == WorkState::Held && 0 < it.next)
+    }
+
     pub(super) fn state(&self) -> WorkState {
         self.trouble.as_ref().map_or(WorkState::Waiting, |trouble| trouble.state)
     }
@@ -73,7 +78,7 @@ pub(super) enum WorkState {
     Failed,
     /// It has failed, and is tried again.
     Retrying,
-    /// Its row lacks a time or a stream, and may get one.
+    /// Its row lacks a time or a stream, and may get one. Or a row that it needs is stale.
     Held,
     /// It waits for its time, or is under way.
     Waiting,

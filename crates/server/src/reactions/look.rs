@@ -7,11 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_core::{Delta, Digest, Engine, Key, Position, Read, Row, Timestamp, Value, View};
+use everview_core::{Delta, Digest, Engine, Key, Position, Read, Row, Stale, Timestamp, Value, View};
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
 
 use super::chain::Chain;
 use super::ledger::Id;
+use super::missing::MissingRows;
 use super::settings::Unfit;
 use super::transaction::OpenTransaction;
 use crate::command_line::output::json::push_value;
@@ -151,6 +152,8 @@ pub(super) struct Look {
     pub(super) revisited: Vec<u64>,
     /// The work whose time may have come, with its key.
     pub(super) due: Vec<(Id, Key)>,
+    /// The cursor before this look, or none if the rows there are work too.
+    pub(super) start: Option<u64>,
     pub(super) sight: Sight,
     /// Why the view cannot be followed. Nothing else counts then.
     pub(super) problem: Option<String>,
@@ -167,8 +170,11 @@ pub(super) struct Sight {
     /// True if the cursor has reached the head. Only then are there `found` and `rows`.
     pub(super) is_at_head: bool,
     pub(super) found: BTreeMap<Id, (Key, Row)>,
-    /// The row of each piece of due work.
-    pub(super) rows: Vec<Option<Row>>,
+    /// The row of each piece of due work, unless it is stale.
+    pub(super) rows: Vec<Result<Option<Row>, Stale>>,
+    /// The rows that may be missing at the head, and those of them that are new work.
+    pub(super) missing: MissingRows,
+    pub(super) gone_missing: MissingRows,
 }
 
 /// The subscription to each view that has reactions.
@@ -209,7 +215,7 @@ impl Subscriptions {
         }
         for look in looks.iter_mut().filter(|look| look.problem.is_none()) {
             let seen = self.revisit(look, past).and_then(|()| past.go_to(past.head));
-            look.problem = seen.err();
+            look.problem = seen.and_then(|()| look.find_missing(past, salt)).err();
             look.check_budget(past.engine());
             if look.cursor == past.head.get() && look.problem.is_none() {
                 look.read_rows(past.engine(), salt);
@@ -340,7 +346,10 @@ impl Look {
     fn read_rows(&mut self, engine: &Engine, salt: &[u8; 32]) {
         let Self { reaction, sought, due, sight, .. } = self;
         let view = engine.view(&reaction.view);
-        let row = |(_, key): &(Id, Key)| view?.get(key).filter(|row| !is_erased(engine, key, row));
+        let row = |(_, key): &(Id, Key)| match engine.stale_row(&reaction.view, key) {
+            Some(stale) => Err(stale),
+            None => Ok(view.and_then(|it| it.get(key)).filter(|row| !is_erased(engine, key, row))),
+        };
         (sight.is_at_head, sight.rows) = (true, due.iter().map(row).collect());
         if let Some(sought) = sought.as_ref().filter(|sought| !sought.is_empty()) {
             sight.found = locate(engine, &reaction.view, salt, sought);

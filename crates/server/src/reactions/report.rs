@@ -73,7 +73,7 @@ impl Summary {
             let troubles = [
                 (failed, "has work that failed and waits for an operator"),
                 (retrying, "has work that failed and is tried again"),
-                (held, "has rows without a time or a stream"),
+                (held, "has rows without a time or a stream, or stale ones"),
             ];
             let troubles = troubles.into_iter().filter(|(count, _)| 0 < *count);
             for (count, text) in stopped.into_iter().chain(troubles) {

@@ -4,6 +4,7 @@
 //! of it. Only when one takes its change are the rights looked at. So a slow follower costs no more
 //! than its slice, and never gets a stream that it has had a right to only in between.
 
+mod closed;
 mod erasure;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -13,6 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use everview_core::Position;
+use everview_protocol::definitions::slices::STREAMS;
 use everview_protocol::wire::SliceSum;
 
 use super::closing::Closed;
@@ -76,6 +78,8 @@ pub(super) struct Index {
     /// The users whose rows have changed since their followers were last given their groups.
     moved_users: BTreeSet<String>,
     closed: Closed,
+    /// The groups that have closed streams.
+    closed_groups: BTreeSet<String>,
     followers: BTreeMap<usize, Follower>,
     /// The followers by group, by user, and by the part of a pattern before its `*`.
     by_group: Lists,
@@ -218,10 +222,7 @@ impl Index {
         let users = take(&mut self.moved_users);
         let mut followers: Vec<_> = users.iter().flat_map(|user| self.by_user.get(user)).collect();
         if closed != self.closed {
-            let rows = closed.streams.symmetric_difference(&self.closed.streams);
-            let names = closed.names.symmetric_difference(&self.closed.names);
-            let names = names.chain(rows.map(|(stream, _)| stream));
-            self.unsettled.extend(names.filter_map(|name| self.numbers.get(name.as_str())));
+            self.unsettled.extend(self.streams_closed_otherwise(&closed));
             (followers, self.closed) = (self.followers.keys().copied().collect(), closed);
         }
         for number in take(&mut self.unsettled) {
@@ -230,17 +231,13 @@ impl Index {
         for number in followers {
             self.settle_follower(number);
         }
+        self.closed_groups = self.find_closed_groups();
     }
 
     fn settle_stream(&mut self, number: usize) {
         let stream = &mut self.streams[number];
-        let Closed { names, streams, .. } = &self.closed;
-        let is_closed = |group: &str| {
-            names.contains(&*stream.name)
-                || !streams.is_empty() && streams.contains(&((*stream.name).into(), group.into()))
-        };
         let group = match &stream.rows[..] {
-            [(group, _)] if !is_closed(group) => Some(Arc::clone(group)),
+            [(group, _)] if !self.closed.has_stream(&stream.name, group) => Some(Arc::clone(group)),
             _ => None,
         };
         if stream.rows.len() > 1 {
@@ -292,14 +289,12 @@ impl Index {
 impl Index {
     /// Returns the groups of a user that are not closed.
     pub(super) fn groups_of(&self, reach: &Reach) -> BTreeSet<String> {
-        let Closed { is_all, names, members, .. } = &self.closed;
-        let Some(user) = reach.user.as_ref().filter(|user| !is_all && !names.contains(*user))
-        else {
+        let Some(user) = reach.user.as_ref().filter(|_| !self.closed.is_all) else {
             return BTreeSet::new();
         };
         let rows = self.members.get(user).into_iter().flatten().map(|(group, _)| group.to_string());
-        let open = rows.filter(|group| !members.contains(&(user.clone(), group.clone())));
-        open.chain(reach.groups.iter().cloned()).filter(|group| !names.contains(group)).collect()
+        let open = rows.filter(|group| !self.closed.has_member(user, group));
+        open.chain(reach.groups.iter().cloned()).collect()
     }
 
     fn stream(&self, name: &str) -> Option<&Stream> {
@@ -316,7 +311,8 @@ impl Index {
     /// Returns true if a user may begin a stream that is not in their slice. Patterns also say which
     /// names they may take.
     pub(super) fn may_begin(&self, reach: &Reach, name: &str) -> bool {
-        let is_free = self.stream(name).is_none_or(|stream| stream.rows.is_empty());
+        let is_free = self.stream(name).is_none_or(|stream| stream.rows.is_empty())
+            && self.closed.missing(STREAMS, name).next().is_none();
         self.has_groups && reach.streams.is_empty() && is_free
     }
 

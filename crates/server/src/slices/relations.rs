@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use everview_core::{Changeover, Definitions, Delta, Engine, Position, Read};
 use everview_protocol::definitions::slices::{MEMBERS, STREAMS};
 
-use super::closing::{Closed, Closing, RELATIONS, has_rights, pair_of};
+use super::closing::{Closed, RELATIONS, has_rights, pair_of};
 use super::index::{GainedRight, Index, RightsAfter};
 use super::{Slices, State, TypeEffect};
 use crate::views::{Archive, ErasurePlan};
@@ -19,7 +19,6 @@ pub(crate) struct Relations {
     seen: Option<(Position, Definitions)>,
     /// The subscriptions to the relations of streams and of members.
     subscriptions: [Option<u64>; 2],
-    closing: Closing,
     /// True if the engine may know more now, at the same position.
     is_stale: bool,
     bytes: u64,
@@ -70,12 +69,11 @@ impl Relations {
             .gained_right(&after, |name| plan.slots.contains_key(name))
     }
 
-    /// Takes erased streams out of all slices. `closing` belongs to the engine without them.
-    pub(crate) fn erase(&mut self, plan: &ErasurePlan, closing: Closing) {
+    /// Takes erased streams out of all slices.
+    pub(crate) fn erase(&mut self, plan: &ErasurePlan) {
         if let Some(index) = &mut self.slices.state().index {
             plan.slots.keys().for_each(|stream| index.erase(stream));
         }
-        self.closing = closing;
         self.look_again();
     }
 
@@ -106,14 +104,13 @@ impl Relations {
             }
             seen => {
                 self.slices.state().effects.clear();
-                (*seen, self.closing) =
-                    (Some((head, engine.definitions().clone())), Closing::default());
+                *seen = Some((head, engine.definitions().clone()));
             }
         }
         self.is_stale = false;
         let [streams, members] = &mut self.subscriptions;
         let (streams, members) = (poll(engine, STREAMS, streams), poll(engine, MEMBERS, members));
-        let closed = self.closing.update(engine, &mut *archive.log);
+        let closed = Closed::of(engine);
 
         let mut state = self.slices.state();
         let State { index, effects, .. } = &mut *state;

@@ -75,6 +75,16 @@ fn found(engine: &Engine, slices: &Slices) -> Vec<ViewsNotice> {
         Some(ViewsNotice { name: name.into(), text, line })
     };
     let left_out = engine.views().filter_map(left_out);
+    let names: Vec<_> = engine.views().map(View::name).collect();
+    let basis = engine.basis(&names);
+    let stale = basis.quarantine().filter_map(|(name, events)| {
+        let first = events.first()?;
+        let text = format!(
+            "the view `{name}` has quarantined events, first {first}. Commands and reactions that \
+             read their rows wait: change the view or add an upcaster, so that they are folded"
+        );
+        Some(ViewsNotice::plain(text.clone(), text))
+    });
     let differing = engine.view(slices::STREAMS).map(|_| slices::notices(engine.definitions()));
     let differing =
         differing.into_iter().flatten().map(|text| ViewsNotice::plain(text.clone(), text));
@@ -82,7 +92,7 @@ fn found(engine: &Engine, slices: &Slices) -> Vec<ViewsNotice> {
     let closed = slices.notices().into_iter();
     let closed = closed.map(|(name, text)| ViewsNotice { name, text, line: line.into() });
     let first = refused.into_iter().chain(closed).chain(differing);
-    first.chain(warnings).chain(unmatched).chain(left_out).take(MAX_NOTICES).collect()
+    first.chain(warnings).chain(unmatched).chain(left_out).chain(stale).take(MAX_NOTICES).collect()
 }
 
 impl Views {

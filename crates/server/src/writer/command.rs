@@ -48,6 +48,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             Ok(outcome) => Some(Ok(outcome)),
             Err(Halt::Error(error)) => Some(Err(error)),
             Err(Halt::NotYet(NotYet::LateViews)) => Some(Err(WriteError::ViewsLate)),
+            Err(Halt::NotYet(NotYet::Stale(stale))) => Some(Err(WriteError::RowStale(stale))),
             Err(Halt::NotYet(NotYet::OpenGroup)) => None,
         }
     }
@@ -134,6 +135,9 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         }
         match slice.may_send(stream, group.version(stream, log)? == 0, group.after) {
             Some(true) => Ok(()),
+            Some(false) if slice.may_open(stream) => {
+                Err(WriteError::SliceClosed(stream.clone()).into())
+            }
             // A refusal is for good, and any event may bring the stream into the slice.
             Some(false) if 0 < group.len() => Err(Halt::NotYet(NotYet::OpenGroup)),
             Some(false) => {

@@ -7,7 +7,7 @@ use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::time::Duration;
 
 use everview_core::command::RowAnswer;
-use everview_core::{Definitions, Engine, EventStore as _, Key, Value};
+use everview_core::{Definitions, Engine, EventStore as _, Key, Stale, Value};
 use everview_protocol::definitions;
 
 use super::group::Group;
@@ -17,12 +17,14 @@ use crate::views::Views;
 const PATIENCE: Duration = Duration::from_millis(100);
 
 /// Why a command cannot be decided now.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum NotYet {
     /// The open group may change what the command depends on.
     OpenGroup,
     /// The views are busy, or lack events of the log.
     LateViews,
+    /// A quarantined event may change a row that it reads.
+    Stale(Stale),
 }
 
 /// A row that must be in its view, with these values in some of its columns.
@@ -88,6 +90,10 @@ impl WriterViews {
                 Err(NotYet::LateViews)
             } else if types.iter().any(|event_type| basis.reads(event_type)) {
                 Err(NotYet::OpenGroup)
+            } else if let Some(stale) =
+                engine.stale_row(&view, &key).filter(|it| it.event.is_some())
+            {
+                Err(NotYet::Stale(stale))
             } else {
                 Ok(engine.row(&view, &key))
             });

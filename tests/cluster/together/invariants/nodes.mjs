@@ -23,11 +23,10 @@ export async function rowsEqualTheModelNowAndInThePast({ bank, ledger }, { log, 
   }
 }
 
-export async function onlyMalformedEventsAreQuarantined({ bank }, { model }) {
-  const malformed = model.ofType("Left").filter(({ data }) => !data.user);
+export async function noEventStaysQuarantined({ bank }) {
   for (const node of bank.nodes) {
     const { text } = await bank.demand("/metrics", { node });
-    assert.equal(Number(text.match(/^everview_quarantined_events (\d+)/m)[1]), malformed.length);
+    assert.equal(Number(text.match(/^everview_quarantined_events (\d+)/m)[1]), 0);
   }
 }
 

@@ -89,16 +89,6 @@ export const attachments = {
   },
 };
 
-/** A removal names no user, which closes its group for good. The traffic goes on with a new one. */
-export const malformedRemoval = {
-  async run(world, dice) {
-    const [group] = world.groups.splice(dice.below(world.groups.length), 1, world.newName("group"));
-    await world.append(["Joined", group, { user: dice.pick(world.devices).user.name }]);
-    await world.openAccount(group);
-    await world.append(["Left", group, {}]);
-  },
-};
-
 /** The second import has the first one's events too, as after an interruption. */
 export const importedFile = {
   async run(world, dice) {

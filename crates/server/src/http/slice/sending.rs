@@ -161,6 +161,7 @@ impl Sending {
         if self.unsent.is_empty() && self.heartbeat <= Instant::now() {
             self.heartbeat = Instant::now() + spread(self.pause);
             let mut notes = PulseNotes::default();
+            notes.is_closed = self.following.is_closed();
             (notes.sent, notes.sum) = (Some(self.position), Some(self.sum.with(self.sent)));
             let beat = heartbeat(&self.node, Followed::Slice, Limited(true), notes);
             text.push_str(&String::from_utf8_lossy(&beat));

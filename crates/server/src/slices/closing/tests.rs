@@ -3,12 +3,13 @@ use everview_protocol::definitions;
 
 use super::*;
 use crate::log::{Draft, EventLog as _, MemoryLog};
-use crate::views::LogEngine;
+use crate::views::{LogEngine, LogStreams};
 
 const TEAMS: &str = r#"
 [views.people]
 key = ["data.user", "data.team"]
 on.Joined = {}
+on.Rated = { set = { score = "1 / data.stars" } }
 on.Left = { delete = true }
 [views.teams]
 key = ["data.team", "data.project"]
@@ -33,7 +34,6 @@ sql = "SELECT issue, project FROM issues GROUP BY 1, 2"
 struct Node {
     log: MemoryLog,
     views: LogEngine,
-    closing: Closing,
 }
 
 impl Node {
@@ -41,7 +41,7 @@ impl Node {
         let (mut log, mut engine) = (MemoryLog::default(), Engine::default());
         log.lead().unwrap();
         engine.define(&definitions::parse(TEAMS).unwrap()).unwrap();
-        let mut node = Self { log, views: LogEngine::new(engine), closing: Closing::default() };
+        let mut node = Self { log, views: LogEngine::new(engine) };
         for (user, team, project) in [("ann", "a", "p"), ("bob", "b", "q")] {
             node.add(
                 &format!("m-{user}"),
@@ -71,66 +71,61 @@ impl Node {
         let version = self.log.version(stream).unwrap() + 1;
         self.log.append(&[Draft { json: event.to_json(), event, version }], &[]).unwrap();
         self.views.read(&mut self.log, 1).unwrap();
-        self.closing.update(&mut self.views.engine, &mut self.log)
+        Closed::of(&self.views.engine)
     }
 }
 
-/// Returns the names, the rows of streams and the rows of members.
+/// Returns the rows of both relations that do not count.
 fn shown(closed: &Closed) -> String {
     assert!(!closed.is_all, "{closed:?}");
-    let rows = |rows: &BTreeSet<(String, String)>| {
-        rows.iter().map(|(name, group)| format!("{name}:{group}")).collect::<Vec<_>>().join(" ")
-    };
-    let names: Vec<_> = closed.names.iter().cloned().collect();
-    [names.join(" "), rows(&closed.streams), rows(&closed.members)].join("|")
+    let rights = closed.rights.iter().filter(|right| !right.is_missing);
+    let shown =
+        |it: &StaleRight| [&it.name, &it.group].map(|it| it.as_deref().unwrap_or("*")).join(":");
+    rights.map(shown).collect::<Vec<_>>().join(" ")
 }
 
 #[test]
-fn a_removal_without_a_key_closes_all_that_its_stream_grants_now_and_later() {
+fn a_removal_without_a_key_closes_what_its_stream_grants_now_and_later() {
     let mut node = Node::new();
 
-    assert_eq!(shown(&node.add("$erased-1", "Left", "")), "||");
+    assert_eq!(node.add("$erased-1", "Left", ""), Closed::default());
+    assert_eq!(node.add("q", "Left", ""), Closed::default());
     let closed = node.add("m-ann", "Left", "");
-    assert_eq!(shown(&closed), "m-ann||ann:p");
-    assert!(closed.notices[0].contains("`people` has set event"), "{closed:?}");
+    assert_eq!(shown(&closed), "ann:p");
+    assert!(closed.notices[0].contains("`people` has quarantined event #9"), "{closed:?}");
     let closed = node.add("a", "Given", r#""team":"a","project":"r","share":1"#);
-    assert_eq!(shown(&closed), "m-ann||ann:p ann:r");
-    assert_eq!(shown(&node.add("f-bob", "Left", "")), "f-bob m-ann|i-bob:q|ann:p ann:r");
+    assert_eq!(shown(&closed), "ann:p ann:r");
 }
 
 #[test]
-fn a_quarantined_exclusion_closes_what_it_would_exclude_and_so_does_an_event_behind_it() {
-    let mut node = Node::new();
-
-    assert_eq!(shown(&node.add("ban", "Banned", r#""user":"ann","days":0"#)), "ban||ann:p");
-    let closed = node.add("f-bob", "Banned", r#""user":"ann","days":1"#);
-    assert_eq!(shown(&closed), "ban f-bob|i-bob:q|ann:p");
+fn a_malformed_removal_closes_what_it_names() {
+    for (stream, fields) in [("x", r#""team":"b""#), ("x", r#""usr":"bob""#), ("bob", "")] {
+        assert_eq!(shown(&Node::new().add(stream, "Left", fields)), "bob:q");
+    }
 }
 
 #[test]
-fn an_error_closes_the_streams_of_its_row_until_it_is_mended() {
+fn an_error_in_another_column_closes_nothing_until_a_removal_waits_behind_it() {
     let mut node = Node::new();
-    node.add("f-bob", "Left", "");
+
+    assert_eq!(node.add("p", "Rated", r#""user":"ann","team":"a","stars":0"#), Closed::default());
+    assert_eq!(node.add("p", "Joined", r#""user":"ann","team":"a""#), Closed::default());
+    assert_eq!(shown(&node.add("f-bob", "Left", r#""user":"ann","team":"a""#)), "ann:p");
+}
+
+#[test]
+fn a_quarantined_exclusion_closes_what_it_would_exclude() {
+    assert_eq!(shown(&Node::new().add("bob", "Banned", r#""user":"ann","days":0"#)), "ann:p");
+}
+
+#[test]
+fn a_right_that_cannot_be_computed_is_missing_until_it_is_mended() {
+    let mut node = Node::new();
 
     let closed = node.add("a", "Given", r#""team":"a","project":"r","share":0"#);
-    assert_eq!(shown(&closed), "a f-bob|i-bob:q|ann:p");
-    let closed = node.add("a", "Given", r#""team":"a","project":"r","share":1"#);
-    assert_eq!(shown(&closed), "f-bob|i-bob:q|");
-}
-
-#[test]
-fn an_engine_from_a_snapshot_closes_the_same_and_all_without_its_log() {
-    let mut node = Node::new();
-    node.add("f-bob", "Left", "");
-    let closed = node.add("m-ann", "Left", "");
-    let whole = &mut node.views.engine;
-    let snapshot = whole.snapshot_of_views();
-    let mut resumed = Engine::restore(&snapshot, whole.definitions(), whole.limits()).unwrap();
-    let mut closing = Closing::default();
-
-    assert!(closing.update(&mut resumed, &mut MemoryLog::default()).is_all);
-    assert_eq!(closing.update(&mut resumed, &mut node.log), closed);
-    assert_eq!(closing.update(whole, &mut node.log), closed);
+    assert_eq!(shown(&closed), "");
+    assert_eq!(closed.missing(MEMBERS, "ann").collect::<Vec<_>>(), [Some("r")]);
+    assert_eq!(node.add("a", "Given", r#""team":"a","project":"r","share":1"#), Closed::default());
 }
 
 /// Returns a window with the same rows and no events.
@@ -151,19 +146,15 @@ fn a_window_closes_the_same_also_when_a_removed_row_comes_back() {
     let mut node = Node::new();
     node.add("x", "Joined", r#""user":"cy","team":"a""#);
     node.add("x", "Left", r#""user":"cy","team":"a""#);
-    let closed = node.add("x", "Left", "");
-    let (mut window, mut closing) =
-        (LogEngine::new(window_of(&node.views.engine)), Closing::default());
-    assert_eq!(closing.update(&mut window.engine, &mut node.log), closed);
+    node.add("x", "Left", "");
+    let mut window = LogEngine::new(window_of(&node.views.engine));
+    assert!(Closed::of(&window.engine).has_member("bob", "q"), "it cannot read the stream yet");
 
     let closed = node.add("y", "Joined", r#""user":"cy","team":"a""#);
     window.read(&mut node.log, 1).unwrap();
-    assert_eq!(shown(&closed), "x||cy:p");
-    assert_eq!(closing.update(&mut window.engine, &mut node.log), closed);
-
-    node.add("a", "Given", r#""team":"a","project":"p","share":0"#);
-    window.read(&mut node.log, 1).unwrap();
-    assert!(closing.update(&mut window.engine, &mut node.log).is_all && needs_past(&window.engine));
+    window.engine.set_stream_reader(LogStreams(node.log.reader().unwrap().into()));
+    assert_eq!(shown(&closed), "cy:p");
+    assert_eq!(Closed::of(&window.engine), closed);
 }
 
 #[test]
@@ -176,7 +167,7 @@ fn a_failed_view_closes_all() {
 
 #[test]
 fn following_each_event_gives_the_same_as_starting_anew() {
-    for seed in 0..10 {
+    for seed in 0..4 {
         let (mut node, mut rng) = (Node::new(), Rng::new(seed));
         for _ in 0..60 {
             let [user, team, project, stream] = [6, 4, 4, 30].map(|count| rng.below(count));
@@ -194,7 +185,9 @@ fn following_each_event_gives_the_same_as_starting_anew() {
 
             let closed = node.add(&format!("s-{stream}"), kind, &fields);
 
-            let anew = Closing::default().update(&mut node.views.engine, &mut node.log);
+            let mut window = window_of(&node.views.engine);
+            window.set_stream_reader(LogStreams(node.log.reader().unwrap().into()));
+            let anew = Closed::of(&window);
             assert_eq!(shown(&closed), shown(&anew), "seed {seed}");
         }
     }

@@ -96,11 +96,7 @@ impl Index {
 
     /// Returns the streams that may be closed now and open afterwards.
     fn reopened_streams<'a>(&'a self, after: &'a Closed) -> impl Iterator<Item = &'a str> {
-        let names = self.closed.names.difference(&after.names);
-        let rows = self.closed.streams.difference(&after.streams).map(|(stream, _)| stream);
-        let all = if self.closed.is_all && !after.is_all { 0..self.streams.len() } else { 0..0 };
-        let numbers = names.clone().flat_map(|group| self.in_group.get(group)).chain(all);
-        names.chain(rows).map(String::as_str).chain(numbers.map(|it| &*self.streams[it].name))
+        self.streams_closed_otherwise(after).into_iter().map(|it| &*self.streams[it].name)
     }
 }
 

@@ -7,7 +7,7 @@ use everview_core::{Changeover, DefineError, Engine, EventParser, Position};
 
 use super::ErasurePlan;
 use crate::log::{LogError, LogReader, Record, erased_json};
-use crate::slices::closing::{Closed, Closing, has_rights, needs_past};
+use crate::slices::closing::{Closed, has_rights};
 use crate::views::Archive;
 use crate::views::second::{CATCHING_UP, has_more_failures, no_room};
 use crate::views::windowed::Windowed;
@@ -30,11 +30,8 @@ pub(in crate::views) struct ErasedViews {
     pub(in crate::views) windowed: Windowed,
     pub(in crate::views) archive: Archive,
     pub(in crate::views) changeover: Changeover,
-    pub(in crate::views) closing: Closing,
     /// The rights that were closed when it last reached the head.
     pub(in crate::views) closed: Closed,
-    /// True if it forgets no events, because errors under the relations have to be traced.
-    keeps_all: bool,
 }
 
 impl ErasedViews {
@@ -43,9 +40,7 @@ impl ErasedViews {
             windowed: Windowed::new(original.blank()?, Some(CATCHING_UP)),
             archive,
             changeover: Changeover::default(),
-            closing: Closing::default(),
             closed: Closed::default(),
-            keeps_all: needs_past(original),
         })
     }
 
@@ -65,7 +60,7 @@ impl ErasedViews {
         let is_needed = has_rights(original);
         let bytes = if is_needed { self.archive.budget.views() } else { bytes };
         self.windowed.folded.engine.set_memory_budget(bytes);
-        self.windowed.kept_after = self.keeps_all.then_some(Position::START).or(cursor);
+        self.windowed.kept_after = cursor;
         if self.windowed.has_chore() {
             self.windowed.work(&mut self.archive);
             self.windowed.retired = None;
@@ -79,15 +74,8 @@ impl ErasedViews {
         if engine.head() < original.head() {
             return Ok(false);
         }
-        if needs_past(engine) && engine.log().is_window() && !self.keeps_all {
-            self.windowed = Windowed::new(original.blank()?, Some(CATCHING_UP));
-            self.archive.clear();
-            self.closing = Closing::default();
-            self.keeps_all = true;
-            return Ok(false);
-        }
         let is_compared = self.changeover.step(original, engine, STEP_ROWS);
-        self.closed = self.closing.update(&mut self.windowed.folded.engine, &mut *self.archive.log);
+        self.closed = Closed::of(engine);
         Ok(is_compared && !self.windowed.has_chore())
     }
 

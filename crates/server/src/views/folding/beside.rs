@@ -6,7 +6,6 @@ use everview_core::{DefineError, DefineProblem, Position};
 
 use super::{Folding, IDLE_TIME, give_back_memory};
 use crate::logging;
-use crate::slices::closing::needs_past;
 use crate::views::far_past::KEEP_TIME;
 use crate::views::second::{Purpose, STEP_EVENTS, SecondEngine};
 use crate::views::{PastError, snapshot};
@@ -16,9 +15,6 @@ impl Folding {
     pub(super) fn plan(&mut self) {
         let is_recent = |time: &Instant| time.elapsed() < KEEP_TIME;
         self.whole_failed = self.whole_failed.filter(is_recent);
-        if needs_past(self.current.engine()) {
-            self.whole_needed = Some(Instant::now());
-        }
         self.run_waiting();
         self.drop_outdated_erasure();
         if self.whole_needed.take_if(|time| !is_recent(time)).is_some()
@@ -52,7 +48,7 @@ impl Folding {
     /// Returns the position after which events are wanted, if the engine has forgotten some of them.
     fn lacking(&self) -> Option<Position> {
         let (engine, may_try) = (self.current.engine(), self.whole_failed.is_none());
-        let wants_all = !self.waiting.is_empty() || may_try && needs_past(engine);
+        let wants_all = !self.waiting.is_empty();
         let cursor = self.cursor.filter(|_| may_try).map(|(position, _)| position);
         wants_all.then_some(Position::START).or(cursor).filter(|it| *it < engine.log().base())
     }

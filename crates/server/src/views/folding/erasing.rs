@@ -160,7 +160,7 @@ impl Folding {
         let questions = self.past.clear();
         self.current.change_over(views.windowed, views.changeover);
         self.archive.take_over(views.archive, &self.label);
-        self.relations.erase(&plan, views.closing);
+        self.relations.erase(&plan);
         self.update_slices();
         self.publish_state();
         self.state.send_modify(|state| state.is_current = true);

@@ -4,6 +4,7 @@ mod caused;
 mod leaks;
 mod rules;
 mod slices;
+mod stale;
 mod widening;
 
 use std::fs;

@@ -3,6 +3,7 @@
 mod commands;
 mod posts;
 mod removal;
+mod stale;
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
@@ -191,7 +192,7 @@ fn work_waits_for_the_time_that_its_row_has_now() {
     let report = node.reaction("notify", &[("done", 1), ("waiting", 2), ("held", 2)]);
     assert!(report["work"][0]["reason"].as_str().unwrap().ends_with("`due`, found NULL"));
     assert_eq!(report["work"][2]["due"], "2999-01-01T00:00:00.000Z");
-    node.wait_for_notice("`notify` has rows without a time or a stream: 2");
+    node.wait_for_notice("`notify` has rows without a time or a stream, or stale ones: 2");
     node.record(&[("Opened", "moved", PAST), ("Closed", "paid", ""), ("Opened", "no", PAST)]);
     node.reaction("notify", &[("done", 3), ("waiting", 0), ("held", 1), ("left", 1)]);
     assert_eq!(receiver.subjects(), ["moved", "no", "past"]);

@@ -193,7 +193,7 @@ fn doubtful_rights_are_closed_until_new_definitions_mend_them() {
     assert_eq!(shop.json(&admin(), "POST /events", "", keyless).0, 201);
     ann.reach(&[]);
     let notices = shop.json(&admin(), "GET /views", "", "").1["notices"].to_string();
-    for told in ["the stream `north` and the rights", "several groups", "`o-2`"] {
+    for told in ["the stream `north` in the group `north`", "several groups", "`o-2`"] {
         assert!(notices.contains(told), "{notices}");
     }
 

@@ -1,0 +1,72 @@
+//! The streams and users that closed rights concern.
+
+use std::collections::BTreeSet;
+
+use everview_protocol::definitions::slices::{MEMBERS, STREAMS};
+
+use super::Index;
+use crate::slices::Reach;
+use crate::slices::closing::Closed;
+
+impl Index {
+    /// Returns the streams that may be closed now and open with `other`, or the reverse.
+    pub(super) fn streams_closed_otherwise(&self, other: &Closed) -> Vec<usize> {
+        match self.closed.differing_streams(other) {
+            Some(names) => names.iter().filter_map(|it| self.numbers.get(*it)).copied().collect(),
+            None => (0..self.streams.len()).collect(),
+        }
+    }
+
+    /// Returns the groups of a user, with the closed ones.
+    fn all_groups<'a>(&'a self, user: &str, reach: &'a Reach) -> BTreeSet<&'a str> {
+        let rows = self.members.get(user).into_iter().flatten().map(|(group, _)| &**group);
+        rows.chain(reach.groups.iter().map(String::as_str)).collect()
+    }
+
+    /// Returns true if a repair of the views may let a user write a stream.
+    pub(in crate::slices) fn may_open(&self, reach: &Reach, name: &str) -> bool {
+        let Some(user) = &reach.user else { return false };
+        let rows = self.stream(name).map_or(&[][..], |stream| &stream.rows);
+        // With two groups that are certain, it is in no slice.
+        let certain = rows.iter().filter(|(group, _)| !self.closed.has(STREAMS, name, group));
+        let own = self.all_groups(user, reach);
+        let is_own = |group: &str| {
+            own.contains(group)
+                || self.closed.missing(MEMBERS, user).any(|it| it.is_none_or(|it| it == group))
+        };
+        self.closed.is_all
+            || certain.count() < 2
+                && (rows.iter().any(|(group, _)| is_own(group))
+                    || self.closed.missing(STREAMS, name).any(|group| group.is_none_or(is_own)))
+    }
+
+    /// Returns true if a part of a follower's slice is closed.
+    pub(in crate::slices) fn is_closed_for(&self, follower: usize) -> bool {
+        let follower = self.followers.get(&follower).filter(|_| !self.closed.notices.is_empty());
+        let Some(reach) = follower.map(|follower| &follower.reach) else { return false };
+        let Some(user) = &reach.user else { return false };
+        let is_closed = |group: &&str| {
+            self.closed_groups.contains(*group)
+                || self.closed.has_member(user, group) && reach.groups.iter().all(|it| it != group)
+        };
+        self.closed.is_all
+            || self.closed.missing(MEMBERS, user).next().is_some()
+            || self.all_groups(user, reach).iter().any(is_closed)
+    }
+
+    /// Returns the groups that have closed streams, or may lack some.
+    pub(super) fn find_closed_groups(&self) -> BTreeSet<String> {
+        let mut groups = BTreeSet::new();
+        for right in self.closed.of_streams() {
+            groups.extend(right.group.clone());
+            let streams = match (&right.name, &right.group) {
+                (Some(name), _) => self.stream(name).map_or(&[][..], std::slice::from_ref),
+                (None, Some(_)) => &[],
+                (None, None) => &self.streams,
+            };
+            let closed = streams.iter().filter(|stream| stream.group.is_none());
+            groups.extend(closed.flat_map(|it| &it.rows).map(|(group, _)| group.to_string()));
+        }
+        groups
+    }
+}

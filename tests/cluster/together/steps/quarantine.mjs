@@ -1,0 +1,56 @@
+// Events that the views cannot fold, until the next release repairs them.
+
+import assert from "node:assert/strict";
+
+import { releaseNext } from "../operator.mjs";
+import { eventually } from "../patience.mjs";
+import { EVERYBODY } from "../world.mjs";
+
+const isTold = ({ user, client }, words) =>
+  eventually(`${user.name} is told ${words}`, () => assert.match(client.state.problem ?? "", words));
+
+const endsAs = (command, outcome) =>
+  eventually(`${command.type} is ${outcome}`, () => assert.equal(command.outcome, outcome));
+
+/** A claim waits behind a quarantined event. So do its reward, and a user who wants the same name. */
+export const frozenName = {
+  async run(world, dice) {
+    const { bank, ledger } = world;
+    const account = await world.openAccount(EVERYBODY);
+    const name = world.newName("name");
+    await world.append([`Misdated${ledger.version}`, account, { name, day: "" }], ["Claimed", account, { name }]);
+
+    const [device, other] = dice.shuffled(world.devices);
+    const claim = device.send("Claim", account, { name });
+    await endsAs(other.send("Claim", account, { name: world.newName("name") }), "accepted");
+    await isTold(device, /a command waits: .*stale/);
+    await eventually("the reward is held", async () => {
+      const { reactions } = await bank.demand("/reactions");
+      assert.equal(reactions.find((reaction) => reaction.name === "reward").held, 1);
+    });
+
+    await releaseNext(world);
+    await endsAs(claim, "rejected");
+  },
+};
+
+/** A removal names no user, which closes the group to all its members. */
+export const malformedRemoval = {
+  async run(world, dice) {
+    const device = dice.pick(world.devices);
+    const group = world.newName("group");
+    await world.append(["Joined", group, { user: device.user.name }]);
+    const account = await world.openAccount(group);
+    const hasAccount = async () => (await device.client.rows("accounts")).some(({ subject }) => subject === account);
+    await eventually("the account has entered", hasAccount);
+
+    await world.append([`Expelled${world.ledger.version}`, group, {}]);
+    await eventually("the account has left", async () => !(await hasAccount()));
+    await isTold(device, /data is closed/);
+    const deposit = device.send("Deposit", account, { cents: 1 });
+    await isTold(device, /a command waits: .*is closed/);
+
+    await releaseNext(world);
+    await endsAs(deposit, "accepted");
+  },
+};
