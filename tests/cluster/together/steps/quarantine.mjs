@@ -18,7 +18,9 @@ export const frozenName = {
     const { bank, ledger } = world;
     const account = await world.openAccount(EVERYBODY);
     const name = world.newName("name");
-    await world.append([`Misdated${ledger.version}`, account, { name, day: "" }], ["Claimed", account, { name }]);
+    await world.append([`Misdated${ledger.version}`, account, { name, day: "" }]);
+    // The reward is due at the time of its claim.
+    await bank.post("/events", { ...world.event("Claimed", account, { name }), time: new Date().toISOString() });
 
     const [device, other] = dice.shuffled(world.devices);
     const claim = device.send("Claim", account, { name });
