@@ -94,14 +94,14 @@ pub(crate) fn known(pattern: &[Option<Value>]) -> Option<Vec<Value>> {
 }
 
 /// The rows of a view that a search is about.
-pub(crate) struct Wanted {
+pub(crate) struct WantedRows {
     pub(crate) key: Pattern,
     pub(crate) cells: Pattern,
     /// For each column, true if a difference in it matters.
     pub(crate) is_read: Vec<bool>,
 }
 
-impl Wanted {
+impl WantedRows {
     pub(crate) fn new(key_width: usize, width: usize, is_read: bool) -> Self {
         Self { key: unknown(key_width), cells: unknown(width), is_read: vec![is_read; width] }
     }
@@ -145,7 +145,7 @@ impl StaleSearch<'_> {
         })
     }
 
-    pub(crate) fn is_wanted(&mut self, row: &StaleRow, wanted: &Wanted) -> bool {
+    pub(crate) fn is_wanted(&mut self, row: &StaleRow, wanted: &WantedRows) -> bool {
         let mut cells = row.cells.iter().zip(&wanted.cells);
         may_be_same(&row.key, &wanted.key)
             && cells.all(|(cell, wanted)| self.may_equal(cell.as_ref(), wanted.as_ref()))

@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use super::{Engine, Fold, ViewState};
 use crate::cell::{Cell, Dictionary};
 use crate::query::QueryView;
-use crate::stale::{ROW_WORK, StaleSearch, Wanted, exactly, known};
+use crate::stale::{ROW_WORK, StaleSearch, WantedRows, exactly, known};
 use crate::table::{FROZEN, HeldEffect, HeldKey, LOOSE, Slot};
 use crate::{Position, Stale, StaleRow, Value};
 pub use candidates::StreamReader;
@@ -51,13 +51,13 @@ impl Engine {
         self.search_stale(view, &mut |_| {})
     }
 
-    fn search_stale(&self, name: &str, narrow: &mut dyn FnMut(&mut Wanted)) -> Vec<StaleRow> {
+    fn search_stale(&self, name: &str, narrow: &mut dyn FnMut(&mut WantedRows)) -> Vec<StaleRow> {
         let has_trouble = self.views.all.iter().any(ViewState::has_trouble);
         let Some(index) = has_trouble.then(|| self.views.index(name)).flatten() else {
             return Vec::new();
         };
         let table = &self.views.all[index].table;
-        let mut wanted = Wanted::new(table.key_width(), table.columns.len(), true);
+        let mut wanted = WantedRows::new(table.key_width(), table.columns.len(), true);
         narrow(&mut wanted);
         let dictionary = &self.views.dictionary;
         let mut search = StaleSearch { dictionary, scratch: Dictionary::default(), work: 0 };
@@ -67,7 +67,7 @@ impl Engine {
     fn stale_in(
         &self,
         index: usize,
-        wanted: &Wanted,
+        wanted: &WantedRows,
         search: &mut StaleSearch<'_>,
     ) -> Vec<StaleRow> {
         let all = &self.views.all;
@@ -126,7 +126,7 @@ impl ViewState {
     }
 
     /// Returns the held keys that may be wanted.
-    fn held_for(&self, wanted: &Wanted, dictionary: &Dictionary) -> Vec<&HeldKey> {
+    fn held_for(&self, wanted: &WantedRows, dictionary: &Dictionary) -> Vec<&HeldKey> {
         let held = &self.table.held;
         let Some(key) = known(&wanted.key) else { return held.keys.iter().collect() };
         let cell = |value: &Value| dictionary.find(&value.canonical()).unwrap_or(Cell::UNREADABLE);
@@ -155,7 +155,7 @@ struct HeldRows<'a, 's> {
     view: &'a ViewState,
     held: &'a HeldKey,
     effect: &'a HeldEffect,
-    wanted: &'a Wanted,
+    wanted: &'a WantedRows,
     search: &'a mut StaleSearch<'s>,
     rows: &'a mut Vec<StaleRow>,
 }

@@ -11,7 +11,7 @@ use super::group::Group;
 use super::{Branch, EACH, GROUPED, Operand, Query, ResultPlan, RowScope, Unnest, over};
 use crate::log::ERASED_STREAM;
 use crate::sql::{Expr, Function, Operator};
-use crate::stale::{Pattern, StaleSearch, Wanted, exactly, known, unknown};
+use crate::stale::{Pattern, StaleSearch, WantedRows, exactly, known, unknown};
 use crate::table::Table;
 use crate::{Stale, StaleRow, Value, order};
 
@@ -24,7 +24,7 @@ pub(crate) struct QueryView<'a> {
 
 impl Query {
     /// Returns, for each source, the rows and columns from which the wanted rows can come.
-    pub(crate) fn questions(&self, wanted: &Wanted, sources: &[&Table]) -> Vec<Wanted> {
+    pub(crate) fn questions(&self, wanted: &WantedRows, sources: &[&Table]) -> Vec<WantedRows> {
         let mut all = Vec::new();
         for branch in &self.branches {
             let sources = &sources[all.len()..][..branch.reads.len()];
@@ -32,7 +32,7 @@ impl Query {
             let joined = branch.question(&self.before_ranks(branch, wanted), width);
             let mut key = joined.key.into_iter();
             for (input, source) in sources.iter().enumerate() {
-                let mut own = Wanted::new(source.key_width(), source.columns.len(), false);
+                let mut own = WantedRows::new(source.key_width(), source.columns.len(), false);
                 own.key.fill_with(|| key.next().flatten());
                 for _ in branch.mark(input) {
                     key.next();
@@ -58,7 +58,7 @@ impl Query {
     pub(crate) fn stale(
         &self,
         QueryView { name, table }: QueryView<'_>,
-        wanted: &Wanted,
+        wanted: &WantedRows,
         mut answers: Vec<Vec<StaleRow>>,
         search: &mut StaleSearch<'_>,
     ) -> Vec<StaleRow> {
@@ -96,13 +96,13 @@ impl Query {
     }
 
     /// Returns what is wanted of a branch before limits and window functions, which read other rows.
-    fn before_ranks(&self, branch: &Branch, wanted: &Wanted) -> Wanted {
+    fn before_ranks(&self, branch: &Branch, wanted: &WantedRows) -> WantedRows {
         let mut cells = wanted.cells.clone();
         if self.result.widen(&branch.items, &mut cells) {
-            return Wanted { cells, ..Wanted::new(0, branch.items.exprs.len(), true) };
+            return WantedRows { cells, ..WantedRows::new(0, branch.items.exprs.len(), true) };
         }
         let key = wanted.key.get(branch.prefix.len()..).unwrap_or_default().to_vec();
-        Wanted { key, cells, is_read: wanted.is_read.clone() }
+        WantedRows { key, cells, is_read: wanted.is_read.clone() }
     }
 
     /// Returns the rows that could not be computed at a stage. Nobody could mend an erased one.
@@ -128,8 +128,8 @@ pub(super) type FailedRows<'a> = dyn Fn(u16, &StaleSearch<'_>) -> Vec<StaleRow> 
 
 impl Branch {
     /// Returns what is wanted of the joined rows, which have at most `width` columns.
-    fn question(&self, wanted: &Wanted, width: usize) -> Wanted {
-        let mut joined = Wanted::new(0, width, false);
+    fn question(&self, wanted: &WantedRows, width: usize) -> WantedRows {
+        let mut joined = WantedRows::new(0, width, false);
         match &self.plan {
             ResultPlan::Each(filter) => {
                 joined.key.clone_from(&wanted.key);
@@ -140,7 +140,7 @@ impl Branch {
             ResultPlan::Unnest(Unnest::Elements) => joined.read(&self.items.exprs, 0),
             ResultPlan::Group(group) => {
                 let keys = group.keys.len();
-                let mut grouped = Wanted::new(0, keys + group.aggregates.count(), false);
+                let mut grouped = WantedRows::new(0, keys + group.aggregates.count(), false);
                 for (cell, value) in grouped.cells.iter_mut().zip(&wanted.key) {
                     cell.clone_from(value);
                 }
@@ -269,7 +269,7 @@ pub(super) fn pick(pattern: &[Option<Value>], indexes: &[usize]) -> Pattern {
     indexes.iter().map(|index| pattern[*index].clone()).collect()
 }
 
-impl Wanted {
+impl WantedRows {
     /// Notes that the columns in some expressions matter. Their numbers count from `start`.
     pub(super) fn read(&mut self, exprs: &[Expr<Operand>], start: usize) {
         for expr in exprs {

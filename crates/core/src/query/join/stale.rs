@@ -7,7 +7,7 @@ use super::Join;
 use super::side::Side;
 use crate::cell::Cell;
 use crate::query::stale::{FailedRows, pick};
-use crate::stale::{Pattern, ROW_WORK, StaleSearch, Wanted, may_be_same, unknown};
+use crate::stale::{Pattern, ROW_WORK, StaleSearch, WantedRows, may_be_same, unknown};
 use crate::{StaleRow, Value};
 
 impl Join {
@@ -15,7 +15,7 @@ impl Join {
         self.left.width
     }
 
-    pub(in crate::query) fn note_reads(&self, joined: &mut Wanted) {
+    pub(in crate::query) fn note_reads(&self, joined: &mut WantedRows) {
         joined.read(&self.left.parts.equal, 0);
         joined.read(&self.right.parts.equal, self.left.width);
         joined.read(self.pairing.residual.as_slice(), 0);
