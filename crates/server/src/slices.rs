@@ -32,6 +32,9 @@ pub(crate) struct Reach {
     pub(crate) user: Option<String>,
     /// The groups in the token.
     pub(crate) groups: Vec<String>,
+    /// True for an end user if the access file takes groups from tokens, also if this one has none.
+    #[cfg_attr(not(test), expect(dead_code, reason = "the writer does not ask yet"))]
+    pub(crate) has_token_groups: bool,
     /// Names, or beginnings of names before a `*`.
     pub(crate) streams: Vec<String>,
     pub(crate) views: Vec<String>,

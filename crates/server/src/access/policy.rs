@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use serde::Deserialize;
@@ -88,6 +89,10 @@ impl Grant {
 pub(crate) struct Identity {
     pub(crate) name: String,
     pub(super) grant: Grant,
+    /// The claims of a token that deciders get, as a JSON object.
+    pub(crate) claims: Option<Arc<str>>,
+    /// True if the access file takes groups from tokens.
+    pub(super) has_token_groups: bool,
     pub(super) proof: Proof,
 }
 
@@ -224,7 +229,9 @@ impl Policy {
             // that this takes says nothing.
             let digest = digest(credential);
             let (name, grant) = self.keys.get(&digest).ok_or(Refusal::UnknownKey)?.clone();
-            return Ok(Identity { name, grant, proof: Proof::Key(digest) });
+            let has_token_groups = self.tokens.as_ref().is_some_and(TokenRules::has_groups);
+            let proof = Proof::Key(digest);
+            return Ok(Identity { name, grant, claims: None, has_token_groups, proof });
         }
         match &self.tokens {
             Some(tokens) => tokens.identify(credential),
@@ -280,7 +287,9 @@ impl Identity {
         let [streams, views] = self.grant.limits()?.map(<[String]>::to_vec);
         let user = (self.grant.role == Role::User).then(|| self.name.clone());
         let groups = user.as_ref().map(|_| self.grant.groups.clone()).unwrap_or_default();
-        (user.is_some() || !streams.is_empty()).then_some(Reach { user, groups, streams, views })
+        let has_token_groups = user.is_some() && self.has_token_groups;
+        let has_slice = user.is_some() || !streams.is_empty();
+        has_slice.then_some(Reach { user, groups, has_token_groups, streams, views })
     }
 
     /// Returns true if it has the role of an operator, or a higher one.
@@ -310,8 +319,7 @@ impl Identity {
             }
             _ if is_user => return Ok(self.reach()),
             Target::Views if streams.is_empty() && !views.is_empty() => {
-                let (groups, streams, views) = (Vec::new(), Vec::new(), views.to_vec());
-                return Ok(Some(Reach { user: None, groups, streams, views }));
+                return Ok(Some(Reach { views: views.to_vec(), ..Reach::default() }));
             }
             Target::Slice if !streams.is_empty() => return Ok(self.reach()),
             Target::Stream(stream) | Target::Command(stream) if matches(streams, stream) => {

@@ -137,6 +137,24 @@ fn groups_count_only_if_the_file_names_their_claim() {
 }
 
 #[test]
+fn an_end_user_is_marked_if_the_file_takes_groups_from_tokens() {
+    for (line, role, expected) in [
+        ("claims.groups = 'g'", "user", true),
+        ("claims.groups = 'g'", "writer", false),
+        ("", "user", false),
+    ] {
+        let key = entry("ann", "everview_1").replace("admin", role);
+        let access =
+            open(&format!("{key}streams = ['a']\n{TOKENS}keys = 'secret'\n{line}")).1.unwrap();
+        let claims = json!({ "role": role, "streams": "a" });
+        for proof in ["everview_1".into(), token(&claims, "", SECRET)] {
+            let reach = access.identify(&proof).unwrap().reach().unwrap();
+            assert_eq!(reach.has_token_groups, expected, "{line} {role}");
+        }
+    }
+}
+
+#[test]
 fn a_withdrawn_signing_key_lets_nobody_in_or_stay() {
     let (folder, _) = open(&format!("{TOKENS}keys = 'jwks.json'"));
     let file = folder.path().join("jwks.json");
@@ -215,6 +233,9 @@ fn an_invalid_access_file_is_refused_with_the_place() {
     for (text, expected) in [
         ("[keys.a]\ndigest = \"x\"\nrole = \"viewer\"", "keys.a.digest: expected a line"),
         ("[keys.a]\nrole = \"viewer\"", "missing field `digest`"),
+        ("[tokens]\nrequire.a.b = []", "for `a.b`, found []"),
+        ("[tokens]\nrequire = { a.b = 1, 'a.b' = 2 }", "found it twice"),
+        ("[tokens]\nalgorithm = 'none'", "found `none`"),
         ("[rates]\nreads = 5", "unknown field `reads`"),
         ("[keys.a]\ndigest = \"\"\nrole = \"god\"", "unknown variant `god`"),
     ] {

@@ -1,15 +1,15 @@
 //! Signed tokens (JSON Web Tokens) of another service.
 
+mod algorithm;
 mod claims;
 mod issuer;
 mod keys;
+mod parts;
 mod settings;
 
 use std::path::Path;
 use std::sync::Arc;
 
-use jsonwebtoken::errors::ErrorKind;
-use jsonwebtoken::{Validation, decode, decode_header};
 use serde_json::Value;
 
 use super::AccessError;
@@ -19,6 +19,7 @@ use crate::watched::Files;
 use claims::Claims;
 use issuer::Issuer;
 use keys::SigningKey;
+use parts::Parts;
 pub(super) use settings::TokenSettings;
 
 /// The most keys with which a token is tried, since anybody can send one without a `kid`.
@@ -30,8 +31,6 @@ pub(super) struct TokenRules {
     settings: TokenSettings,
     /// The digest of the settings. With other ones, a token may have other rights.
     pub(super) digest: blake3::Hash,
-    /// Checks only the algorithm and the signature, since its errors name no claim.
-    validation: Validation,
     keys: Keys,
 }
 
@@ -53,9 +52,6 @@ impl TokenRules {
     ) -> Result<Self, AccessError> {
         settings.check()?;
         let algorithm = settings.algorithm;
-        let mut validation = Validation::new(algorithm);
-        validation.required_spec_claims.clear();
-        (validation.validate_exp, validation.validate_aud) = (false, false);
         let earlier = earlier.filter(|earlier| earlier.settings.has_keys_of(&settings));
         let earlier = earlier.map(|earlier| earlier.keys.clone());
         let keys = match (settings.file(), earlier) {
@@ -64,7 +60,7 @@ impl TokenRules {
             (Some(file), earlier) => match keys::read(&folder.join(file), files, algorithm) {
                 Ok(keys) => Keys::File(keys.into()),
                 Err(error) => {
-                    let problem = format!("{file} has no key for {algorithm:?}: {error}");
+                    let problem = format!("{file} has no key for {algorithm}: {error}");
                     let earlier = earlier.ok_or_else(|| settings::invalid("keys", &problem))?;
                     logging::warn!("{problem}. The earlier keys still hold");
                     earlier
@@ -72,7 +68,7 @@ impl TokenRules {
             },
         };
         let digest = blake3::hash(format!("{settings:?}").as_bytes());
-        Ok(Self { settings, digest, validation, keys })
+        Ok(Self { settings, digest, keys })
     }
 
     /// Returns the issuer, if the keys are fetched from it.
@@ -81,6 +77,11 @@ impl TokenRules {
             Keys::File(_) => None,
             Keys::Fetched(issuer) => Some(issuer),
         }
+    }
+
+    /// Returns true if tokens give their users groups.
+    pub(super) const fn has_groups(&self) -> bool {
+        self.settings.claims.groups.is_some()
     }
 
     fn keys(&self) -> Arc<[SigningKey]> {
@@ -102,34 +103,32 @@ impl TokenRules {
         let identity = || {
             let expires = claims.check()?;
             let proof = Proof::Token { signer, rules: self.digest, expires };
-            Ok(Identity { name: claims.user()?, grant: claims.grant()?, proof })
+            Ok(Identity {
+                name: claims.user()?,
+                grant: claims.grant()?,
+                claims: claims.for_deciders(),
+                has_token_groups: self.has_groups(),
+                proof,
+            })
         };
         identity().map_err(Refusal::Token)
     }
 
     /// Returns the digest of the key that signed a token, and its claims.
     fn verify(&self, token: &str) -> Result<(blake3::Hash, Value), Refusal> {
-        let malformed = |error| Refusal::Token(format!("expected a signed JWT: {error}"));
-        let header = decode_header(token).map_err(malformed)?;
-        let (expected, found) = (self.settings.algorithm, header.alg);
-        if found != expected {
-            let problem = format!("expected {expected:?} in its header `alg`, found {found:?}");
-            return Err(Refusal::Token(problem));
-        }
+        let parts = Parts::read(token, &self.settings)?;
         // It is read before the keys, so that a fetch in between cannot turn 503 into 401.
         let is_away = self.issuer().is_some_and(Issuer::is_away);
         let mut refusal = if is_away { Refusal::IssuerAway } else { Refusal::UnknownSigner };
-        let may_fit =
-            |key: &&SigningKey| key.id.is_none() || header.kid.is_none() || key.id == header.kid;
+        let may_fit = |key: &&SigningKey| {
+            key.id.is_none() || parts.key_id.is_none() || key.id == parts.key_id
+        };
         for key in self.keys().iter().filter(may_fit).take(MOST_TRIED) {
-            let is_named = key.id.is_some() && key.id == header.kid;
-            match decode(token, &key.key, &self.validation) {
-                Ok(token) => return Ok((key.digest, token.claims)),
-                Err(error) if matches!(error.kind(), ErrorKind::Json(_) | ErrorKind::Base64(_)) => {
-                    return Err(malformed(error));
-                }
-                Err(_) if is_named => refusal = Refusal::Token("its signature is wrong".into()),
-                Err(_) => {}
+            if self.settings.algorithm.verifies(&key.key, parts.message, parts.signature) {
+                return Ok((key.digest, parts.claims()?));
+            }
+            if key.id.is_some() && key.id == parts.key_id {
+                refusal = Refusal::Token("its signature is wrong".into());
             }
         }
         Err(refusal)

@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 use utoipa::IntoParams;
 
 use super::conditions::precondition;
-use super::guard::{Caller, Limited, Within, tag_of};
+use super::guard::{Limited, Sender, Within, tag_of};
 use super::{Problem, slice};
 use crate::node::Node;
 use crate::writer::{CommandShape, Dispatch};
@@ -80,7 +80,7 @@ pub(super) async fn dispatch(
     State(node): State<Arc<Node>>,
     Path(command_type): Path<String>,
     Query(CommandQuery { stream }): Query<CommandQuery>,
-    (headers, Caller(identity), Limited(is_limited), within): (HeaderMap, Caller, Limited, Within),
+    (headers, sender, Limited(is_limited), within): (HeaderMap, Sender, Limited, Within),
     data: String,
 ) -> Result<Json<Value>, Problem> {
     if stream.is_empty() {
@@ -111,10 +111,7 @@ pub(super) async fn dispatch(
         idempotency_key: key.map(own),
         expected_version: precondition.version(),
     };
-    let envelope = match identity {
-        Some(name) => command.metadata("identity", name),
-        None => command.into(),
-    };
+    let envelope = sender.envelope(command);
     match node
         .writer
         .decide(Dispatch { envelope, precondition, is_limited, slice, row: None })

@@ -11,6 +11,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{Html, IntoResponse, Response};
 use axum::{Extension, Form};
+use everview_core::command::{Command, Envelope};
 use everview_protocol::wire::{NO_TAG, ROLE_HEADER, SLICE_HEADER, USER_HEADER};
 use futures_util::StreamExt as _;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -55,6 +56,31 @@ impl<S: Sync> FromRequestParts<S> for Caller {
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
         Ok(parts.extensions.remove().unwrap_or_default())
+    }
+}
+
+/// The owner of a request's key or token, if the node asks for one.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Sender(Option<Arc<Identity>>);
+
+impl<S: Sync> FromRequestParts<S> for Sender {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
+        Ok(parts.extensions.remove().unwrap_or_default())
+    }
+}
+
+impl Sender {
+    /// Returns a command with the metadata `identity`, `role` and `claims`, as far as there are any.
+    pub(super) fn envelope(&self, command: Command) -> Envelope {
+        let Some(sender) = &self.0 else { return command.into() };
+        let envelope =
+            command.metadata("identity", &sender.name).metadata("role", sender.role_name());
+        match sender.claims.as_deref() {
+            Some(claims) => envelope.metadata("claims", claims),
+            None => envelope,
+        }
     }
 }
 
@@ -190,13 +216,14 @@ async fn check_with(
         Ok(identity)
     });
     let identity = match checked {
-        Ok(identity) => identity,
+        Ok(identity) => Arc::new(identity),
         Err(refusal) => return refuse(&refusal),
     };
     let taken = access.take(&identity, permission).await;
     if let Some(taken) = taken.filter(|taken| !taken.is_allowed) {
         return with_rate(too_many(taken), taken);
     }
+    request.extensions_mut().insert(Sender(Some(Arc::clone(&identity))));
     let response = while_allowed(next.run(request).await, access, identity);
     match taken {
         Some(taken) => with_rate(response, taken),
@@ -225,7 +252,7 @@ fn credential(headers: &HeaderMap) -> Option<&str> {
 
 /// Ends a stream of events when its token expires, and soon after its reader lost the right to it in
 /// another way.
-fn while_allowed(response: Response, access: Arc<Access>, identity: Identity) -> Response {
+fn while_allowed(response: Response, access: Arc<Access>, identity: Arc<Identity>) -> Response {
     let kind = response.headers().get(header::CONTENT_TYPE);
     if kind.is_none_or(|kind| kind != "text/event-stream") {
         return response;

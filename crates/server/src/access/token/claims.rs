@@ -1,5 +1,6 @@
 //! The claims of a token whose signature is right. Each error names its claim.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::ValueEnum as _;
@@ -18,6 +19,15 @@ const SHOWN: usize = 200;
 /// From here on, a float no longer tells whole numbers apart: 2^53.
 const INEXACT: f64 = 9_007_199_254_740_992.0;
 
+/// The claims whose one text is a list, with spaces between its values.
+const SCOPES: [&str; 3] = ["scope", "scopes", "scp"];
+
+/// The claims that users choose themselves. `NAME_verified` says whether the issuer has checked one.
+const ADDRESSES: [&str; 2] = ["email", "phone_number"];
+
+/// The member of the claim `events` that makes a token the message of a logout.
+const LOGOUT: &str = "http://schemas.openid.net/event/backchannel-logout";
+
 /// Claims with the settings by which they are read.
 pub(super) struct Claims<'a> {
     all: &'a Value,
@@ -29,12 +39,26 @@ impl<'a> Claims<'a> {
         Self { all, settings }
     }
 
-    /// Checks the issuer, the audience and the times. Returns the end of the token, since 1970.
+    /// Checks the issuer, the audience, the purpose, the required values and the times. Returns the
+    /// end of the token, since 1970.
     pub(super) fn check(&self) -> Result<Duration, String> {
         let TokenSettings { issuer, audience, leeway, claims: paths, .. } = self.settings;
         self.expect("iss", std::slice::from_ref(issuer))?;
         if let Some(audience) = audience {
             self.expect(paths.audience.as_deref().unwrap_or("aud"), audience)?;
+        }
+        if self.all["events"].get(LOGOUT).is_some() {
+            return Err(self.unexpected("events", "no logout"));
+        }
+        if !self.all["cnf"].is_null() && !self.settings.accept_bound {
+            let hint =
+                ": the node checks no proof of a key. If a proxy does, set `tokens.accept_bound`";
+            return Err(self.unexpected("cnf", "nothing") + hint);
+        }
+        for (path, wanted) in &self.settings.require {
+            if !wanted.iter().any(|value| self.has(path, value)) {
+                return Err(self.unexpected(path, &format!("`{}`", wanted.join("` or `"))));
+            }
         }
         let now = now();
         let seconds = |count: u32| Duration::from_secs(count.into());
@@ -54,8 +78,28 @@ impl<'a> Claims<'a> {
     /// Returns the name of the user.
     pub(super) fn user(&self) -> Result<String, String> {
         let path = self.settings.claims.user.as_deref().unwrap_or("sub");
+        if let Some(flag) = self.unverified(path) {
+            let hint = format!(": `{path}` names the user, so they have to verify it first");
+            return Err(self.unexpected(&flag, "`true`") + &hint);
+        }
         let name = find(self.all, path).and_then(text).filter(|name| !name.is_empty());
         name.ok_or_else(|| self.unexpected(path, "the name of a user"))
+    }
+
+    /// Returns the claim which says that the address at a path is not verified, unless the file has
+    /// its own rule for that claim.
+    fn unverified(&self, path: &str) -> Option<String> {
+        let address = ADDRESSES.into_iter().find(|name| path.ends_with(name))?;
+        let mut flags = [path, address].into_iter().map(|name| format!("{name}_verified"));
+        let flag = flags.find(|flag| !self.items(flag).is_empty())?;
+        (!self.has(&flag, "true") && !self.settings.require.contains_key(&flag)).then_some(flag)
+    }
+
+    /// Returns the claims for deciders as a JSON object, if the file names any.
+    pub(super) fn for_deciders(&self) -> Option<Arc<str>> {
+        let paths = &self.settings.claims.deciders;
+        let found = paths.iter().filter_map(|path| Some((path, find(self.all, path)?.clone())));
+        (!paths.is_empty()).then(|| found.collect::<Value>().to_string().into())
     }
 
     /// Returns the rights of the user.
@@ -80,7 +124,21 @@ impl<'a> Claims<'a> {
         let TokenSettings { claims: paths, roles, default_role, .. } = self.settings;
         let path = paths.role.as_deref().unwrap_or("role");
         let mut highest = None;
-        for name in self.texts(path)? {
+        let names = match find(self.all, path) {
+            Some(Value::Object(all))
+                if all.values().all(|it| it.is_boolean() || it.is_object()) =>
+            {
+                all.iter().filter(|(_, it)| is_granted(it)).map(|(name, _)| name.clone()).collect()
+            }
+            // The map may name several scopes together.
+            Some(Value::String(whole))
+                if roles.as_ref().is_some_and(|it| it.contains_key(whole)) =>
+            {
+                vec![whole.clone()]
+            }
+            _ => self.texts(path)?,
+        };
+        for name in names {
             let mapped = match roles {
                 Some(roles) => roles.get(&name).copied(),
                 None => Role::from_str(&name, false).ok().map(Mapped::Role),
@@ -111,6 +169,20 @@ impl<'a> Claims<'a> {
         Err(self.unexpected(path, &format!("\"{}\"", wanted.join("\" or \""))))
     }
 
+    /// Returns true if a claim is a value or lists it. Some issuers write booleans as texts.
+    fn has(&self, path: &str, wanted: &str) -> bool {
+        let written = |it: &Value| text(it).or_else(|| Some(it.as_bool()?.to_string()));
+        let all = || self.items(path).iter().filter_map(written).collect();
+        self.scopes(path).unwrap_or_else(all).iter().any(|found| found == wanted)
+    }
+
+    /// Returns the words of a claim with scopes. In other claims, a space is part of a name.
+    fn scopes(&self, path: &str) -> Option<Vec<String>> {
+        path.rsplit(['.', '/', ':']).next().filter(|name| SCOPES.contains(name))?;
+        let words = find(self.all, path)?.as_str()?.split(' ');
+        Some(words.filter(|word| !word.is_empty()).map(str::to_owned).collect())
+    }
+
     fn time(&self, name: &str) -> Result<Duration, String> {
         let seconds = self.all[name].as_f64().map(|seconds| seconds.max(0.0));
         let time = seconds.map(|it| Duration::try_from_secs_f64(it).unwrap_or(Duration::MAX));
@@ -118,7 +190,7 @@ impl<'a> Claims<'a> {
     }
 
     fn texts(&self, path: &str) -> Result<Vec<String>, String> {
-        let texts: Option<_> = self.items(path).iter().map(text).collect();
+        let texts = self.scopes(path).or_else(|| self.items(path).iter().map(text).collect());
         texts.ok_or_else(|| self.unexpected(path, "a text or a list of texts"))
     }
 
@@ -136,6 +208,11 @@ impl<'a> Claims<'a> {
         let more = if found.chars().nth(SHOWN).is_some() { "…" } else { "" };
         format!("expected {expected} in the claim `{path}`, found {found:.SHOWN$}{more}")
     }
+}
+
+/// Returns true if the value beside the name of a role is `true`, or says where the user has it.
+fn is_granted(value: &Value) -> bool {
+    *value == true || value.as_object().is_some_and(|places| !places.is_empty())
 }
 
 /// Returns the value at a path. A dot may also be part of a name, and longer names win.

@@ -8,12 +8,13 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use jsonwebtoken::{Algorithm, AlgorithmFamily};
+use jsonwebtoken::AlgorithmFamily;
 use serde_json::Value;
 use tokio::sync::watch;
 use ureq::Agent;
 use ureq::http::Uri;
 
+use super::algorithm::Algorithm;
 use super::keys::{self, SigningKey};
 use super::settings::{TokenSettings, invalid};
 use crate::access::AccessError;
@@ -131,7 +132,7 @@ impl Source {
         let TokenSettings { issuer, algorithm, keys, trust, renew, .. } = settings;
         if algorithm.family() == AlgorithmFamily::Hmac {
             let problem =
-                format!("expected a file with the secret of {algorithm:?}: none is fetched");
+                format!("expected a file with the secret of {algorithm}: none is fetched");
             return Err(invalid("keys", &problem));
         }
         let address = if let Some(keys) = keys {
@@ -159,7 +160,7 @@ impl Source {
             let keys = self.fetch(begun + PATIENCE);
             let problem = match &keys {
                 Ok(keys) if keys.is_empty() => {
-                    Some(format!("the issuer of tokens has no key for {:?}", self.algorithm))
+                    Some(format!("the issuer of tokens has no key for {}", self.algorithm))
                 }
                 Ok(_) => None,
                 Err(error) => Some(format!(

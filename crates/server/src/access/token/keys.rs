@@ -3,10 +3,12 @@
 use std::error::Error;
 use std::path::Path;
 
-use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey};
+use jsonwebtoken::Algorithm::{HS256, HS384, HS512};
+use jsonwebtoken::{AlgorithmFamily, DecodingKey};
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
+use super::algorithm::Algorithm;
 use crate::watched::Files;
 
 /// A key of the issuer.
@@ -74,9 +76,7 @@ fn single(bytes: &[u8], algorithm: Algorithm) -> Result<DecodingKey, Box<dyn Err
 
 /// Returns the key in a JWK, unless it is for encryption or for another algorithm.
 fn for_signatures(jwk: &Value, algorithm: Algorithm) -> Option<DecodingKey> {
-    let is_ours = |name: &Value| {
-        *name == json!(algorithm) || algorithm == Algorithm::EdDSA && name == "Ed25519"
-    };
+    let is_ours = |name: &Value| name.as_str().and_then(Algorithm::named) == Some(algorithm);
     let signs = |operation: &Value| operation == "verify" || operation == "sign";
     let is_meant = jwk.get("use").is_none_or(|purpose| purpose == "sig")
         && jwk["key_ops"].as_array().is_none_or(|operations| operations.iter().any(signs))
@@ -95,9 +95,9 @@ impl SigningKey {
         algorithm: Algorithm,
     ) -> Result<Self, Box<dyn Error>> {
         let least = match algorithm {
-            Algorithm::HS256 => 32,
-            Algorithm::HS384 => 48,
-            Algorithm::HS512 => 64,
+            Algorithm::Library(HS256) => 32,
+            Algorithm::Library(HS384) => 48,
+            Algorithm::Library(HS512) => 64,
             _ => 0,
         };
         let found = key.try_get_as_bytes().map_or(0, <[u8]>::len);

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
-use jsonwebtoken::Algorithm;
 use serde::de::{Error as _, IntoDeserializer as _};
 use serde::{Deserialize, Deserializer};
 use toml::Value;
 
+use super::algorithm::Algorithm;
 use crate::access::AccessError;
 use crate::access::permission::Role;
 
@@ -29,6 +29,15 @@ pub(in crate::access) struct TokenSettings {
     pub(super) renew: Option<NonZeroU32>,
     /// The seconds by which the issuer's clock may differ.
     pub(super) leeway: Option<u32>,
+    /// The only value of the header `typ` that is accepted.
+    #[serde(rename = "type")]
+    pub(super) token_type: Option<String>,
+    /// True if a proxy checks the proofs of tokens that are bound to a key.
+    #[serde(default)]
+    pub(super) accept_bound: bool,
+    /// The paths of claims, each with the values of which a token needs one.
+    #[serde(default, deserialize_with = "required")]
+    pub(super) require: BTreeMap<String, Vec<String>>,
     #[serde(default)]
     pub(super) claims: Paths,
     /// Our roles by the issuer's names. Without a map, the issuer uses our names.
@@ -46,6 +55,9 @@ pub(super) struct Paths {
     pub(super) groups: Option<String>,
     pub(super) streams: Option<String>,
     pub(super) views: Option<String>,
+    /// The claims that deciders get.
+    #[serde(default)]
+    pub(super) deciders: Vec<String>,
 }
 
 /// The meaning of one of the issuer's roles.
@@ -77,6 +89,38 @@ fn audience<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Vec<String>>, D
     names.map(Some).ok_or_else(|| D::Error::custom(problem()))
 }
 
+fn required<'de, D: Deserializer<'de>>(from: D) -> Result<BTreeMap<String, Vec<String>>, D::Error> {
+    let text = |value: &Value| match value {
+        Value::String(text) => Some(text.clone()),
+        Value::Boolean(_) | Value::Integer(_) => Some(value.to_string()),
+        _ => None,
+    };
+    let mut unread = Vec::from_iter(toml::Table::deserialize(from)?);
+    let mut required = BTreeMap::new();
+    while let Some((path, found)) = unread.pop() {
+        let values = match &found {
+            // TOML reads a path without quotes as tables.
+            Value::Table(inner) if !inner.is_empty() => {
+                unread
+                    .extend(inner.iter().map(|(name, it)| (format!("{path}.{name}"), it.clone())));
+                continue;
+            }
+            Value::Array(values) if !values.is_empty() => values.as_slice(),
+            one => std::slice::from_ref(one),
+        };
+        let Some(values) = values.iter().map(text).collect() else {
+            let expected = "a text, an integer, a boolean or a list of these";
+            return Err(D::Error::custom(format!(
+                "expected {expected} for `{path}`, found {found}"
+            )));
+        };
+        if required.insert(path.clone(), values).is_some() {
+            return Err(D::Error::custom(format!("expected `{path}` once, found it twice")));
+        }
+    }
+    Ok(required)
+}
+
 impl TokenSettings {
     /// Returns the file with the keys, unless they are fetched.
     pub(super) fn file(&self) -> Option<&str> {
@@ -92,9 +136,9 @@ impl TokenSettings {
 
     /// Refuses settings that would have no effect.
     pub(super) fn check(&self) -> Result<(), AccessError> {
-        let Paths { audience, user, role, groups, streams, views } = &self.claims;
-        let mut paths = [audience, user, role, groups, streams, views].into_iter().flatten();
-        if paths.any(String::is_empty) {
+        let Paths { audience, user, role, groups, streams, views, deciders } = &self.claims;
+        let paths = [audience, user, role, groups, streams, views].into_iter().flatten();
+        if paths.chain(deciders).any(String::is_empty) {
             return Err(invalid("claims", "expected the path of a claim, found an empty text"));
         }
         if audience.is_some() && self.audience.is_none() {

@@ -1,6 +1,8 @@
 //! Tokens as login services issue them, from an issuer on this machine.
 
 mod claims;
+mod deciders;
+mod headers;
 mod keys;
 
 use std::collections::BTreeMap;

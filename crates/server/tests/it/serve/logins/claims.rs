@@ -78,6 +78,8 @@ fn clerk_has_no_audience_and_no_role() {
     let cases = [
         (json!({}), "ann is user"),
         (json!({ "role": "admin", "o": { "id": "org_2", "rol": "admin" } }), "ann is user"),
+        (json!({ "sts": "active" }), "ann is user"),
+        (json!({ "sts": "pending" }), "`pending` in the claim `sts`"),
         (json!({ "azp": "https://other.example" }), "claim `azp`"),
     ];
     check_provider("Clerk", &usual, &cases);
@@ -122,6 +124,72 @@ fn node_with(change: impl FnOnce(String) -> String) -> (Node, impl Fn(Value) -> 
     issuer.publish(&[&signer]);
     let node = Node::trusting(&issuer, &change(issuer.rules("")));
     (node, move |claims| issuer.token(&signer, &claims))
+}
+
+/// Checks the identities of tokens under some more lines.
+fn check_lines(lines: &str, cases: &[(Value, &str)]) {
+    let (node, token) = node_with(|rules| rules + lines);
+    for (claims, expected) in cases {
+        let found = node.identity(&token(merged(json!({ "role": "user" }), claims)));
+        assert!(found.contains(expected), "{claims}: {found}");
+    }
+}
+
+#[test]
+fn a_token_needs_each_required_value() {
+    let usual = json!({ "ok": true, "o": { "plan": 2 }, "amr": ["pwd", "mfa"], "scope": "a shop" });
+    let cases = [
+        (json!({}), "ann is user"),
+        (json!({ "ok": "true", "o": { "plan": "pro" } }), "ann is user"),
+        (json!({ "ok": false }), "expected `true` in the claim `ok`, found false"),
+        (json!({ "o": {} }), "`pro` or `2` in the claim `o.plan`, found no such claim"),
+        (json!({ "amr": "no mfa" }), "claim `amr`"),
+        (json!({ "scope": "a shops" }), "claim `scope`"),
+    ];
+    let lines = "require = { ok = true, o.plan = ['pro', 2], amr = 'mfa', scope = 'shop' }";
+    check_lines(lines, &cases.map(|(change, expected)| (merged(usual.clone(), &change), expected)));
+}
+
+#[test]
+fn an_unverified_address_names_no_user_unless_the_file_allows_it() {
+    let with = |flag: Value| json!({ "email": "a@b", "x/email": "a@b", "email_verified": flag });
+    let cases = [
+        (with(json!(true)), "a@b is user"),
+        (with(json!(null)), "a@b is user"),
+        (with(json!(false)), "claim `email_verified`"),
+        (with(json!("false")), "claim `email_verified`"),
+    ];
+    check_lines("claims.user = 'email'", &cases);
+    check_lines("claims.user = 'x/email'", &cases);
+    for lines in ["", "claims.user = 'email'\nrequire.email_verified = [true, false]"] {
+        check_lines(lines, &[(with(json!(false)), "is user")]);
+    }
+}
+
+#[test]
+fn roles_may_be_scopes_or_the_keys_of_an_object() {
+    let roles = "roles = { read = 'viewer', write = 'writer', no = false, 'a b' = 'operator' }";
+    let scopes = [
+        (json!({ "scp": "openid write read" }), "is writer"),
+        (json!({ "scp": "write no" }), "`no` in the claim `scp`"),
+        (json!({ "scp": "a b" }), "is operator"),
+    ];
+    check_lines(&format!("claims.role = 'scp'\n{roles}"), &scopes);
+    let others = [
+        (json!({ "role": "never write" }), "is user"),
+        (json!({ "role": { "write": { "17": "shop.example" } } }), "is writer"),
+        (json!({ "role": { "read": true, "write": false, "a b": {} } }), "is viewer"),
+        (json!({ "role": { "name": "no" } }), "claim `role`"),
+    ];
+    check_lines(&format!("default_role = 'user'\n{roles}"), &others);
+}
+
+#[test]
+fn a_logout_and_a_token_that_is_bound_to_a_key_sign_nobody_in() {
+    let logout = json!({ "events": { "http://schemas.openid.net/event/backchannel-logout": {} } });
+    let bound = json!({ "cnf": { "jkt": "0ZcO" } });
+    check_lines("", &[(logout, "claim `events`"), (bound.clone(), "claim `cnf`")]);
+    check_lines("accept_bound = true", &[(bound, "is user"), (json!({ "events": 1 }), "is user")]);
 }
 
 #[test]
