@@ -5,9 +5,11 @@
 //! of its definitions have folded it. A node has no index until it has slices.
 
 pub(crate) mod closing;
+mod comparison;
 mod index;
 mod lists;
 mod relations;
+mod sampling;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,12 +17,19 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use everview_core::Position;
+use everview_protocol::definitions::slices::quoted;
 use tokio::sync::Notify;
 
 pub(crate) use closing::name_of;
 use index::Index;
 pub(crate) use index::{GainedRight, Held, Missing, SliceChange};
 pub(crate) use relations::Relations;
+use sampling::Samples;
+pub(crate) use sampling::sample_slices;
+
+/// The group that reads the streams of `slices.everyone`. No value of a view and no claim can name it,
+/// since an empty text is no name there.
+const ALL_USERS: &str = "";
 
 /// How long the writer waits for the index. It also renews the lease, so it cannot wait long.
 const WRITER_PATIENCE: Duration = Duration::from_millis(100);
@@ -54,6 +63,8 @@ pub(crate) struct Slices {
     state: Mutex<State>,
     /// Notified when the index has moved on.
     moved: Condvar,
+    /// Notified when a user begins to follow.
+    joined: Notify,
     /// True once somebody has asked for a slice.
     is_wanted: AtomicBool,
 }
@@ -61,6 +72,7 @@ pub(crate) struct Slices {
 #[derive(Debug, Default)]
 struct State {
     index: Option<Index>,
+    samples: Samples,
     /// The number of the latest follower. Those of an earlier index never return.
     followers: usize,
     /// The position that the writer has last waited for in vain.
@@ -86,6 +98,11 @@ impl Slices {
         Slice { slices: Arc::clone(self), reach: Arc::new(reach) }
     }
 
+    /// Returns a sentence for each view whose rows were found to differ in the slice of a user.
+    pub(crate) fn differences(&self) -> Vec<String> {
+        self.state().samples.notices()
+    }
+
     /// Returns a sentence for each thing that closes streams or groups, after a name for it.
     pub(crate) fn notices(&self) -> Vec<(String, String)> {
         self.state().index.as_ref().map(Index::notices).unwrap_or_default()
@@ -107,13 +124,38 @@ impl Slice {
 
     /// Returns true if a stream is in the slice.
     pub(crate) fn has(&self, stream: &str) -> bool {
-        self.slices.state().index.as_ref().is_some_and(|index| index.has(&self.reach, stream))
+        let has =
+            |it: &Index| it.may_write(&self.reach, stream) || it.is_reader(&self.reach, stream);
+        self.slices.state().index.as_ref().is_some_and(has)
+    }
+
+    /// Returns true if a stream is in the slice, but takes no commands of its user.
+    pub(crate) fn is_read_only(&self, stream: &str) -> bool {
+        let is =
+            |it: &Index| it.is_reader(&self.reach, stream) && !it.may_write(&self.reach, stream);
+        self.slices.state().index.as_ref().is_some_and(is)
     }
 
     /// Returns the groups of its user.
     pub(crate) fn groups(&self) -> BTreeSet<String> {
         let state = self.slices.state();
         state.index.as_ref().map(|index| index.groups_of(&self.reach)).unwrap_or_default()
+    }
+
+    /// Returns the condition in SQL that a column has one of these groups.
+    pub(crate) fn condition(&self, column: &str) -> String {
+        let mut values = Vec::new();
+        for group in self.groups() {
+            values.push(format!("'{}'", group.replace('\'', "''")));
+            if group.parse::<i64>().is_ok_and(|number| number.to_string() == group) {
+                values.push(group);
+            }
+        }
+        if values.is_empty() {
+            "FALSE".into()
+        } else {
+            format!("{} IN ({})", quoted(column), values.join(", "))
+        }
     }
 
     /// Returns true if its user may send a command to a stream, with the rights at `head`. Returns
@@ -129,7 +171,7 @@ impl Slice {
             return None;
         }
         let index = state.index.as_ref()?;
-        Some(index.has(&self.reach, stream) || is_new && index.may_begin(&self.reach, stream))
+        Some(index.may_write(&self.reach, stream) || is_new && index.may_begin(&self.reach, stream))
     }
 
     /// Returns true if a stream takes no commands of its user only because rights are closed, or has
@@ -153,6 +195,14 @@ impl Slice {
 
     /// Begins to follow the slice. Returns the first change, or none without an index.
     pub(crate) fn follow(&self, held: &Held) -> Option<(Following, SliceChange)> {
+        if self.reach.user.is_some() {
+            self.slices.state().samples.add(&self.reach);
+            self.slices.joined.notify_one();
+        }
+        self.add_follower(held)
+    }
+
+    fn add_follower(&self, held: &Held) -> Option<(Following, SliceChange)> {
         let (mut state, signal) = (self.slices.state(), Arc::<Signal>::default());
         state.followers += 1;
         let number = state.followers;
@@ -184,7 +234,7 @@ impl Following {
         self.signal.news.notified().await;
     }
 
-    /// Returns the change since the last one, or none if the index was dropped.
+    /// Returns the change since the last one, or none if the index was dropped or no longer has it.
     pub(crate) fn next(&self) -> Option<SliceChange> {
         self.slices.state().index.as_mut()?.take_change(self.number)
     }

@@ -135,6 +135,11 @@ pub enum WriteError {
     /// The stream is not among those of an end user.
     #[error("the stream `{0}` is not in this user's slice")]
     OutsideSlice(String),
+    /// An end user is only among the readers of the stream.
+    #[error(
+        "the stream `{0}` is read-only for this user: only members of its own group send commands"
+    )]
+    ReadOnlyStream(String),
     /// The views have not folded the latest events, which may change the rights of an end user or
     /// the rows that a decider reads.
     #[error("the views do not have the latest events yet: send the same again")]

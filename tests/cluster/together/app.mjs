@@ -11,6 +11,8 @@ export function application({ version, receiver }) {
   const signs = { Deposited: 1, Rewarded: 1, Withdrawn: -1 };
   return {
     views: {
+      shares: { key: ["subject", "data.team"], on: { Shared: {}, Unshared: { delete: true } } },
+      listed: { key: "subject", on: { Listed: {}, Unlisted: { delete: true } } },
       // Events with the version in their type are malformed. The next version repairs that by not reading them.
       members: { key: ["subject", "data.user"], on: { Joined: {}, [`Left, Expelled${version}`]: { delete: true } } },
       accounts: {
@@ -35,6 +37,8 @@ export function application({ version, receiver }) {
     },
     slices: {
       members: "SELECT user, subject FROM members",
+      readers: "SELECT subject, team FROM shares",
+      everyone: "SELECT subject FROM listed",
       streams: `SELECT subject, team FROM accounts ${hidesClosed ? "WHERE closed IS NULL" : ""}
         UNION SELECT subject, subject AS team FROM members`,
     },

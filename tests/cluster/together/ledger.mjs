@@ -53,9 +53,9 @@ export class Ledger {
   }
 
   /** Returns true if a user's right to a stream was as given at some position of a range. */
-  wasEver(isAllowed, { user, stream, from, to }) {
+  wasEver(isAllowed, { user, stream, from, to, toWrite }) {
     for (let at = from; at <= Math.min(to, Math.max(from, this.head)); at += 1) {
-      if (this.versionsAt(at).some((version) => this.past.may(user, stream, { version, at }) === isAllowed))
+      if (this.versionsAt(at).some((version) => this.past.may(user, stream, { version, at, toWrite }) === isAllowed))
         return true;
     }
     return false;

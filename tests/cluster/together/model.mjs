@@ -51,11 +51,26 @@ export class Model {
     return all.map(({ closed, ...row }) => ({ ...row, edition: version, ...(hidesClosed(version) && { closed }) }));
   }
 
-  /** Returns true if a user may read a stream after a position, in a version of the application. */
-  may({ name, teams = [] }, stream, { version, at = Infinity }) {
+  /** Returns true if a user may read a stream, or write to it, after a position, in a version of the application. */
+  may(user, stream, { version, at = Infinity, toWrite = false }) {
+    if (!toWrite && this.#isReader(user, stream, at)) return true;
     const account = this.account(stream, at);
     if (account?.closed && hidesClosed(version)) return false;
-    const group = account?.team ?? stream;
+    return this.#hasGroup(user, account?.team ?? stream, { at, needsMembers: account === undefined });
+  }
+
+  #isReader(user, stream, at) {
+    const groups = new Set();
+    let isListed = false;
+    for (const { type, data } of this.#eventsOf(stream, at)) {
+      if (type === "Shared") groups.add(data.team);
+      if (type === "Unshared") groups.delete(data.team);
+      if (type === "Listed" || type === "Unlisted") isListed = type === "Listed";
+    }
+    return isListed || [...groups].some((group) => this.#hasGroup(user, group, { at }));
+  }
+
+  #hasGroup({ name, teams = [] }, group, { at, needsMembers }) {
     const members = new Set();
     for (const { type, data } of this.#eventsOf(group, at)) {
       if (type === "Joined") members.add(data.user);
@@ -63,7 +78,7 @@ export class Model {
       // A removal that names no user is quarantined, and may mean any member. The group in a token stays.
       if (type === `Expelled${version}`) return teams.includes(group) && account !== undefined;
     }
-    return members.has(name) || (teams.includes(group) && (account !== undefined || members.size > 0));
+    return members.has(name) || (teams.includes(group) && (!needsMembers || members.size > 0));
   }
 
   /** Returns the model of the events that a user may read now. */

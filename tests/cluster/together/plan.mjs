@@ -19,8 +19,9 @@ import * as faults from "./steps/faults.mjs";
 import * as people from "./steps/people.mjs";
 import * as quarantine from "./steps/quarantine.mjs";
 import * as releases from "./steps/releases.mjs";
+import * as sharing from "./steps/sharing.mjs";
 
-const STEPS = { ...backups, ...damage, ...devices, ...erasures, ...faults, ...people, ...quarantine, ...releases, ...batches };
+const STEPS = { ...backups, ...damage, ...devices, ...erasures, ...faults, ...people, ...quarantine, ...releases, ...sharing, ...batches };
 
 const STORES = [
   { store: "one node", isCluster: false, createStore: () => new Disk() },

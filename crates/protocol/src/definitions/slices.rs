@@ -18,6 +18,13 @@ pub const STREAMS: &str = "slices.streams";
 /// The view whose rows are a user and one of their groups.
 pub const MEMBERS: &str = "slices.members";
 
+/// The view whose rows are a stream and a group that may read it.
+pub const READERS: &str = "slices.readers";
+
+/// The view whose rows are the streams that all users may read. It is a relation of its own, so that no
+/// value in a column of groups can mean all users.
+pub const EVERYONE: &str = "slices.everyone";
+
 /// Returns the name of the view that has the groups of another view's rows. Its one column has the
 /// name of that view's column of groups.
 pub fn groups_of(view: &str) -> String {
@@ -27,7 +34,7 @@ pub fn groups_of(view: &str) -> String {
 /// Returns true if a view says who sees what.
 pub fn is_about_rights(view: &str) -> bool {
     let is_of_groups = view.strip_prefix("views.").and_then(|it| it.strip_suffix(".group"));
-    [STREAMS, MEMBERS].contains(&view) || is_of_groups.is_some()
+    [STREAMS, MEMBERS, READERS, EVERYONE].contains(&view) || is_of_groups.is_some()
 }
 
 /// Returns a name as SQL quotes it.
@@ -84,14 +91,16 @@ pub(super) fn group(
     (groups_of(view), ViewDefinition::Query(sql))
 }
 
-/// Adds the two relations of `[slices]`.
+/// Adds the relations of `[slices]`.
 pub(super) fn read(node: &Node<'_>, definitions: &mut Definitions) -> Result<(), Wrong> {
-    let fields = node.fields(&["streams", "members"])?;
+    let fields = node.fields(&["streams", "members", "readers", "everyone"])?;
     definitions
         .views
         .push((STREAMS.into(), ViewDefinition::Query(fields.need("streams")?.text()?)));
-    if let Some(sql) = fields.text("members")? {
-        definitions.views.push((MEMBERS.into(), ViewDefinition::Query(sql)));
+    for (field, name) in [("members", MEMBERS), ("readers", READERS), ("everyone", EVERYONE)] {
+        if let Some(sql) = fields.text(field)? {
+            definitions.views.push((name.into(), ViewDefinition::Query(sql)));
+        }
     }
     // Other errors are told when the views are defined, where those written in Rust are known too.
     let mut engine = Engine::default();
@@ -102,12 +111,18 @@ pub(super) fn read(node: &Node<'_>, definitions: &mut Definitions) -> Result<(),
         .map_or(Ok(()), |(name, problem)| Err(Wrong::meaning(name.into(), problem)))
 }
 
-/// Returns a relation that has not two columns, and the problem in words.
+/// Returns a relation with the wrong number of columns, and the problem in words.
 pub fn wrong_columns(engine: &Engine) -> Option<(&'static str, String)> {
-    [(STREAMS, "stream"), (MEMBERS, "user")].into_iter().find_map(|(name, first)| {
+    let relations = [
+        (STREAMS, 2, "two columns, the stream and its group"),
+        (MEMBERS, 2, "two columns, the user and its group"),
+        (READERS, 2, "two columns, the stream and a group (for all users, use `everyone`)"),
+        (EVERYONE, 1, "one column, the stream"),
+    ];
+    relations.into_iter().find_map(|(name, count, expected)| {
         let found = engine.view(name)?.columns().len();
-        let problem = ["expected two columns, the ", first, " and its group; found "].concat();
-        (found != 2).then(|| (name, problem + &found.to_string()))
+        (found != count)
+            .then(|| (name, ["expected ", expected, "; found ", &found.to_string()].concat()))
     })
 }
 

@@ -65,8 +65,7 @@ fn places(text: &str) -> BTreeSet<String> {
 }
 
 /// Returns the parts that the current definitions have and the next ones lack, sorted: `app`,
-/// `reactions.NAME`, `slices.members`, `slices.streams`, `upcasters.TYPE`, `views.NAME` and
-/// `views.NAME.group`.
+/// `reactions.NAME`, `slices.NAME`, `upcasters.TYPE`, `views.NAME` and `views.NAME.group`.
 pub fn removed_parts(current: &str, next: &str) -> Vec<String> {
     places(current).difference(&places(next)).cloned().collect()
 }

@@ -65,7 +65,7 @@ pub(super) struct CommandQuery {
     responses(
         (status = 200, description = "The command was accepted, and its events are on disk", body = Value,
             example = json!({ "outcome": "accepted", "positions": [3], "version": 1 })),
-        (status = 403, description = "The stream is not in the slice of an end user"),
+        (status = 403, description = "The stream is not in the slice of an end user, or they may only read it"),
         (status = 404, description = "The node does not decide commands of this type"),
         (status = 410, description = "The stream is erased"),
         (status = 412, description = "The stream has another version: see `expected` and `found`"),

@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use everview_core::{Answer, Engine, Read};
-use everview_protocol::definitions::slices::{groups_of, quoted};
+use everview_protocol::definitions::slices::groups_of;
 
 use super::Problem;
 use crate::slices::{Slice, name_of};
@@ -19,22 +19,11 @@ pub(super) fn narrow(
     slice: Option<&Slice>,
 ) -> Result<Read, Problem> {
     let Some(slice) = slice else { return Ok(read.clone()) };
-    let column = column(engine, &read.view).map(|column| quoted(column)).ok_or_else(|| {
+    let column = column(engine, &read.view).ok_or_else(|| {
         let detail = "users may read only views that name their column of groups, or are granted";
         Problem::new(StatusCode::FORBIDDEN, "not-allowed", detail)
     })?;
-    let mut values = Vec::new();
-    for group in slice.groups() {
-        values.push(format!("'{}'", group.replace('\'', "''")));
-        if group.parse::<i64>().is_ok_and(|number| number.to_string() == group) {
-            values.push(group);
-        }
-    }
-    let mut filter = if values.is_empty() {
-        "FALSE".into()
-    } else {
-        format!("{column} IN ({})", values.join(", "))
-    };
+    let mut filter = slice.condition(column);
     if let Some(own) = &read.filter {
         // A condition that is whole by itself cannot close the bracket around it.
         let number = engine.subscribe(&Read::new(&read.view).filter(own))?;

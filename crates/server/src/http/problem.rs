@@ -210,7 +210,9 @@ impl From<WriteError> for Problem {
                 Self::new(StatusCode::TEMPORARY_REDIRECT, "not-leader", detail)
                     .with("leader", address)
             }
-            WriteError::OutsideSlice(_) => Self::new(StatusCode::FORBIDDEN, "not-allowed", detail),
+            WriteError::OutsideSlice(_) | WriteError::ReadOnlyStream(_) => {
+                Self::new(StatusCode::FORBIDDEN, "not-allowed", detail)
+            }
             WriteError::Rules(_) => {
                 Self::new(StatusCode::SERVICE_UNAVAILABLE, "rules-unavailable", detail)
             }

@@ -127,6 +127,7 @@ impl Entrance {
         runtime.spawn(Arc::clone(node).observe());
         let views = node.views.clone();
         runtime.spawn(async move { views.print_notices().await });
+        runtime.spawn(crate::slices::sample_slices(Arc::clone(node)));
         let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
         let (reloads, reloaded) = watch::channel(());
         runtime.spawn(read_again((access, tls), Arc::clone(node), reloaded));

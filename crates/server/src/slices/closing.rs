@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use everview_core::{Engine, Stale, StaleRow, Value};
-use everview_protocol::definitions::slices::{MEMBERS, STREAMS, wrong_columns};
+use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS, wrong_columns};
 use everview_protocol::wire::Merger;
 
+use super::ALL_USERS;
 use crate::feed::uniform;
 use crate::log::Record;
 
 /// The names of the views that give streams and users their groups.
-pub(crate) const RELATIONS: [&str; 2] = [STREAMS, MEMBERS];
+pub(crate) const RELATIONS: [&str; 4] = [STREAMS, MEMBERS, READERS, EVERYONE];
 
 /// The most causes that get a notice of their own.
 const MAX_NOTICES: usize = 20;
@@ -27,7 +28,7 @@ pub(crate) struct Closed {
 /// A row that a relation may have wrongly, or may lack. An unknown name or group stands for any.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct StaleRight {
-    relation: &'static str,
+    pub(super) relation: &'static str,
     is_missing: bool,
     /// The stream or user.
     pub(super) name: Option<String>,
@@ -41,7 +42,8 @@ impl StaleRight {
             Some(Some(value)) => name_of(value).map(Some),
             _ => Some(None),
         };
-        let right = Self { relation, is_missing: row.is_missing, name: part(0)?, group: part(1)? };
+        let group = if relation == EVERYONE { Some(ALL_USERS.into()) } else { part(1)? };
+        let right = Self { relation, is_missing: row.is_missing, name: part(0)?, group };
         (!right.is_missing || right.name.is_some()).then_some(right)
     }
 
@@ -50,7 +52,10 @@ impl StaleRight {
             name.as_ref().map_or_else(|| format!("any {kind}"), |it| format!("the {kind} `{it}`"))
         };
         let name = named(if self.relation == MEMBERS { "user" } else { "stream" }, &self.name);
-        let group = named("group", &self.group);
+        let group = match self.relation {
+ EVERYONE => format!("`{EVERYONE}`"),
+ _ => named("group", &self.group),
+};
         let hint = match cause.event {
             Some(_) => "change the view or add an upcaster, so that the event is folded",
             None => "correct the view, or the data with another event",
@@ -100,6 +105,16 @@ impl Closed {
     pub(super) fn has_stream(&self, stream: &str, group: &str) -> bool {
         self.has(STREAMS, stream, group)
             || self.missing(STREAMS, stream).any(|it| it != Some(group))
+    }
+
+    /// Returns true if the right of a group, or of [`ALL_USERS`], to read a stream is closed.
+    pub(super) fn has_reader(&self, stream: &str, group: &str) -> bool {
+        self.has(if group == ALL_USERS { EVERYONE } else { READERS }, stream, group)
+    }
+
+    /// Returns true if a stream may lack a group or a reader.
+    pub(super) fn may_lack_row(&self, stream: &str) -> bool {
+        [STREAMS, READERS, EVERYONE].iter().any(|it| self.missing(it, stream).next().is_some())
     }
 
     /// Returns true if a row of a relation does not count.
@@ -154,9 +169,9 @@ pub(crate) fn name_of(value: &Value) -> Option<String> {
     }
 }
 
-/// Returns the two names in a row of a relation.
+/// Returns the two names in a row of a relation. A stream alone has the group [`ALL_USERS`].
 pub(crate) fn pair_of(row: &[Value]) -> Option<(String, String)> {
-    Some((name_of(row.first()?)?, name_of(row.get(1)?)?))
+    Some((name_of(row.first()?)?, row.get(1).map_or(Some(ALL_USERS.into()), name_of)?))
 }
 
 /// Returns true if views give streams or users their groups.

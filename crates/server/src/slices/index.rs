@@ -4,8 +4,10 @@
 //! of it. Only when one takes its change are the rights looked at. So a slow follower costs no more
 //! than its slice, and never gets a stream that it has had a right to only in between.
 
+mod catalogue;
 mod closed;
 mod erasure;
+mod readers;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::mem::take;
@@ -21,6 +23,7 @@ use super::closing::Closed;
 use super::lists::Lists;
 use super::{Reach, Signal, matches};
 use crate::writer::check_unreserved;
+use catalogue::Catalogue;
 pub(crate) use erasure::GainedRight;
 pub(super) use erasure::RightsAfter;
 
@@ -28,7 +31,10 @@ pub(super) use erasure::RightsAfter;
 const MAX_NOTED: usize = 256;
 
 /// The bytes of a stream or a user with one group, roughly.
-const ENTRY_BYTES: u64 = 250;
+const ENTRY_BYTES: u64 = 275;
+
+/// The bytes of each group that reads a stream, roughly.
+const READER_BYTES: u64 = 150;
 
 /// The events that a follower says it has.
 #[derive(Debug)]
@@ -73,6 +79,13 @@ pub(super) struct Index {
     /// The streams that have several groups.
     ambiguous: BTreeSet<usize>,
     in_group: Lists,
+    /// The rows of readers by stream, and the number of their pairs of stream and group.
+    reader_rows: BTreeMap<usize, Rows>,
+    reader_pairs: usize,
+    unsettled_readers: BTreeSet<usize>,
+    /// The streams that each group is a reader of.
+    read_by: Lists,
+    catalogue: Catalogue,
     /// For each user, the number of rows with each group.
     members: HashMap<String, Rows>,
     /// The users whose rows have changed since their followers were last given their groups.
@@ -87,7 +100,7 @@ pub(super) struct Index {
     by_start: Lists,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Stream {
     name: Arc<str>,
     version: u64,
@@ -96,6 +109,10 @@ struct Stream {
     rows: Rows,
     /// None if it has no group or several, or is closed.
     group: Option<Arc<str>>,
+    /// The groups that read it, sorted, without closed ones.
+    readers: Box<[Arc<str>]>,
+    /// The number of the catalogue's changes after the last one of this stream.
+    journaled: u64,
 }
 
 /// The groups in the rows of a relation for one stream or user, each with the number of its rows.
@@ -105,24 +122,53 @@ type Rows = Vec<(Arc<str>, usize)>;
 struct Follower {
     reach: Arc<Reach>,
     groups: BTreeSet<String>,
-    /// The streams that may have changed, each with the number of events that the follower has, and
-    /// the positions of later ones.
-    noted: BTreeMap<usize, (u64, Vec<Position>)>,
+    /// The streams that may have changed.
+    noted: BTreeMap<usize, Noted>,
+    /// The number of the catalogue's changes that it has noted.
+    journaled: u64,
     sum: SliceSum,
     signal: Arc<Signal>,
 }
 
+#[derive(Debug)]
+struct Noted {
+    /// The number of the stream's events that the follower has.
+    had: u64,
+    /// The stream's changes in the catalogue below this number are older than the note.
+    journaled: u64,
+    /// The positions of later events, in any order.
+    positions: Vec<Position>,
+}
+
+impl Noted {
+    fn add(&mut self, position: Position) {
+        if self.positions.len() < MAX_NOTED && self.positions.last() != Some(&position) {
+            self.positions.push(position);
+        }
+    }
+}
+
 impl Follower {
+    fn is_user(&self) -> bool {
+        self.reach.user.is_some()
+    }
+
+    fn has_by_catalogue(&self, stream: &Stream) -> bool {
+        self.is_user() && stream.is_for_everyone()
+    }
+
     fn has(&self, stream: &Stream) -> bool {
         stream.group.as_ref().is_some_and(|group| self.groups.contains(&**group))
+            || self.is_user() && stream.is_read_by(&self.groups)
             || matches(&self.reach.streams, &stream.name)
     }
 
     /// Notes a stream that is about to change, or whose right is.
-    fn note(&mut self, number: usize, stream: &Stream) -> &mut Vec<Position> {
+    fn note(&mut self, number: usize, stream: &Stream) -> &mut Noted {
         let had = if self.has(stream) { stream.version } else { 0 };
         self.signal.news.notify_one();
-        &mut self.noted.entry(number).or_insert((had, Vec::new())).1
+        let new = Noted { had, journaled: stream.journaled, positions: Vec::new() };
+        self.noted.entry(number).or_insert(new)
     }
 
     fn lose(&self) {
@@ -148,11 +194,18 @@ fn start_of(pattern: &str) -> &str {
     pattern.strip_suffix('*').unwrap_or(pattern)
 }
 
+/// Returns the followers with a pattern that a name may match.
+fn pattern_followers(by_start: &Lists, name: &str) -> impl Iterator<Item = usize> {
+    let ends = if by_start.is_empty() { 0..0 } else { 0..name.len() + 1 };
+    ends.filter_map(|end| name.get(..end)).flat_map(|start| by_start.get(start))
+}
+
 /// Changes by the thread of the views.
 impl Index {
     /// Returns its memory in bytes, roughly.
     pub(super) fn bytes(&self) -> u64 {
         (self.streams.len() + self.members.len()) as u64 * ENTRY_BYTES
+            + self.reader_pairs as u64 * READER_BYTES
     }
 
     /// Returns the number of a stream. The node's own streams are in no slice, and have none.
@@ -163,29 +216,34 @@ impl Index {
         check_unreserved(name).ok()?;
         let (name, number) = (Arc::<str>::from(name), self.streams.len());
         self.numbers.insert(Arc::clone(&name), number);
-        let (version, last, rows) = (0, Position::START, Rows::new());
-        self.streams.push(Stream { name, version, last, rows, group: None });
+        self.streams.push(Stream { name, ..Stream::default() });
         Some(number)
     }
 
-    /// Adds events of a stream, the last of them at or before a position.
+    /// Adds events of a stream, the last of them at or before a position. [`Index::announce`] must
+    /// follow.
     pub(super) fn add_events(&mut self, name: &str, events: u64, position: Position) {
         let Some(number) = self.number(name) else { return };
         let stream = &mut self.streams[number];
-        let of_group = stream.group.iter().flat_map(|group| self.by_group.get(group));
-        let ends = if self.by_start.is_empty() { 0..0 } else { 0..name.len() + 1 };
-        let starts = ends.filter_map(|end| name.get(..end));
-        for follower in of_group.chain(starts.flat_map(|start| self.by_start.get(start))) {
-            let Some(follower) = self.followers.get_mut(&follower).filter(|it| it.has(stream))
-            else {
-                continue;
-            };
-            let positions = follower.note(number, stream);
-            if positions.len() < MAX_NOTED && positions.last() != Some(&position) {
-                positions.push(position);
+        let groups = stream.group.iter().chain(&stream.readers);
+        let of_groups = groups.flat_map(|group| self.by_group.get(group));
+        for follower in of_groups.chain(pattern_followers(&self.by_start, name)) {
+            if let Some(follower) = self.followers.get_mut(&follower)
+                && !follower.has_by_catalogue(stream)
+                && follower.has(stream)
+            {
+                follower.note(number, stream).add(position);
             }
         }
-        (stream.version, stream.last) = (stream.version + events, position);
+        self.catalogue.edit(number, stream, |stream| {
+            stream.version += events;
+            stream.last = position;
+        });
+    }
+
+    /// Wakes all users if the streams that they all read have changed.
+    pub(super) fn announce(&mut self) {
+        self.catalogue.announce(self.followers.values());
     }
 
     /// Adds or removes a row that gives a stream a group. [`Index::settle`] must follow.
@@ -222,11 +280,15 @@ impl Index {
         let users = take(&mut self.moved_users);
         let mut followers: Vec<_> = users.iter().flat_map(|user| self.by_user.get(user)).collect();
         if closed != self.closed {
+            self.unsettled_readers.extend(self.reader_rows.keys());
             self.unsettled.extend(self.streams_closed_otherwise(&closed));
             (followers, self.closed) = (self.followers.keys().copied().collect(), closed);
         }
         for number in take(&mut self.unsettled) {
             self.settle_stream(number);
+        }
+        for number in take(&mut self.unsettled_readers) {
+            self.settle_readers(number);
         }
         for number in followers {
             self.settle_follower(number);
@@ -271,7 +333,7 @@ impl Index {
         let Some(follower) = self.followers.get_mut(&number) else { return };
         let changed: Vec<String> = groups.symmetric_difference(&follower.groups).cloned().collect();
         for group in &changed {
-            for stream in self.in_group.get(group) {
+            for stream in self.in_group.get(group).chain(self.read_by.get(group)) {
                 follower.note(stream, &self.streams[stream]);
             }
             if groups.contains(group) {
@@ -301,8 +363,42 @@ impl Index {
         self.numbers.get(name).map(|number| &self.streams[*number])
     }
 
-    /// Returns true if a stream is in a slice, or will be with its first event.
-    pub(super) fn has(&self, reach: &Reach, name: &str) -> bool {
+    pub(super) fn group_of(&self, stream: &str) -> Option<Arc<str>> {
+        self.stream(stream)?.group.clone()
+    }
+
+    /// Returns the streams of a slice, some of them twice. Those of the catalogue may be left out
+    /// unless they have events after a position.
+    fn streams_of(
+        &self,
+        reach: &Reach,
+        groups: &BTreeSet<String>,
+        after: Position,
+    ) -> impl Iterator<Item = usize> {
+        let of_groups =
+            groups.iter().flat_map(|it| self.in_group.get(it).chain(self.read_by.get(it)));
+        let of_patterns = reach.streams.iter().flat_map(|pattern| {
+            let range = (Bound::Included(start_of(pattern)), Bound::Unbounded);
+            let later = self.numbers.range::<str, _>(range);
+            let pattern = std::slice::from_ref(pattern);
+            later.take_while(|(name, _)| matches(pattern, name)).map(|(_, number)| *number)
+        });
+        of_groups
+            .chain(of_patterns)
+            .chain(reach.user.iter().flat_map(move |_| self.catalogue.after(after)))
+    }
+
+    /// Returns true if a slice may have more than a number of events.
+    pub(super) fn exceeds(&self, reach: &Reach, events: u64) -> bool {
+        let take = |left: u64, number: usize| left.checked_sub(self.streams[number].version);
+        self.streams_of(reach, &self.groups_of(reach), Position::START)
+            .try_fold(events, take)
+            .is_none()
+    }
+
+    /// Returns true if a stream is in a slice by its own group or by a pattern, or will be with its
+    /// first event.
+    pub(super) fn may_write(&self, reach: &Reach, name: &str) -> bool {
         let group = self.stream(name).and_then(|stream| stream.group.as_ref());
         matches(&reach.streams, name) && check_unreserved(name).is_ok()
             || group.is_some_and(|group| self.groups_of(reach).contains(&**group))
@@ -311,9 +407,10 @@ impl Index {
     /// Returns true if a user may begin a stream that is not in their slice. Patterns also say which
     /// names they may take.
     pub(super) fn may_begin(&self, reach: &Reach, name: &str) -> bool {
-        let is_free = self.stream(name).is_none_or(|stream| stream.rows.is_empty())
-            && self.closed.missing(STREAMS, name).next().is_none();
-        self.has_groups && reach.streams.is_empty() && is_free
+        let is_free = self.numbers.get(name).is_none_or(|number| {
+            self.streams[*number].rows.is_empty() && !self.reader_rows.contains_key(number)
+        });
+        self.has_groups && reach.streams.is_empty() && is_free && !self.closed.may_lack_row(name)
     }
 
     pub(super) fn notices(&self) -> Vec<(String, String)> {
@@ -321,7 +418,7 @@ impl Index {
             let (Stream { name, rows, .. }, count) = (&self.streams[*first], self.ambiguous.len());
             let text = format!(
                 "streams with several groups are in no user's slice: {count}, such as `{name}` in \
-                 `{}` and `{}`",
+                 `{}` and `{}`. For groups that only read, use `slices.readers`",
                 rows[0].0, rows[1].0
             );
             ("several groups".into(), text)
@@ -344,25 +441,25 @@ impl Index {
         held: &Held,
     ) -> SliceChange {
         let groups = self.groups_of(&reach);
-        let mut slice: Vec<usize> = groups.iter().flat_map(|it| self.in_group.get(it)).collect();
-        for pattern in &reach.streams {
-            let start = start_of(pattern);
-            let after = self.numbers.range::<str, _>((Bound::Included(start), Bound::Unbounded));
-            let pattern = std::slice::from_ref(pattern);
-            slice.extend(after.take_while(|(name, _)| matches(pattern, name)).map(|(_, it)| it));
-            self.by_start.add(start, number);
-        }
+        let cursor = if let Held::UpTo(cursor) = held { *cursor } else { Position::START };
+        let mut slice: Vec<usize> = self.streams_of(&reach, &groups, cursor).collect();
+        reach.streams.iter().for_each(|pattern| self.by_start.add(start_of(pattern), number));
         slice.sort_unstable();
         slice.dedup();
         for group in &groups {
             self.by_group.add(group, number);
         }
         reach.user.iter().for_each(|user| self.by_user.add(user, number));
-        let (noted, sum) = (BTreeMap::new(), SliceSum::default());
-        let mut follower = Follower { reach, groups, noted, sum, signal };
+        let sum = if reach.user.is_some() { self.catalogue.sum } else { SliceSum::default() };
+        let journaled = self.catalogue.changes;
+        let mut follower =
+            Follower { reach, groups, noted: BTreeMap::new(), journaled, sum, signal };
         let mut change = SliceChange { position: self.position, ..SliceChange::default() };
-        for Stream { name, version, last, .. } in slice.into_iter().map(|it| &self.streams[it]) {
-            follower.sum.add(name, *version);
+        for stream in slice.into_iter().map(|it| &self.streams[it]) {
+            let Stream { name, version, last, .. } = stream;
+            if !follower.has_by_catalogue(stream) {
+                follower.sum.add(name, *version);
+            }
             let had = match held {
                 Held::UpTo(cursor) => Some(version).filter(|_| last <= cursor),
                 Held::Listed(counts) => counts.get(&**name).filter(|had| *had <= version),
@@ -385,12 +482,15 @@ impl Index {
         change
     }
 
-    /// Returns the change of a follower's slice since its last one.
+    /// Returns the change of a follower's slice since its last one, or none if it is too far behind.
     pub(super) fn take_change(&mut self, number: usize) -> Option<SliceChange> {
         let follower = self.followers.get_mut(&number)?;
+        if follower.is_user() && !self.catalogue.catch_up(follower) {
+            return None;
+        }
         follower.signal.has_lost.store(false, Ordering::Release);
         let mut change = SliceChange { position: self.position, ..SliceChange::default() };
-        for (stream, (had, positions)) in take(&mut follower.noted) {
+        for (stream, Noted { had, positions, .. }) in take(&mut follower.noted) {
             let stream = &self.streams[stream];
             let name = Arc::clone(&stream.name);
             // Only an erased stream loses events.
@@ -426,3 +526,6 @@ impl Drop for Index {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

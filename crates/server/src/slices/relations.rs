@@ -1,14 +1,14 @@
-//! Copies the changes of an engine's log and of its two relations into the index.
+//! Copies the changes of an engine's log and of its relations into the index.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use everview_core::{Changeover, Definitions, Delta, Engine, Position, Read};
-use everview_protocol::definitions::slices::{MEMBERS, STREAMS};
+use everview_core::{Changeover, Definitions, Delta, Engine, Position, Read, Row};
+use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS};
 
 use super::closing::{Closed, RELATIONS, has_rights, pair_of};
 use super::index::{GainedRight, Index, RightsAfter};
-use super::{Slices, State, TypeEffect};
+use super::{ALL_USERS, Slices, State, TypeEffect};
 use crate::views::{Archive, ErasurePlan};
 
 /// The part of the slices that lives on the thread of the views.
@@ -17,8 +17,8 @@ pub(crate) struct Relations {
     slices: Arc<Slices>,
     /// The position and the definitions of the engine as the index has them.
     seen: Option<(Position, Definitions)>,
-    /// The subscriptions to the relations of streams and of members.
-    subscriptions: [Option<u64>; 2],
+    /// The subscriptions to the [`RELATIONS`].
+    subscriptions: [Option<u64>; RELATIONS.len()],
     /// True if the engine may know more now, at the same position.
     is_stale: bool,
     bytes: u64,
@@ -52,16 +52,16 @@ impl Relations {
         (self.seen, self.bytes) = (None, 0);
     }
 
-    /// Returns a right that an erasure would add. The changeover has compared both relations.
+    /// Returns a right that an erasure would add. The changeover has compared all relations.
     pub(crate) fn gained_right(
         &self,
         plan: &ErasurePlan,
         changeover: &Changeover,
         closed: &Closed,
     ) -> Option<GainedRight> {
-        let [streams, members] =
+        let [streams, members, readers, everyone]: [Vec<_>; 4] =
             RELATIONS.map(|view| changeover.deltas(view).into_iter().flatten().collect());
-        let after = RightsAfter { streams, members, closed };
+        let after = RightsAfter { streams, members, readers: [readers, everyone].concat(), closed };
         self.slices
             .state()
             .index
@@ -108,8 +108,10 @@ impl Relations {
             }
         }
         self.is_stale = false;
-        let [streams, members] = &mut self.subscriptions;
+        let [streams, members, readers, everyone] = &mut self.subscriptions;
         let (streams, members) = (poll(engine, STREAMS, streams), poll(engine, MEMBERS, members));
+        let readers = poll(engine, READERS, readers);
+        let everyone = poll(engine, EVERYONE, everyone);
         let closed = Closed::of(engine);
 
         let mut state = self.slices.state();
@@ -122,6 +124,14 @@ impl Relations {
         match members {
             Some(deltas) => count(index, &deltas, Index::count_member),
             None => index.clear_members(),
+        }
+        match readers {
+            Some(deltas) => count(index, &deltas, Index::count_reader),
+            None => index.clear_readers(|group| group != ALL_USERS),
+        }
+        match everyone {
+            Some(deltas) => count(index, &deltas, Index::count_reader),
+            None => index.clear_readers(|group| group == ALL_USERS),
         }
         index.settle(closed);
         if let Some(after) = after {
@@ -140,6 +150,7 @@ impl Relations {
                 .count_streams(engine.log(), |name, events| index.add_events(name, events, head))?;
         }
         (index.position, index.has_groups) = (head, has_groups);
+        index.announce();
         self.bytes = index.bytes();
         self.slices.moved.notify_all();
         Ok(())
@@ -157,7 +168,11 @@ fn poll(engine: &mut Engine, view: &str, subscription: &mut Option<u64>) -> Opti
         engine.unsubscribe(number);
         *subscription = None;
     }
-    polled.map(|batch| batch.deltas)
+    // A row of the wrong width must not pass for one of another relation.
+    let width = if view == EVERYONE { 1 } else { 2 };
+    let fit = |row: Option<Row>| row.filter(|row| row.len() == width);
+    let fitting = |it: Delta| Delta { key: it.key, before: fit(it.before), after: fit(it.after) };
+    polled.map(|batch| batch.deltas.into_iter().map(fitting).collect())
 }
 
 fn count(index: &mut Index, deltas: &[Delta], count: fn(&mut Index, &str, &str, bool)) {

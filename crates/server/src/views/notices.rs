@@ -86,8 +86,11 @@ fn found(engine: &Engine, slices: &Slices) -> Vec<ViewsNotice> {
         Some(ViewsNotice::plain(text.clone(), text))
     });
     let differing = engine.view(slices::STREAMS).map(|_| slices::notices(engine.definitions()));
-    let differing =
-        differing.into_iter().flatten().map(|text| ViewsNotice::plain(text.clone(), text));
+    let differing = differing
+        .into_iter()
+        .flatten()
+        .chain(slices.differences())
+        .map(|text| ViewsNotice::plain(text.clone(), text));
     let line = "errors close streams or groups of slices: see /views";
     let closed = slices.notices().into_iter();
     let closed = closed.map(|(name, text)| ViewsNotice { name, text, line: line.into() });

@@ -46,6 +46,11 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     ) -> Option<Result<Outcome, WriteError>> {
         match self.try_decide(group, dispatch) {
             Ok(outcome) => Some(Ok(outcome)),
+            Err(Halt::Error(WriteError::OutsideSlice(stream)))
+                if dispatch.slice.as_ref().is_some_and(|slice| slice.is_read_only(&stream)) =>
+            {
+                Some(Err(WriteError::ReadOnlyStream(stream)))
+            }
             Err(Halt::Error(error)) => Some(Err(error)),
             Err(Halt::NotYet(NotYet::LateViews)) => Some(Err(WriteError::ViewsLate)),
             Err(Halt::NotYet(NotYet::Stale(stale))) => Some(Err(WriteError::RowStale(stale))),

@@ -17,6 +17,10 @@ export interface Slices {
   streams: string;
   /** A `SELECT` of two columns: a user and one of their groups. */
   members?: string | undefined;
+  /** A `SELECT` of two columns: a stream and a group that may read it. This allows no commands. */
+  readers?: string | undefined;
+  /** A `SELECT` of one column: the streams that all users may read. This allows no commands. */
+  everyone?: string | undefined;
 }
 
 /** Work for each row that appears in a view. Only a server does it. */

@@ -54,7 +54,7 @@ export function commandsKeepTheirOrder({ ledger }, { model }) {
 export function eachOutcomeHasItsCause({ ledger }) {
   for (const command of ledger.commands) {
     const { type, user, stream, mark, after, outcome } = command;
-    const range = { user, stream, from: after, to: ledger.past.positionOf(mark) ?? ledger.head };
+    const range = { user, stream, from: after, to: ledger.past.positionOf(mark) ?? ledger.head, toWrite: true };
     const isErased = ledger.erased.has(stream);
     const causes = {
       accepted: () => type === "Open" || ledger.wasEver(true, range),

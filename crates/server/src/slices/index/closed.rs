@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use everview_protocol::definitions::slices::{MEMBERS, STREAMS};
+use everview_protocol::definitions::slices::{MEMBERS, READERS, STREAMS};
 
 use super::Index;
-use crate::slices::Reach;
+use crate::slices::{ALL_USERS, Reach};
 use crate::slices::closing::Closed;
 
 impl Index {
@@ -50,6 +50,7 @@ impl Index {
                 || self.closed.has_member(user, group) && reach.groups.iter().all(|it| it != group)
         };
         self.closed.is_all
+            || self.closed_groups.contains(ALL_USERS)
             || self.closed.missing(MEMBERS, user).next().is_some()
             || self.all_groups(user, reach).iter().any(is_closed)
     }
@@ -66,6 +67,13 @@ impl Index {
             };
             let closed = streams.iter().filter(|stream| stream.group.is_none());
             groups.extend(closed.flat_map(|it| &it.rows).map(|(group, _)| group.to_string()));
+        }
+        if self.closed.of_streams().any(|it| it.relation == READERS && it.group.is_none()) {
+            for (number, rows) in &self.reader_rows {
+                let name = &self.streams[*number].name;
+                let closed = rows.iter().filter(|(group, _)| self.closed.has_reader(name, group));
+                groups.extend(closed.map(|(group, _)| group.to_string()));
+            }
         }
         groups
     }

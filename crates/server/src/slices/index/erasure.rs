@@ -6,6 +6,7 @@ use everview_core::Delta;
 
 use super::{Index, Rows, count};
 use crate::log::ERASED_STREAM;
+use crate::slices::ALL_USERS;
 use crate::slices::closing::{Closed, pair_of};
 
 /// A right that an erasure would add.
@@ -15,12 +16,17 @@ pub(crate) enum GainedRight {
     User { user: String, group: String },
     #[error("the stream `{stream}` would gain the group `{group}`")]
     Stream { stream: String, group: String },
+    #[error("the group `{group}` would come to read the stream `{stream}`")]
+    Reader { stream: String, group: String },
+    #[error("all users would come to read the stream `{stream}`")]
+    Everyone { stream: String },
 }
 
-/// The rights after an erasure, as changes of the two relations.
+/// The rights after an erasure, as changes of the relations.
 pub(in crate::slices) struct RightsAfter<'a> {
     pub(in crate::slices) streams: Vec<&'a Delta>,
     pub(in crate::slices) members: Vec<&'a Delta>,
+    pub(in crate::slices) readers: Vec<&'a Delta>,
     pub(in crate::slices) closed: &'a Closed,
 }
 
@@ -33,7 +39,7 @@ impl Index {
             follower.note(number, stream);
             follower.lose();
         }
-        stream.version = 0;
+        self.catalogue.edit(number, stream, |stream| stream.version = 0);
     }
 
     /// Returns a right that is new, or that is closed now and open afterwards. A new one counts also
@@ -43,7 +49,38 @@ impl Index {
         after: &RightsAfter<'_>,
         is_erased: impl Fn(&str) -> bool,
     ) -> Option<GainedRight> {
-        self.gained_by_user(after).or_else(|| self.gained_by_stream(after, is_erased))
+        self.gained_by_user(after)
+            .or_else(|| self.gained_by_stream(after, &is_erased))
+            .or_else(|| self.gained_by_reader(after, &is_erased))
+    }
+
+    fn gained_by_reader(
+        &self,
+        after: &RightsAfter<'_>,
+        is_erased: impl Fn(&str) -> bool,
+    ) -> Option<GainedRight> {
+        let before = |name: &str| {
+            self.numbers
+                .get(name)
+                .and_then(|it| self.reader_rows.get(it))
+                .cloned()
+                .unwrap_or_default()
+        };
+        let changed = changed_rows(&after.readers, before);
+        let may_open = (self.closed != *after.closed).then(|| self.reader_rows.keys());
+        let may_open = may_open.into_iter().flatten().map(|number| &*self.streams[*number].name);
+        let names = changed.keys().map(String::as_str).chain(may_open);
+        names.filter(|name| !is_erased(name) && !name.starts_with(ERASED_STREAM)).find_map(|name| {
+            let had = before(name);
+            let (group, _) = changed.get(name).unwrap_or(&had).iter().find(|(group, _)| {
+                had.binary_search_by(|(it, _)| it.cmp(group)).is_err()
+                    || self.closed.has_reader(name, group) && !after.closed.has_reader(name, group)
+            })?;
+            Some(match &**group {
+                ALL_USERS => GainedRight::Everyone { stream: name.into() },
+                group => GainedRight::Reader { stream: name.into(), group: group.into() },
+            })
+        })
     }
 
     fn gained_by_user(&self, after: &RightsAfter<'_>) -> Option<GainedRight> {
@@ -67,7 +104,7 @@ impl Index {
                 let had = before(&user);
                 let (group, _) = rows.iter().find(|(group, _)| {
                     let is_empty = group.starts_with(ERASED_STREAM)
-                        && self.in_group.get(group).next().is_none();
+                        && self.in_group.get(group).chain(self.read_by.get(group)).next().is_none();
                     !is_empty && (had.iter().all(|(it, _)| it != group) || opens(&user, group))
                 })?;
                 Some(GainedRight::User { user, group: group.to_string() })

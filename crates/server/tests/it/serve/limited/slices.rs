@@ -1,6 +1,8 @@
 //! End users: their slices, their commands and their rows.
 
+mod differences;
 mod follower;
+mod readers;
 
 use std::io::{BufRead as _, BufReader};
 

@@ -1,0 +1,113 @@
+//! The streams that all users read, kept once for all followers.
+//!
+//! Their changes go into one journal, which each follower reads when it takes its change. So the thread
+//! of the views does not work for each pair of event and follower. A returning follower costs only the
+//! streams that have changed.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::mem::{replace, take};
+
+use everview_core::Position;
+use everview_protocol::wire::SliceSum;
+
+use super::{Follower, Noted, Stream};
+
+/// The length of the journal. A follower that is further behind has to connect again.
+pub(super) const MAX_CHANGES: usize = 1 << 16;
+
+#[derive(Debug, Default)]
+pub(super) struct Catalogue {
+    /// The numbers of its streams, by the positions of their last events.
+    streams: BTreeSet<(Position, usize)>,
+    pub(super) sum: SliceSum,
+    journal: VecDeque<Change>,
+    /// The number of changes so far, with those that the journal has dropped.
+    pub(super) changes: u64,
+    /// That number when the followers were last woken.
+    announced: u64,
+    /// True if a stream has left since then.
+    has_lost: bool,
+}
+
+#[derive(Debug)]
+struct Change {
+    stream: usize,
+    /// The number of its events that all users had before.
+    had: u64,
+    /// The position of a new event; none if the stream has entered or left.
+    event: Option<Position>,
+}
+
+impl Catalogue {
+    /// Changes a stream, which may be in the catalogue before or afterwards.
+    pub(super) fn edit(
+        &mut self,
+        number: usize,
+        stream: &mut Stream,
+        edit: impl FnOnce(&mut Stream),
+    ) {
+        let shared = |it: &Stream| if it.is_for_everyone() { it.version } else { 0 };
+        let version = stream.version;
+        let had = shared(stream);
+        if had > 0 {
+            self.streams.remove(&(stream.last, number));
+            self.sum.remove(&stream.name, had);
+        }
+        edit(stream);
+        let has = shared(stream);
+        if has > 0 {
+            self.streams.insert((stream.last, number));
+            self.sum.add(&stream.name, has);
+        }
+        if has == had {
+            return;
+        }
+        if self.journal.len() == MAX_CHANGES {
+            self.journal.pop_front();
+        }
+        let event = (version < stream.version).then_some(stream.last);
+        self.journal.push_back(Change { stream: number, had, event });
+        self.has_lost |= has < had;
+        self.changes += 1;
+        stream.journaled = self.changes;
+    }
+
+    /// Returns the streams that may have events after a position.
+    pub(super) fn after(&self, position: Position) -> impl Iterator<Item = usize> {
+        self.streams.range((position, usize::MAX)..).map(|(_, number)| *number)
+    }
+
+    /// Wakes the users among some followers, if the journal has grown.
+    pub(super) fn announce<'a>(&mut self, followers: impl Iterator<Item = &'a Follower>) {
+        if replace(&mut self.announced, self.changes) == self.changes {
+            return;
+        }
+        let has_lost = take(&mut self.has_lost);
+        for follower in followers.filter(|it| it.is_user()) {
+            if has_lost {
+                follower.lose();
+            }
+            follower.signal.news.notify_one();
+        }
+    }
+
+    /// Lets a user note the changes that they have not read. Returns false if some are dropped.
+    pub(super) fn catch_up(&self, follower: &mut Follower) -> bool {
+        let unread = usize::try_from(self.changes - follower.journaled).unwrap_or(usize::MAX);
+        let Some(first) = self.journal.len().checked_sub(unread) else { return false };
+        for (journaled, change) in (follower.journaled..).zip(self.journal.range(first..)) {
+            let new = Noted { had: change.had, journaled, positions: Vec::new() };
+            let noted = follower.noted.entry(change.stream).or_insert(new);
+            // Only the earliest note says what the follower has.
+            if journaled < noted.journaled {
+                noted.had = change.had;
+                noted.journaled = journaled;
+            }
+            if let Some(position) = change.event {
+                noted.add(position);
+            }
+        }
+        follower.journaled = self.changes;
+        true
+    }
+}

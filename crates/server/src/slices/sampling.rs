@@ -1,0 +1,142 @@
+//! Compares the slices of the latest users with the node's views, in the background.
+//!
+//! The definitions cannot tell whether a row gets events of several groups: that depends on the data.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use everview_core::{Definitions, Engine, Position};
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::closing::has_rights;
+use super::comparison::PageRows;
+use super::{Following, Held, Reach, Slice, SliceChange};
+use crate::node::Node;
+
+/// The number of users whose slices are compared.
+const MAX_USERS: usize = 16;
+
+/// The events, and the bytes of their JSON, of the largest slice that is compared.
+const MAX_EVENTS: u64 = 20_000;
+const MAX_BYTES: usize = 8 << 20;
+
+/// The pause before each round.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// A comparison is paid for with a pause that is this many times as long. Up to `CREDIT` of earlier
+/// rest counts, so that a developer with a small log is told at once.
+const PAUSE_FACTOR: u32 = 100;
+const CREDIT: Duration = Duration::from_mins(1);
+
+/// The users to compare, and what was found.
+#[derive(Debug, Default)]
+pub(super) struct Samples {
+    users: VecDeque<Arc<Reach>>,
+    /// By view, a notice and the user whose slice has shown it. It ends when that slice is equal.
+    found: BTreeMap<String, (String, Arc<Reach>)>,
+}
+
+impl Samples {
+    pub(super) fn add(&mut self, reach: &Arc<Reach>) {
+        self.users.retain(|known| known.user != reach.user);
+        self.users.truncate(MAX_USERS - 1);
+        self.users.push_front(Arc::clone(reach));
+    }
+
+    pub(super) fn notices(&self) -> Vec<String> {
+        self.found.values().map(|(notice, _)| notice.clone()).collect()
+    }
+
+    fn round(&self) -> VecDeque<Arc<Reach>> {
+        let mut users = self.users.clone();
+        for (_, reach) in self.found.values() {
+            if users.iter().all(|known| known.user != reach.user) {
+                users.push_front(Arc::clone(reach));
+            }
+        }
+        users
+    }
+
+    fn record(&mut self, reach: &Arc<Reach>, notices: BTreeMap<String, String>) {
+        self.found.retain(|_, (_, known)| known.user != reach.user);
+        for (view, notice) in notices {
+            self.found.entry(view).or_insert((notice, Arc::clone(reach)));
+        }
+    }
+}
+
+/// Compares slices after the views or the users have changed, until the node stops.
+pub(crate) async fn sample_slices(node: Arc<Node>) {
+    let slices = &node.views.slices;
+    let mut states = node.views.states();
+    let mut paid_until = Instant::now();
+    loop {
+        tokio::select! {
+            changed = states.changed() => if changed.is_err() { return },
+            () = slices.joined.notified() => {}
+        }
+        sleep(PAUSE).await;
+        let round = slices.state().samples.round();
+        for reach in round {
+            let start = Instant::now();
+            let slice = Slice { slices: Arc::clone(slices), reach: Arc::clone(&reach) };
+            if let Some(notices) = compare(&node, slice).await {
+                slices.state().samples.record(&reach, notices);
+            }
+            paid_until = paid_until.max(start) + start.elapsed() * PAUSE_FACTOR;
+            sleep_until(paid_until.checked_sub(CREDIT).unwrap_or(start)).await;
+        }
+    }
+}
+
+/// A slice that is followed while it is folded, to learn whether it has changed.
+struct Sample {
+    definitions: Definitions,
+    following: Following,
+    whole: SliceChange,
+}
+
+impl Sample {
+    /// Returns none for a large slice, and if rows may differ by code in Rust or by closed rights.
+    fn take(engine: &Engine, slice: &Slice) -> Option<Self> {
+        if !has_rights(engine) || engine.has_code() || !slice.slices.notices().is_empty() {
+            return None;
+        }
+        slice.slices.state().index.as_ref().filter(|it| !it.exceeds(&slice.reach, MAX_EVENTS))?;
+        let (following, whole) = slice.add_follower(&Held::UpTo(Position::START))?;
+        Some(Self { definitions: engine.definitions().clone(), following, whole })
+    }
+
+    fn is_current(&self, engine: &Engine) -> bool {
+        let is_same =
+            |it: SliceChange| it.sum == self.whole.sum && it.position == engine.position();
+        self.definitions == *engine.definitions() && self.following.next().is_some_and(is_same)
+    }
+}
+
+/// Returns the notices for a slice, by view. Returns none if the slice or the log has changed meanwhile.
+async fn compare(node: &Node, slice: Slice) -> Option<BTreeMap<String, String>> {
+    let sampled = slice.clone();
+    let sample = node.views.run_on_latest(move |engine| Sample::take(engine, &sampled));
+    let Some(sample) = sample.await.ok()? else { return Some(BTreeMap::new()) };
+    let streams: Vec<_> = sample.whole.missing.iter().map(|it| Arc::clone(&it.stream)).collect();
+    let range = (Position::START, sample.whole.position);
+    let positions = node.readers.positions(streams.clone(), range).await.ok()?;
+    let mut wanted = Vec::new();
+    for (stream, positions) in streams.iter().zip(positions) {
+        wanted.extend(positions.into_iter().map(|position| (position, Arc::clone(stream))));
+    }
+    wanted.sort_unstable();
+    let count = wanted.len();
+    let records = node.readers.at(wanted, MAX_BYTES).await.ok()?;
+    if records.len() < count {
+        return Some(BTreeMap::new());
+    }
+    let definitions = sample.definitions.clone();
+    let rows =
+        tokio::task::spawn_blocking(move || PageRows::fold(definitions, &records)).await.ok()?;
+    let compared =
+        move |engine: &mut Engine| sample.is_current(engine).then(|| rows.compare(engine, &slice));
+    node.views.run_on_latest(compared).await.ok()?
+}

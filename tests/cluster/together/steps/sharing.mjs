@@ -1,0 +1,35 @@
+// Accounts that other groups or all users read.
+
+import assert from "node:assert/strict";
+
+import { eventually } from "../patience.mjs";
+import { EVERYBODY, NOBODY } from "../world.mjs";
+
+/** Some accounts of the traffic stay shared, so later steps move, close and erase streams that have readers. */
+export const sharedAccounts = {
+  async run(world, dice) {
+    const { accounts, devices, groups } = world;
+    const [listed, shared, secret] = await Promise.all([0, 1, 2].map(() => world.openAccount(NOBODY)));
+    await world.append(
+      ["Listed", listed, {}],
+      ["Shared", shared, { team: EVERYBODY }],
+      ...["*", ""].map((team) => ["Shared", secret, { team }]),
+      ["Listed", dice.pick(accounts), {}],
+      ...groups.map((team) => ["Shared", dice.pick(accounts), { team }]),
+    );
+    for (const { user, client } of devices) {
+      await eventually(`${user.name} reads both accounts`, async () => {
+        const rows = await client.rows("accounts");
+        return [listed, shared].every((account) => rows.some(({ subject }) => subject === account));
+      });
+    }
+    const commands = [listed, shared].map((account) => dice.pick(devices).send("Withdraw", account, { cents: 1 }));
+    await eventually("readers are refused", () => {
+      for (const { outcome } of commands) assert.equal(outcome, "not-allowed");
+    });
+    const goOnline = dice.pick(devices).goOffline();
+    await world.append(["Unlisted", listed, {}], ["Unshared", shared, { team: EVERYBODY }]);
+    await world.append(...[listed, shared].map((account) => ["Deposited", account, { cents: 1 }]));
+    goOnline();
+  },
+};
