@@ -26,7 +26,7 @@ use super::{Archive, Message, Past, ViewsState, WholeTask};
 use crate::log::ERASED_STREAM;
 use crate::logging;
 use crate::slices::Relations;
-use erasing::Erasing;
+use erasing::PreparedErasure;
 use start::restore;
 
 /// The most events that are read from the log at a time.
@@ -60,7 +60,7 @@ pub(super) struct Folding {
     /// The position after which a task has last wanted the events, and when.
     cursor: Option<(Position, Instant)>,
     past: FarPast,
-    erasing: Option<Erasing>,
+    erasing: Option<PreparedErasure>,
     /// The number of erasures that were begun. Each has a folder of that name.
     erasures: u64,
     archive: Archive,

@@ -20,7 +20,7 @@ pub(super) struct Catalogue {
     /// The numbers of its streams, by the positions of their last events.
     streams: BTreeSet<(Position, usize)>,
     pub(super) sum: SliceSum,
-    journal: VecDeque<Change>,
+    journal: VecDeque<CatalogueChange>,
     /// The number of changes so far, with those that the journal has dropped.
     pub(super) changes: u64,
     /// That number when the followers were last woken.
@@ -30,7 +30,7 @@ pub(super) struct Catalogue {
 }
 
 #[derive(Debug)]
-struct Change {
+struct CatalogueChange {
     stream: usize,
     /// The number of its events that all users had before.
     had: u64,
@@ -66,7 +66,7 @@ impl Catalogue {
             self.journal.pop_front();
         }
         let event = (version < stream.version).then_some(stream.last);
-        self.journal.push_back(Change { stream: number, had, event });
+        self.journal.push_back(CatalogueChange { stream: number, had, event });
         self.has_lost |= has < had;
         self.changes += 1;
         stream.journaled = self.changes;

@@ -18,7 +18,7 @@ use crate::views::erasure::{ErasurePlan, ErasureStep, Objection};
 use crate::views::{MAX_WAITING_EVENTS, Message};
 
 /// An erasure that is being prepared.
-pub(super) struct Erasing {
+pub(super) struct PreparedErasure {
     plan: Arc<ErasurePlan>,
     views: Result<ErasedViews, PrepareError>,
     /// The position up to which the commits have been paid for with steps.
@@ -59,7 +59,7 @@ impl Folding {
                 let files = ErasureFiles { folder: archive.folder(), is_ready };
                 let views = ErasedViews::new(self.current.engine(), archive);
                 let paced = self.current.engine().head().get();
-                self.erasing = Some(Erasing { plan, views, paced, files });
+                self.erasing = Some(PreparedErasure { plan, views, paced, files });
             }
             // The writer may have given up.
             ErasureStep::Check { head, answer } => {
@@ -90,7 +90,7 @@ impl Folding {
     pub(super) fn work_on_erasure(&mut self) {
         let bytes = self.room(self.erased_views().map_or(0, |it| it.windowed.bytes()));
         let cursor = self.cursor.map(|(position, _)| position);
-        let Some(Erasing { views, files, .. }) = &mut self.erasing else { return };
+        let Some(PreparedErasure { views, files, .. }) = &mut self.erasing else { return };
         let stepped =
             views.as_mut().map_or(Ok(true), |it| it.step(self.current.engine(), bytes, cursor));
         let is_ready = stepped.unwrap_or_else(|error| {
@@ -141,7 +141,8 @@ impl Folding {
 
     /// Goes on without the streams that have these names now. Returns false if that was not prepared.
     pub(super) fn finish_erasure(&mut self, erased: &BTreeSet<String>, head: Position) -> bool {
-        let Some(Erasing { plan, views: Ok(mut views), files, .. }) = self.erasing.take() else {
+        let Some(PreparedErasure { plan, views: Ok(mut views), files, .. }) = self.erasing.take()
+        else {
             return false;
         };
         let planned: BTreeSet<_> = plan.slots.values().map(|slot| erased_name(*slot)).collect();
