@@ -52,5 +52,5 @@ fn an_encrypted_backup_is_read_only_with_its_keys_and_secrets() {
 
     let change = "UPDATE events SET nonce = zeroblob(12) WHERE position = 2";
     Connection::open(site.path("backup")).unwrap().execute(change, []).unwrap();
-    site.expect("verify backup --log-keys keys --secrets elsewhere", 1, "event #2 cannot be");
+    site.expect("verify backup --log-keys keys --secrets elsewhere", 1, "event #2: it cannot be");
 }
