@@ -104,6 +104,11 @@ impl Windowed {
         *self = Self { spacing: self.spacing, chore: None, ..next };
     }
 
+    /// Looks for no garbage until the views have outgrown so many bytes. That reads all rows in one step.
+    pub(super) fn expecting(self, bytes: u64) -> Self {
+        Self { measured: bytes, ..self }
+    }
+
     /// Gives up a renewal, because the engine may have other views written in Rust now.
     pub(super) fn cancel_renewal(&mut self) {
         self.chore.take_if(|chore| matches!(chore, Chore::Renewal(_)));

@@ -37,7 +37,8 @@ pub(in crate::views) struct ErasedViews {
 impl ErasedViews {
     pub(in crate::views) fn new(original: &Engine, archive: Archive) -> Result<Self, PrepareError> {
         Ok(Self {
-            windowed: Windowed::new(original.blank()?, Some(CATCHING_UP)),
+            windowed: Windowed::new(original.blank()?, Some(CATCHING_UP))
+                .expecting(original.views_bytes()),
             archive,
             changeover: Changeover::default(),
             closed: Closed::default(),
