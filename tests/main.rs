@@ -31,6 +31,8 @@ mod table_oracle;
 mod table_views;
 mod timeline;
 #[cfg(not(target_family = "wasm"))]
+mod trial;
+#[cfg(not(target_family = "wasm"))]
 mod zones;
 
 /// Returns how many of so many random cases to try: all if `EVERVIEW_FULL` is set, otherwise a sample.

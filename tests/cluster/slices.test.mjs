@@ -111,19 +111,22 @@ test("on one node", async (context) => {
     await reaches(ann, ["n"]);
   });
 
-  await context.test("a command whose stream ends outside is accepted, and does not show", async () => {
-    const release = hold(network, /^POST \/commands/);
-    const sent = ann.send({
-      type: "PlaceOrder",
-      stream: "o-3",
-      key: "k-2",
-      data: '{"customer":"ann","region":"theirs"}',
-    });
-    assert.equal(order("o-3").region, "theirs");
-    release();
-    assert.equal((await sent).status, "accepted");
-    assert.deepEqual([idsOf(ann), ann.state.reloads], [["n"], 0]);
-  });
+  await context.test(
+    "a command that puts its stream into a foreign group is refused, and its prediction goes",
+    async () => {
+      const release = hold(network, /^POST \/commands/);
+      const sent = ann.send({
+        type: "PlaceOrder",
+        stream: "o-3",
+        key: "k-2",
+        data: '{"customer":"ann","region":"theirs"}',
+      });
+      assert.equal(order("o-3").region, "theirs");
+      release();
+      await assert.rejects(sent, { code: "not-allowed" });
+      assert.deepEqual([idsOf(ann), ann.state.reloads], [["n"], 0]);
+    },
+  );
 
   await context.test("a client that has missed a removal loads its slice anew", async () => {
     await shop.write(placed("4", "o-4", "ours"));

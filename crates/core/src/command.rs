@@ -9,6 +9,7 @@ mod middleware;
 mod needs;
 mod outbox;
 mod past;
+pub(crate) mod range;
 mod receipt;
 mod rows;
 mod store;
@@ -32,12 +33,13 @@ pub(crate) use receipt::Receipts;
 
 pub use aggregate::{Aggregate, Decided};
 pub use context::{Context, Envelope};
-pub use decider::{AnyDecider, Decider, Decision, Draft};
+pub use decider::{AnyDecider, Decider, Decision, DecisionAcross, Draft, StreamDraft};
 pub use message::{Fields, Message, MessageError, ObjectWriter};
 pub use middleware::{Middleware, Next};
 pub use needs::Need;
 pub use outbox::{Outbox, Pending};
 pub use past::Past;
+pub use range::{RowRange, RowsAnswer};
 pub use receipt::Receipt;
 pub use rows::{FoundRow, RowAnswer};
 pub use store::{EventStore, StoreError};
@@ -45,7 +47,7 @@ pub use store::{EventStore, StoreError};
 /// The longest idempotency key, in bytes.
 const LONGEST_KEY: usize = 255;
 
-/// A request to change one stream.
+/// A request to change a stream. Its decider may write to others too.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Command {
     /// The type, such as `PayOrder`.
@@ -252,6 +254,16 @@ impl CommandBus {
     /// Removes the decider of a command type. Returns false if it has none.
     pub fn unregister(&mut self, command_type: &str) -> bool {
         self.deciders.remove(command_type).is_some()
+    }
+
+    /// Returns the [critical views](AnyDecider::critical_views) of all deciders, maybe repeated.
+    pub fn critical_views(&self) -> impl Iterator<Item = &str> {
+        self.deciders.values().flat_map(|decider| decider.critical_views())
+    }
+
+    /// Returns true if commands of a type may [cross groups](AnyDecider::crosses_groups).
+    pub fn crosses_groups(&self, command_type: &str) -> bool {
+        self.deciders.get(command_type).is_some_and(|decider| decider.crosses_groups(command_type))
     }
 
     /// Adds a middleware. The first one added sees a command first and its outcome last.

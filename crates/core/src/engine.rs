@@ -24,6 +24,7 @@ mod late;
 mod memory;
 mod nesting;
 mod quarantine;
+mod range;
 mod read;
 mod reading;
 mod retaining;
@@ -33,6 +34,7 @@ mod stale;
 mod stored;
 mod successor;
 mod timeline;
+mod trial;
 mod unmatched;
 mod view;
 mod warning;
@@ -82,6 +84,7 @@ use retaining::Retaining;
 pub use snapshot::RestoreError;
 pub use stale::StreamReader;
 use timeline::Timeline;
+pub use trial::{Breakage, Trial};
 pub use unmatched::Unmatched;
 pub use view::View;
 pub use warning::{Concern, Warning};
@@ -197,6 +200,8 @@ struct Views {
     /// The most refused events to keep for each view.
     kept: usize,
     budget: ViewBudget,
+    /// True for each view that takes no part in a [`Trial`]. Empty outside of one.
+    is_resting: Vec<bool>,
 }
 
 #[derive(Debug, Clone)]
@@ -238,6 +243,12 @@ enum Fold {
         sources: Vec<usize>,
         query: Box<Query>,
     },
+}
+
+impl Fold {
+    fn query(&self) -> Option<&Query> {
+        if let Self::Query { query, .. } = self { Some(query) } else { None }
+    }
 }
 
 impl Default for Engine {

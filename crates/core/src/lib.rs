@@ -59,7 +59,7 @@ pub use engine::{
     RestoreError, RowHistory, SourceRow, StreamReader, Unmatched, View, ViewsHalf, Warning, Why,
     WhyError, Written,
 };
-pub use engine::{Changeover, Scan, ScanStep};
+pub use engine::{Breakage, Changeover, Scan, ScanStep, Trial};
 pub use event::{Event, NewEvent, USER_ATTRIBUTE};
 pub use input::{
     EventParser, Format, Mapping, MappingError, Notice, Reader, RefuseReason, Refused, Remark,

@@ -26,7 +26,7 @@ pub use cursor::CursorError;
 pub(crate) use index::Index;
 pub use index::Violation;
 pub use plan::{Access, Explain};
-pub(crate) use run::{Compiled, ReadSource, ScanState, find};
+pub(crate) use run::{Compiled, FoundRows, ReadSource, ScanState, find};
 pub use subscription::Batch;
 pub(crate) use subscription::Subscription;
 

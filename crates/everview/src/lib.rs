@@ -10,7 +10,7 @@ pub use everview_server::{Error, Everview, NamedView, Result, Running, ServeErro
 /// The names that most programs need.
 pub mod prelude {
     pub use everview_core::command::{
-        Aggregate, Command, Context, Decided, Decider, Draft, Message,
+        Aggregate, Command, Context, Decided, Decider, Draft, Message, RowRange,
     };
     pub use everview_core::typed::{NamedRow, Projection};
     pub use everview_core::{Date, Decimal, NewEvent, Position, Read, Timestamp, Value};

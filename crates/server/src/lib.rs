@@ -38,4 +38,4 @@ pub use node::TimeAhead;
 pub use region::Region;
 pub use server::{Running, ServeError, Server};
 pub use tls::CertificateError;
-pub use writer::WriteError;
+pub use writer::{BrokenView, WriteError};

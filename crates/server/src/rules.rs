@@ -214,6 +214,7 @@ impl Rules {
             description.commands().map(|it| (it.name.clone(), it.schema.clone())).collect();
         self.status.send_modify(|status| (status.schemas, status.trouble) = (schemas, None));
         let sources: Vec<_> = description.deciders.iter().map(|it| it.source.clone()).collect();
+        let critical = description.critical.clone();
         let loaded = Rc::new(RefCell::new(Loaded {
             sandbox,
             description,
@@ -226,8 +227,13 @@ impl Rules {
             unavailable: None,
         }));
         for (index, source) in sources.into_iter().enumerate() {
-            bus.register(AppDecider { loaded: Rc::clone(&loaded), index, source })
-                .unwrap_or_else(|error| unreachable!("the types were checked: {error}"));
+            bus.register(AppDecider {
+                loaded: Rc::clone(&loaded),
+                index,
+                source,
+                critical: critical.clone(),
+            })
+            .unwrap_or_else(|error| unreachable!("the types were checked: {error}"));
         }
         Ok(Stage::Ready(loaded))
     }
@@ -251,10 +257,18 @@ impl Rules {
             self.forget();
         }
         self.head = head;
+        self.forget_unwritten();
         if let Some(loaded) = self.loaded() {
             let loaded = &mut *loaded.borrow_mut();
-            loaded.sandbox.forget(loaded.kept.drop_unwritten());
             (loaded.head, loaded.spent) = (head, Duration::ZERO);
+        }
+    }
+
+    /// Drops the states that have events of the open group.
+    pub(crate) fn forget_unwritten(&self) {
+        if let Some(loaded) = self.loaded() {
+            let Loaded { sandbox, kept, .. } = &mut *loaded.borrow_mut();
+            sandbox.forget(kept.drop_unwritten());
         }
     }
 

@@ -42,7 +42,6 @@ pub(crate) struct Reach {
     /// The groups in the token.
     pub(crate) groups: Vec<String>,
     /// True for an end user if the access file takes groups from tokens, also if this one has none.
-    #[cfg_attr(not(test), expect(dead_code, reason = "the writer does not ask yet"))]
     pub(crate) has_token_groups: bool,
     /// Names, or beginnings of names before a `*`.
     pub(crate) streams: Vec<String>,
@@ -176,8 +175,19 @@ impl Slice {
 
     /// Returns true if a stream takes no commands of its user only because rights are closed, or has
     /// come to take them just now.
-    pub(crate) fn may_open(&self, stream: &str) -> bool {
-        self.slices.state().index.as_ref().is_none_or(|index| index.may_open(&self.reach, stream))
+    pub(crate) fn may_open(&self, stream: &str, crosses_groups: bool) -> bool {
+        self.slices.state().index.as_ref().is_none_or(|index| {
+            index.may_open(&self.reach, stream) || crosses_groups && index.is_closed_stream(stream)
+        })
+    }
+
+    /// Returns true if a command that crosses groups may write to a stream outside of the slice.
+    pub(crate) fn may_cross_to(&self, stream: &str) -> bool {
+        self.slices
+            .state()
+            .index
+            .as_ref()
+            .is_some_and(|index| index.may_cross_to(&self.reach, stream))
     }
 
     /// Returns true if events of some types may change the groups of users, or if events of the

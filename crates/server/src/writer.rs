@@ -11,9 +11,11 @@ mod group;
 mod memo;
 mod own;
 mod precondition;
+mod rights;
 mod rows;
 mod rules;
 mod shared;
+mod trial;
 mod user;
 
 use std::collections::BTreeSet;
@@ -47,6 +49,8 @@ pub(crate) use precondition::{Precondition, Versions};
 pub(crate) use rows::NeededRow;
 use rows::WriterViews;
 pub(crate) use shared::ClusterJob;
+pub use trial::BrokenView;
+use trial::CriticalViews;
 pub(crate) use user::with_user;
 
 /// The most events in a group. Only a single request may have more.
@@ -73,9 +77,9 @@ pub(crate) struct Dispatch {
     pub(crate) envelope: Envelope,
     /// Checked if the command expects no single version itself.
     pub(crate) precondition: Precondition,
-    /// True if the sender may use only some streams. Its idempotency key then counts only within
+    /// The streams of a limited sender that is no end user. Its idempotency key counts only within
     /// the stream, so that it cannot take the key from others.
-    pub(crate) is_limited: bool,
+    pub(crate) patterns: Option<Vec<String>>,
     /// The slice of an end user, whose rights change with the log.
     pub(crate) slice: Option<Slice>,
     /// A row without which the command is refused with [`WriteError::Precondition`].
@@ -140,6 +144,28 @@ pub enum WriteError {
         "the stream `{0}` is read-only for this user: only members of its own group send commands"
     )]
     ReadOnlyStream(String),
+    /// An end user lacked a right when they first sent this idempotency key.
+    #[error(
+        "this command was not allowed when it was first sent: use a new idempotency key to try again"
+    )]
+    RefusedBefore,
+    /// A command would put a stream into a group that its sender lacks.
+    #[error(
+        "the command would put the stream `{stream}` into the group `{group}`, which this user lacks"
+    )]
+    #[non_exhaustive]
+    ForeignGroup {
+        /// The stream.
+        stream: String,
+        /// The group.
+        group: String,
+    },
+    /// A view that rights, rules or reactions read could not fold the events of a command.
+    #[error("nothing was written, since {0}")]
+    BreaksView(Box<BrokenView>),
+    /// A command does this, which needs one order of all events.
+    #[error("with two regions, a command cannot {0}: the other region may write meanwhile")]
+    TwoRegions(&'static str),
     /// The views have not folded the latest events, which may change the rights of an end user or
     /// the rows that a decider reads.
     #[error("the views do not have the latest events yet: send the same again")]
@@ -280,6 +306,7 @@ struct WriterThread<L> {
     reader: Box<dyn LogReader>,
     bus: CommandBus,
     views: WriterViews,
+    critical: CriticalViews,
     rules: Rules,
     /// None unless there are regions.
     clock: Option<RegionClock>,
@@ -293,6 +320,7 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         if self.views.define(text) {
             self.rules.forget();
         }
+        self.critical.define(text);
         self.rules.switch(module_of(text), &mut self.bus);
         self.advance_rules();
     }
@@ -363,8 +391,9 @@ impl Writer {
             register(&mut bus);
             let (clock, views) = (region.map(RegionClock::new), WriterViews::new(views));
             let (rules, trouble) = (Rules::new(status, is_shared, clock.is_some()), trouble_sender);
+            let critical = CriticalViews::default();
             let mut thread =
-                WriterThread { log, reader, bus, views, rules, clock, metrics, trouble };
+                WriterThread { log, reader, bus, views, critical, rules, clock, metrics, trouble };
             thread.define(&definitions);
             run(thread, &received);
         };
@@ -409,7 +438,7 @@ impl Writer {
         command: impl Into<Envelope>,
     ) -> Result<Outcome, WriteError> {
         let (envelope, precondition) = (command.into(), Precondition::default());
-        self.decide(Dispatch { envelope, precondition, is_limited: false, slice: None, row: None })
+        self.decide(Dispatch { envelope, precondition, patterns: None, slice: None, row: None })
             .await
     }
 

@@ -67,8 +67,29 @@ function written(value) {
   }
 }
 
+const COMPARISONS = ["eq", "lt", "lte", "gt", "gte"];
+
+/** Returns true if a range has nothing that JSON would drop or change, which would find other rows. */
+function isRange({ limit: _, orderBy: __, ...comparisons }) {
+  const isValue = (value) =>
+    value === null || ["string", "boolean", "bigint"].includes(typeof value) || Number.isFinite(value instanceof Date ? +value : value);
+  return Object.entries(comparisons).every(([name, part]) => COMPARISONS.includes(name) && isObject(part) && Object.values(part).every(isValue));
+}
+
+/** Returns the sender. Only `id` is enumerable, so that a rule which stores `user` stores no claims. */
+function userOf({ user: id, rights = id === "$anonymous" ? {} : undefined }) {
+  if (id === undefined) throw new Error("the user is not known until the server has answered once");
+  const part = (name, usual) => ({
+    get() {
+      if (!rights) throw new Error(`only the server knows \`user.${name}\``);
+      return rights[name] ?? usual;
+    },
+  });
+  return Object.defineProperties({ id }, { role: part("role"), groups: part("groups", []), claims: part("claims", {}) });
+}
+
 /** Returns the third argument of a decide function. */
-function contextOf({ user, time, stream, reaction }, find) {
+function contextOf(asked, find) {
   const row = (view, key) => {
     const parts = Array.isArray(key) ? key : [key];
     if (typeof view !== "string" || parts.some((part) => Object(part) === part && !(part instanceof Date))) {
@@ -76,16 +97,23 @@ function contextOf({ user, time, stream, reaction }, find) {
     }
     const found = find(view.toWellFormed(), written(parts));
     // A missing value is written as null, and must not find the group of nulls.
-    return parts.some((part) => part === undefined || Number.isNaN(part)) ? undefined : found;
+    return parts.some((part) => part === undefined || Number.isNaN(part)) ? undefined : found?.[0];
   };
-  if (user !== undefined) return { user: { id: user }, time, stream, row, reaction };
+  const rows = (view, range) => {
+    const found = typeof view === "string" && isObject(range) && isRange(range) && find(view.toWellFormed(), written(range));
+    if (found) return found;
+    throw new TypeError(`expected the name of a view and a range for \`rows\`: ${COMPARISONS.join(", ")} with a value for each column, orderBy and limit`);
+  };
+  const { time, stream, reaction } = asked;
+  let user;
   return {
     get user() {
-      throw new Error("the user is not known until the server has answered once");
+      return (user ??= userOf(asked));
     },
     time,
     stream,
     row,
+    rows,
     reaction,
   };
 }
@@ -96,6 +124,10 @@ export class Decider {
   #evolve;
   #decide;
   #check;
+  /** The part `writes` of its application. */
+  #writes;
+  /** The types of commands whose events had unknown fields. */
+  #warned = new Set();
   /** For each stream, the states after its confirmed events and after all. The stream that was used last is last. */
   #kept = new Map();
   /** The stream whose latest state `folded` has put back, until the program gets that state. */
@@ -121,6 +153,7 @@ export class Decider {
     this.#evolve = evolve;
     this.#decide = new Map(Object.entries(decide));
     this.#check = check;
+    this.#writes = definition["~writes"] ?? {};
   }
 
   get types() {
@@ -175,12 +208,14 @@ export class Decider {
   /**
    * Decides a command, and throws what the program throws.
    *
-   * - `command` is JSON: `{ type, stream, data, time, user?: NAME, reaction?: NAME }`. Without `user`, it is not known.
+   * - `command` is JSON: `{ type, stream, data, time, user?: NAME, rights?: { role, groups, claims }, reaction?: NAME }`.
+   *   Without `user` or `rights`, these are not known.
    * - `events` is JSON: `[{ type, version, data, time?, user?: { id } }]`. They may begin before the kept version.
-   * - `row(view, key)` gets the key as a JSON list, and returns an object with cells as a query has them, or undefined.
+   * - `row(view, question)` gets JSON: a key as a list, or a range. It returns a list of objects with cells as a query
+   *   has them, or undefined if it cannot read the question.
    * - `marks` and `confirmed`, the version of the last event that is not predicted, may be left out.
    *
-   * Returns JSON: a list of `[type, data]`, the reason of a rejection, or `{ field, problem }` for invalid data.
+   * Returns JSON: a list of `[type, data, stream?]`, the reason of a rejection, or `{ field, problem }` for invalid data.
    */
   decide(command, events, row, marks, confirmed) {
     const asked = JSON.parse(command);
@@ -194,6 +229,24 @@ export class Decider {
     if (!Array.isArray(decided) || !decided.every((event) => typeof event?.type === "string")) {
       throw new TypeError("expected a list of events, each with a `type`, or `{ rejected: reason }`");
     }
-    return written(decided.map((event) => [event.type.toWellFormed(), event.data ?? {}]));
+    return written(decided.map((event) => this.#draftOf(event, asked)));
+  }
+
+  #draftOf(event, command) {
+    const unknown = Object.keys(event).find((name) => name !== "type" && name !== "data" && name !== "stream");
+    if (unknown !== undefined && !this.#warned.has(command.type)) {
+      this.#warned.add(command.type);
+      globalThis.console?.warn(`the field \`${unknown}\` in an event of \`${command.type}\` is ignored: expected only type, data and stream`);
+    }
+    const draft = [event.type.toWellFormed(), event.data ?? {}];
+    const { stream } = event;
+    if (!("stream" in event) || stream === command.stream) return draft;
+    if (!Object.hasOwn(this.#writes, command.type)) {
+      if (stream === undefined || stream === null) return draft;
+      throw new TypeError(`an event names another stream: add \`writes: { ${command.type}: "own-groups" }\` to the application`);
+    }
+    // Otherwise a missing recipient would put the event into the stream of the command.
+    if (typeof stream !== "string") throw new TypeError(`expected a text as the \`stream\` of an event, found ${typeof stream}`);
+    return [...draft, stream.toWellFormed()];
   }
 }

@@ -6,11 +6,13 @@ use std::fmt::{self, Write as _};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::rc::Rc;
 
-use everview_core::command::{AnyDecider, Context, Decision, Draft, MessageError};
+use everview_core::command::{
+    AnyDecider, Context, Decision, DecisionAcross, MessageError, StreamDraft,
+};
 use everview_core::json::{Json, quote};
-use everview_core::{DispatchError, Event, Position, Value};
+use everview_core::{DispatchError, Event, Position};
 use everview_protocol::javascript;
-use js_sys::{Math, Object, Reflect};
+use js_sys::{Array, Math, Object, Reflect};
 use wasm_bindgen::JsValue;
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -264,11 +266,25 @@ impl AnyDecider for Decider {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<Decision, DispatchError> {
+        StreamDraft::in_one_stream(
+            self.decide_across(context, command_type, data)?,
+            context,
+            command_type,
+        )
+    }
+
+    fn decide_across(
+        &self,
+        context: &Context<'_>,
+        command_type: &str,
+        data: Json<'_>,
+    ) -> Result<DecisionAcross, DispatchError> {
         let (digests, head) = (self.digests(context.events), self.circumstances.confirmed.get());
         let confirmed = context.events.partition_point(|event| event.position <= head);
         let events = self.events(context, self.functions.folded(context.stream, &digests))?;
         let command = self.command(context, command_type, data);
-        let find = |view: String, key: String| row(context, &view, &key).unwrap_or_default();
+        let find =
+            |view: String, question: String| rows(context, &view, &question).unwrap_or_default();
         let undecided =
             |problem| DispatchError::Undecided { command_type: command_type.to_owned(), problem };
         let decided = self.functions.decide(&command, &events, &find, &digests, confirmed);
@@ -279,19 +295,22 @@ impl AnyDecider for Decider {
     }
 }
 
-/// Returns a row as an object. `key` is a JSON list.
-fn row(context: &Context<'_>, view: &str, key: &str) -> Option<JsValue> {
-    let key: Option<Vec<_>> = Json::parse(key).ok()?.elements().map(Value::from_json).collect();
-    let (found, row) = (context.row(view, &key?)?, Object::new());
-    for (index, (column, value)) in found.columns.iter().zip(found.cells.iter()).enumerate() {
-        let cell = out_cell(value, found.nested.contains(&index)).ok()?.js_value();
-        Reflect::set(&row, &column.into(), &cell).ok()?;
+/// Returns the rows for a key or a range, as a list of objects.
+fn rows(context: &Context<'_>, view: &str, question: &str) -> Option<JsValue> {
+    let rows = Array::new();
+    for found in context.rows_for_json(view, question)? {
+        let row = Object::new();
+        for (index, (column, value)) in found.columns.iter().zip(found.cells.iter()).enumerate() {
+            let cell = out_cell(value, found.nested.contains(&index)).ok()?.js_value();
+            Reflect::set(&row, &column.into(), &cell).ok()?;
+        }
+        rows.push(&row);
     }
-    Some(row.into())
+    Some(rows.into())
 }
 
 /// Reads the answer of the JavaScript functions.
-fn read(decided: Json<'_>) -> Result<Decision, MessageError> {
+fn read(decided: Json<'_>) -> Result<DecisionAcross, MessageError> {
     if let Some(reason) = decided.as_str() {
         return Ok(Err(reason.into_owned()));
     }
@@ -299,10 +318,5 @@ fn read(decided: Json<'_>) -> Result<Decision, MessageError> {
     if let Some((field, problem)) = text("field").zip(text("problem")) {
         return Err(MessageError::Invalid { field, problem });
     }
-    let draft = |event: Json<'_>| {
-        let mut parts = event.elements();
-        let event_type = parts.next()?.as_str()?.into_owned();
-        Some(Draft { event_type: event_type.into(), data: parts.next()?.text().to_owned() })
-    };
-    Ok(Ok(decided.elements().filter_map(draft).collect()))
+    Ok(Ok(decided.elements().filter_map(StreamDraft::from_json).collect()))
 }

@@ -7,7 +7,9 @@ use alloc::vec::Vec;
 use core::marker::PhantomData;
 
 use super::decider::{read_command, read_event};
-use super::{AnyDecider, Context, Decision, DispatchError, Draft, Message};
+use super::{
+    AnyDecider, Context, Decision, DecisionAcross, DispatchError, Draft, Message, StreamDraft,
+};
 use crate::Event;
 use crate::json::Json;
 
@@ -24,6 +26,13 @@ pub trait Aggregate: Default {
     /// The `source` of its events.
     const SOURCE: &'static str = SOURCE;
 
+    /// The views that no command may break, such as those whose rows it reads. A node refuses a
+    /// command whose events one of them could not fold.
+    const CRITICAL_VIEWS: &'static [&'static str] = &[];
+
+    /// The types of the commands with which a user may write into groups that they lack.
+    const CROSSES_GROUPS: &'static [&'static str] = &[];
+
     /// Folds one event into the state.
     fn evolve(&mut self, event: Self::Event);
 
@@ -33,6 +42,12 @@ pub trait Aggregate: Default {
     ///
     /// Returns the reason if the rules do not allow the command.
     fn decide(&self, command: Self::Command, context: &Context<'_>) -> Decided<Self::Event>;
+
+    /// Returns the stream of a decided event, or none for that of its command. The events of all
+    /// streams are written together or not at all.
+    fn stream_of(_event: &Self::Event) -> Option<String> {
+        None
+    }
 
     /// Returns the decider to register.
     fn decider() -> impl AnyDecider + Send + 'static
@@ -75,6 +90,19 @@ impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<Decision, DispatchError> {
+        StreamDraft::in_one_stream(
+            self.decide_across(context, command_type, data)?,
+            context,
+            command_type,
+        )
+    }
+
+    fn decide_across(
+        &self,
+        context: &Context<'_>,
+        command_type: &str,
+        data: Json<'_>,
+    ) -> Result<DecisionAcross, DispatchError> {
         let (command, mut state) = (read_command(command_type, data)?, A::default());
         for event in context.events {
             match read_event(event, context)? {
@@ -82,7 +110,16 @@ impl<A: Aggregate> AnyDecider for AggregateDecider<A> {
                 None => check_foreign(event, A::Event::TYPES)?,
             }
         }
-        Ok(state.decide(command, context).map(|events| events.iter().map(Draft::of).collect()))
+        let draft = |event: &A::Event| StreamDraft::new(A::stream_of(event), Draft::of(event));
+        Ok(state.decide(command, context).map(|events| events.iter().map(draft).collect()))
+    }
+
+    fn critical_views(&self) -> Vec<&str> {
+        A::CRITICAL_VIEWS.into()
+    }
+
+    fn crosses_groups(&self, command_type: &str) -> bool {
+        A::CROSSES_GROUPS.contains(&command_type)
     }
 }
 

@@ -1,5 +1,6 @@
 //! The circumstances of a command: its stream, its time, its metadata and the views.
 
+use alloc::borrow::Cow;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::fmt;
@@ -9,7 +10,8 @@ use core::sync::atomic::{AtomicBool, Ordering};
 use everview_thread::LocalRef;
 
 use super::rows::{OTHER_THREAD, Questions};
-use super::{Command, DispatchError, Draft, EventStore, FoundRow};
+use super::{Command, DispatchError, Draft, EventStore, FoundRow, RowRange};
+use crate::json::Json;
 use crate::{Engine, Event, Timestamp, UpcastError, Value};
 
 /// The circumstances in which a command is decided.
@@ -72,9 +74,25 @@ impl<'a> Context<'a> {
     }
 
     /// Returns a value of the command's metadata. A node sets `identity` to the name of the
-    /// sender's key or token.
+    /// sender's key or token, and `role` to their role.
     pub fn metadata(&self, name: &str) -> Option<&'a str> {
         self.metadata.iter().rfind(|(known, _)| known == name).map(|(_, value)| value.as_str())
+    }
+
+    /// Returns the groups of an end user before the command. A node sets them as the metadata `groups`,
+    /// a JSON list.
+    pub fn groups(&self) -> impl Iterator<Item = Cow<'a, str>> + use<'a> {
+        self.json("groups").into_iter().flat_map(Json::elements).filter_map(Json::as_str)
+    }
+
+    /// Returns a claim of the sender's token. A node sets those that its access file names as the
+    /// metadata `claims`, a JSON object.
+    pub fn claim(&self, name: &str) -> Option<Json<'a>> {
+        self.json("claims")?.get(name)
+    }
+
+    fn json(&self, name: &str) -> Option<Json<'a>> {
+        Json::parse(self.metadata(name)?).ok()
     }
 
     /// Returns the context with the rows and upcasters of an engine, as for a test of rules.
@@ -106,6 +124,25 @@ impl<'a> Context<'a> {
     /// ```
     pub fn row(&self, view: &str, key: &[Value]) -> Option<FoundRow> {
         self.questions().unwrap_or(&Questions::default()).row(self.log()?, view, key)
+    }
+
+    /// Returns the rows of a range, with the guarantees of [`Context::row`]. If there are more than
+    /// 1,000, this returns none of them, and the command is undecided.
+    pub fn rows(&self, range: &RowRange) -> Vec<FoundRow> {
+        let Some(log) = self.log() else { return Vec::new() };
+        self.questions().unwrap_or(&Questions::default()).rows(log, range)
+    }
+
+    /// Returns the rows for a question of rules in TypeScript: a key as a JSON list, or a
+    /// range. Returns none for anything else.
+    #[doc(hidden)]
+    pub fn rows_for_json(&self, view: &str, question: &str) -> Option<Vec<FoundRow>> {
+        let json = Json::parse(question).ok()?;
+        if question.starts_with('{') {
+            return Some(self.rows(&RowRange::from_json(view, json)?));
+        }
+        let key: Option<Vec<_>> = json.elements().map(Value::from_json).collect();
+        Some(self.row(view, &key?).into_iter().collect())
     }
 
     /// Returns the type and data that upcasters give an event, or none if no upcaster applies.

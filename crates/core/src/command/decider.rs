@@ -29,6 +29,13 @@ pub trait Decider {
     /// The `source` of its events, such as `/shop`.
     const SOURCE: &'static str;
 
+    /// The views that no command may break, such as those whose rows it reads. A node refuses a
+    /// command whose events one of them could not fold.
+    const CRITICAL_VIEWS: &'static [&'static str] = &[];
+
+    /// The types of the commands with which a user may write into groups that they lack.
+    const CROSSES_GROUPS: &'static [&'static str] = &[];
+
     /// Folds one event into the state.
     fn evolve(&self, state: &mut Self::State, event: &Self::Event);
 
@@ -57,6 +64,12 @@ pub trait Decider {
     ) -> Result<Vec<Self::Event>, Self::Rejection> {
         self.decide(state, command)
     }
+
+    /// Returns the stream of a decided event, or none for that of its command. The events of all
+    /// streams are written together or not at all.
+    fn stream_of(&self, _event: &Self::Event) -> Option<String> {
+        None
+    }
 }
 
 /// The events that a command causes, or the reason for its refusal.
@@ -75,6 +88,57 @@ impl Draft {
     /// Returns the draft of a typed event.
     pub fn of(event: &impl Message) -> Self {
         Self { event_type: Cow::Borrowed(event.type_name()), data: event.data() }
+    }
+}
+
+/// A [`Decision`] whose events may belong to several streams.
+pub type DecisionAcross = Result<Vec<StreamDraft>, String>;
+
+/// A decided event with its stream.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct StreamDraft {
+    /// The stream, or none for that of the command.
+    pub stream: Option<String>,
+    /// The event.
+    pub draft: Draft,
+}
+
+impl StreamDraft {
+    /// Creates an event for a stream, or for that of its command.
+    pub const fn new(stream: Option<String>, draft: Draft) -> Self {
+        Self { stream, draft }
+    }
+
+    /// Reads an event as rules in TypeScript give it: a list of type, data and maybe stream.
+    #[doc(hidden)]
+    pub fn from_json(event: Json<'_>) -> Option<Self> {
+        let mut parts = event.elements();
+        let event_type = parts.next()?.as_str()?.into_owned().into();
+        let draft = Draft { event_type, data: parts.next()?.text().into() };
+        Some(Self::new(parts.next().and_then(Json::as_str).map(Into::into), draft))
+    }
+
+    /// Returns a decision for a caller that knows only the stream of the command.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DispatchError::Undecided`] if an event belongs to another one.
+    pub fn in_one_stream(
+        decision: DecisionAcross,
+        context: &Context<'_>,
+        command_type: &str,
+    ) -> Result<Decision, DispatchError> {
+        if decision.iter().flatten().any(|event| event.is_outside(context.stream)) {
+            let problem =
+                "it has events for other streams, which only `decide_across` returns".into();
+            return Err(DispatchError::Undecided { command_type: command_type.into(), problem });
+        }
+        Ok(decision.map(|events| events.into_iter().map(|event| event.draft).collect()))
+    }
+
+    pub(super) fn is_outside(&self, own: &str) -> bool {
+        self.stream.as_ref().is_some_and(|stream| stream != own)
     }
 }
 
@@ -100,7 +164,7 @@ pub trait AnyDecider {
     ) -> Result<Decision, DispatchError>;
 
     /// Decides like [`AnyDecider::decide`], and is told the time, stream and metadata of the
-    /// command. A bus calls this one.
+    /// command.
     ///
     /// # Errors
     ///
@@ -112,6 +176,31 @@ pub trait AnyDecider {
         data: Json<'_>,
     ) -> Result<Decision, DispatchError> {
         self.decide(context.events, command_type, data)
+    }
+
+    /// Decides like [`AnyDecider::decide_in`], and may name other streams. A bus calls this one.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of [`AnyDecider::decide`].
+    fn decide_across(
+        &self,
+        context: &Context<'_>,
+        command_type: &str,
+        data: Json<'_>,
+    ) -> Result<DecisionAcross, DispatchError> {
+        let decision = self.decide_in(context, command_type, data)?;
+        Ok(decision.map(|all| all.into_iter().map(|draft| StreamDraft::new(None, draft)).collect()))
+    }
+
+    /// Returns the views that no command may break, as [`Decider::CRITICAL_VIEWS`].
+    fn critical_views(&self) -> Vec<&str> {
+        Vec::new()
+    }
+
+    /// Returns true if a user may write into groups that they lack with commands of a type.
+    fn crosses_groups(&self, _command_type: &str) -> bool {
+        false
     }
 
     /// Returns the version of a stream whose state the decider keeps. The next
@@ -147,6 +236,19 @@ impl<D: Decider> AnyDecider for D {
         command_type: &str,
         data: Json<'_>,
     ) -> Result<Decision, DispatchError> {
+        StreamDraft::in_one_stream(
+            self.decide_across(context, command_type, data)?,
+            context,
+            command_type,
+        )
+    }
+
+    fn decide_across(
+        &self,
+        context: &Context<'_>,
+        command_type: &str,
+        data: Json<'_>,
+    ) -> Result<DecisionAcross, DispatchError> {
         let command = read_command(command_type, data)?;
         let mut state = D::State::default();
         for event in context.events {
@@ -156,7 +258,16 @@ impl<D: Decider> AnyDecider for D {
         }
         let decided =
             self.decide_with(&state, command, context).map_err(|reason| reason.to_string());
-        Ok(decided.map(|events| events.iter().map(Draft::of).collect()))
+        let draft = |event: &D::Event| StreamDraft::new(self.stream_of(event), Draft::of(event));
+        Ok(decided.map(|events| events.iter().map(draft).collect()))
+    }
+
+    fn critical_views(&self) -> Vec<&str> {
+        D::CRITICAL_VIEWS.into()
+    }
+
+    fn crosses_groups(&self, command_type: &str) -> bool {
+        D::CROSSES_GROUPS.contains(&command_type)
     }
 }
 

@@ -15,8 +15,8 @@ use super::receipt::{Receipts, fingerprint, identity};
 use super::rows::Questions;
 use super::store::{EventStore, StoreError};
 use super::{
-    AnyDecider, Command, Context, Deciders, DispatchError, Draft, LONGEST_KEY, Outcome, Receipt,
-    is_event_of,
+    AnyDecider, Command, Context, Deciders, DispatchError, LONGEST_KEY, Outcome, Receipt,
+    StreamDraft, is_event_of,
 };
 use crate::json::Json;
 use crate::{AppendError, Epoch, Event, NewEvent, Position, Timestamp, Value};
@@ -47,11 +47,12 @@ impl Desk<'_> {
         deciders: &Deciders,
         command: &Command,
     ) -> Result<Outcome, DispatchError> {
-        let decider = decider_of(deciders, command)?;
         let key = command.idempotency_key.as_deref();
-        let known = match key {
-            Some(key) => self.known(deciders, key, command)?,
-            None => KeyUse::Nothing,
+        let known = key.map_or(Ok(KeyUse::Nothing), |key| self.known(deciders, key, command));
+        let (decider, known) = match (decider_of(deciders, command), known) {
+            // Later rules may lack a command that was done.
+            (Err(_), Ok(KeyUse::Receipt(receipt))) => return Ok(receipt.outcome),
+            (decider, known) => (decider?, known?),
         };
         let (skipped, stream) = self.events(decider, command, &known);
         let (version, questions) = (self.log.version(&command.stream), Questions::default());
@@ -73,7 +74,7 @@ impl Desk<'_> {
         }
         check_whole(&command.stream, &stream, version - skipped.min(version))?;
         check_version(command, version)?;
-        let decision = decider.decide_in(&context, &command.command_type, data_of(command)?);
+        let decision = decider.decide_across(&context, &command.command_type, data_of(command)?);
         if let Some(problem) = questions.failure() {
             let command_type = command.command_type.clone();
             return Err(DispatchError::Undecided { command_type, problem });
@@ -82,10 +83,10 @@ impl Desk<'_> {
         let outcome = match decision? {
             Err(reason) => Outcome::Rejected(reason),
             Ok(drafts) => {
+                let own = drafts.iter().filter(|it| !it.is_outside(&command.stream)).count();
                 let positions = self.append(decider.source(), command, version, drafts)?;
                 last = positions.last().map(|last| (*last, self.epoch)).or(last);
-                let version = version + positions.len() as u64;
-                Outcome::Accepted { positions, version }
+                Outcome::Accepted { positions, version: version + own as u64 }
             }
         };
         if let (Some(key), Some(receipts)) = (key, &mut self.receipts) {
@@ -162,23 +163,51 @@ impl Desk<'_> {
         source: &str,
         command: &Command,
         version: u64,
-        drafts: Vec<Draft>,
+        drafts: Vec<StreamDraft>,
     ) -> Result<Vec<Position>, DispatchError> {
-        let events: Vec<NewEvent> = (1..)
-            .zip(drafts)
-            .map(|(number, draft)| NewEvent {
-                id: event_id(command, version, number),
+        let undecided = |problem: &str| DispatchError::Undecided {
+            command_type: command.command_type.clone(),
+            problem: problem.into(),
+        };
+        let mut events = Vec::with_capacity(drafts.len());
+        let mut own_version = version;
+        let mut other_versions = BTreeMap::new();
+        let mut expected = None;
+        for (number, StreamDraft { stream, draft }) in (1..).zip(drafts) {
+            let subject = stream.unwrap_or_else(|| command.stream.clone());
+            let version = if subject == command.stream {
+                &mut own_version
+            } else if subject.is_empty() {
+                return Err(undecided("expected the name of a stream for an event, found none"));
+            } else if self.log.takes_several_streams() {
+                other_versions.entry(subject.clone()).or_insert_with(|| self.log.version(&subject))
+            } else {
+                return Err(undecided("this log takes the events of only one stream at a time"));
+            };
+            expected.get_or_insert(*version);
+            *version += 1;
+            // Two commands never share an id, and a command has the same ids on every node.
+            let id = match &command.idempotency_key {
+                Some(key) => keyed_id(key, number),
+                None => format!("stream/{subject}/{version}"),
+            };
+            events.push(NewEvent {
+                id,
                 source: source.into(),
                 event_type: draft.event_type.into_owned(),
-                subject: command.stream.clone(),
+                subject,
                 time: Some(self.now),
                 data: draft.data,
-            })
-            .collect();
-        self.log.append_all(self.epoch, version, &events).map_err(|error| match error {
-            StoreError::Append(error) => append_error(error, command.idempotency_key.as_deref()),
-            StoreError::Version { expected, found } => {
-                DispatchError::Conflict { stream: command.stream.clone(), expected, found }
+            });
+        }
+        self.log.append_all(self.epoch, expected.unwrap_or(version), &events).map_err(|error| {
+            match error {
+                StoreError::Append(error) => {
+                    append_error(error, command.idempotency_key.as_deref())
+                }
+                StoreError::Version { expected, found } => {
+                    DispatchError::Conflict { stream: command.stream.clone(), expected, found }
+                }
             }
         })
     }
@@ -193,7 +222,10 @@ fn first_outcome(
 ) -> Result<Option<Outcome>, DispatchError> {
     let stream = context.events;
     let is_its = match (outcome_of(decider, key, stream), known) {
-        (Some((_, outcome)), KeyUse::Receipt(_)) => return Ok(Some(outcome)),
+        // Only the receipt has the events of other streams.
+        (Some((_, outcome)), KeyUse::Receipt(receipt)) => {
+            return Ok(Some(core::cmp::max_by_key(receipt.outcome, outcome, event_count)));
+        }
         (None, KeyUse::Receipt(receipt)) => return Ok(Some(receipt.outcome)),
         (None, KeyUse::Nothing) => return Ok(None),
         (Some((first, outcome)), KeyUse::Events | KeyUse::Nothing) => {
@@ -206,6 +238,10 @@ fn first_outcome(
         }
     };
     is_its.map(Some).ok_or_else(|| DispatchError::KeyReused { key: key.into() })
+}
+
+const fn event_count(outcome: &Outcome) -> usize {
+    if let Outcome::Accepted { positions, .. } = outcome { positions.len() } else { 0 }
 }
 
 /// Returns why a command's events were not appended. If an id that is derived from the command's
@@ -272,14 +308,15 @@ fn is_cause(
     check_whole(&command.stream, before, version)?;
     let time = after.first().and_then(|event| event.time).unwrap_or(context.time);
     let then = Context { time, events: before, ..*context };
-    let decision = decider.decide_in(&then, &command.command_type, data_of(command)?);
+    let decision = decider.decide_across(&then, &command.command_type, data_of(command)?);
     // The rows of that time are gone, so only the key can tell.
     if context.questions().is_some_and(|questions| questions.has_read.get()) {
         return Ok(true);
     }
     let Ok(drafts) = decision? else { return Ok(false) };
     let mut events = after.iter().filter(|event| is_named(event, decider, key));
-    let are_they = drafts.iter().all(|draft| {
+    let mut own = drafts.iter().filter(|it| !it.is_outside(&command.stream));
+    let are_they = own.all(|StreamDraft { draft, .. }| {
         events.next().is_some_and(|event| {
             let data = Json::parse(&draft.data).ok().zip(Json::parse(&event.data).ok());
             draft.event_type == event.event_type
@@ -328,16 +365,6 @@ fn check_version(command: &Command, found: u64) -> Result<(), DispatchError> {
             Err(DispatchError::Conflict { stream: command.stream.clone(), expected, found })
         }
         _ => Ok(()),
-    }
-}
-
-/// Returns the id of a command's `number`th event, counted from 1. Two commands never share an id,
-/// and a command has the same ids on every node. With a key the ids are derived from it, otherwise
-/// from the version of the stream.
-fn event_id(command: &Command, version: u64, number: u64) -> String {
-    match &command.idempotency_key {
-        Some(key) => keyed_id(key, number),
-        None => format!("stream/{}/{}", command.stream, version + number),
     }
 }
 

@@ -4,7 +4,7 @@ use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
 use super::store::{EventStore, StoreError};
-use super::{Draft, RowAnswer, rows};
+use super::{Draft, RowAnswer, RowRange, RowsAnswer, rows};
 use crate::json::Json;
 use crate::{AppendError, Engine, Epoch, Event, Log, NewEvent, Position, UpcastError, Value};
 
@@ -68,6 +68,12 @@ impl<'a> Past<'a> {
         self.log.version(stream) - later.count() as u64
     }
 
+    fn current_views(&self) -> Result<&Engine, &'static str> {
+        let views =
+            self.views.filter(|it| it.position() == self.position && self.decided.is_empty());
+        views.ok_or("the rows of that position are not at hand")
+    }
+
     fn check(&self, events: &[NewEvent], event: &NewEvent) -> Result<(), AppendError> {
         Json::parse(&event.data)
             .map_err(|error| AppendError::InvalidData { id: event.id.clone(), error })?;
@@ -126,9 +132,11 @@ impl EventStore for Past<'_> {
     }
 
     fn row(&self, view: &str, key: &[Value]) -> RowAnswer {
-        let views =
-            self.views.filter(|it| it.position() == self.position && self.decided.is_empty());
-        rows::at_playhead(views.ok_or("the rows of that position are not at hand")?, view, key)
+        rows::at_playhead(self.current_views()?, view, key)
+    }
+
+    fn rows(&self, range: &RowRange) -> RowsAnswer {
+        self.current_views()?.scan_range(range)
     }
 
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {

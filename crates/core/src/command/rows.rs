@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::cell::{Cell, OnceCell};
 use core::sync::atomic::{AtomicBool, Ordering};
 
-use super::EventStore;
+use super::{EventStore, RowRange};
 use crate::{Engine, Row, Value};
 
 /// A row that a decider has read.
@@ -48,6 +48,11 @@ impl Questions {
     pub(super) fn row(&self, log: &dyn EventStore, view: &str, key: &[Value]) -> Option<FoundRow> {
         self.has_read.set(true);
         log.row(view, key).map_err(|problem| self.failure.set(problem)).ok()?
+    }
+
+    pub(super) fn rows(&self, log: &dyn EventStore, range: &RowRange) -> Vec<FoundRow> {
+        self.has_read.set(true);
+        log.rows(range).map_err(|problem| self.failure.set(problem)).unwrap_or_default()
     }
 
     /// Returns the reason why a question got no answer. A decision that follows must not count.

@@ -3,8 +3,10 @@
 use alloc::vec::Vec;
 use core::cell::Cell;
 
-use super::{Draft, Receipt, RowAnswer, rows};
+use super::{Draft, Receipt, RowAnswer, RowRange, RowsAnswer, rows};
 use crate::{AppendError, Engine, Epoch, Event, Log, NewEvent, Position, UpcastError, Value};
+
+const IN_THE_PAST: &str = "the views show the past: seek to the head";
 
 /// A log from which commands are decided, and to which their events are appended.
 ///
@@ -40,6 +42,15 @@ pub trait EventStore {
         Err("this log has no views to read rows from".into())
     }
 
+    /// Returns the rows of a range, after all events of the log.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if it cannot tell which they are.
+    fn rows(&self, _range: &RowRange) -> RowsAnswer {
+        Err("this log has no views to read a range from".into())
+    }
+
     /// Returns the type and data that upcasters give an event, or none if no upcaster applies.
     ///
     /// # Errors
@@ -50,8 +61,14 @@ pub trait EventStore {
         Ok(None)
     }
 
-    /// Appends all events or none. They belong to one stream, which must have `expected_version`
-    /// events.
+    /// Returns true if [`EventStore::append_all`] may get events of several streams. Nobody else may
+    /// write to such a log while a command is decided, and it must keep receipts.
+    fn takes_several_streams(&self) -> bool {
+        false
+    }
+
+    /// Appends all events or none. The stream of the first must have `expected_version` events. All
+    /// belong to it, unless the log [takes several](EventStore::takes_several_streams).
     ///
     /// # Errors
     ///
@@ -112,6 +129,10 @@ pub enum StoreError {
 }
 
 impl EventStore for Log {
+    fn takes_several_streams(&self) -> bool {
+        true
+    }
+
     fn version(&self, stream: &str) -> u64 {
         Self::version(self, stream)
     }
@@ -150,6 +171,10 @@ impl EventStore for Log {
 }
 
 impl EventStore for Engine {
+    fn takes_several_streams(&self) -> bool {
+        true
+    }
+
     fn version(&self, stream: &str) -> u64 {
         self.log().version(stream)
     }
@@ -169,9 +194,16 @@ impl EventStore for Engine {
 
     fn row(&self, view: &str, key: &[Value]) -> RowAnswer {
         if self.position() != self.head() {
-            return Err("the views show the past: seek to the head".into());
+            return Err(IN_THE_PAST.into());
         }
         rows::at_playhead(self, view, key)
+    }
+
+    fn rows(&self, range: &RowRange) -> RowsAnswer {
+        if self.position() != self.head() {
+            return Err(IN_THE_PAST.into());
+        }
+        self.scan_range(range)
     }
 
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
@@ -224,6 +256,10 @@ impl<'a> UserStore<'a> {
 }
 
 impl EventStore for UserStore<'_> {
+    fn takes_several_streams(&self) -> bool {
+        true
+    }
+
     fn version(&self, stream: &str) -> u64 {
         self.engine.version(stream)
     }
@@ -255,6 +291,11 @@ impl EventStore for UserStore<'_> {
     fn row(&self, view: &str, key: &[Value]) -> RowAnswer {
         self.has_read.set(true);
         self.engine.row(view, key)
+    }
+
+    fn rows(&self, range: &RowRange) -> RowsAnswer {
+        self.has_read.set(true);
+        self.engine.rows(range)
     }
 
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {

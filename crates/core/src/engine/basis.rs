@@ -80,6 +80,11 @@ impl<'a> Basis<'a> {
         self.views().filter(|view| !view.is_derived())
     }
 
+    /// Returns the names of the views. That of a view with nested SELECTs comes more than once.
+    pub fn names(&self) -> impl Iterator<Item = &'a str> {
+        self.views().map(ViewState::definition)
+    }
+
     /// Returns true if an event of this type may change one of the views.
     pub fn reads(&self, event_type: &str) -> bool {
         let mut types = self.engine.views.upcasters.ends(event_type);

@@ -37,6 +37,7 @@ impl Views {
         let mut refused = self.unlifted();
         for index in 0..self.all.len() {
             match self.all[index].fold {
+                _ if self.is_resting.get(index) == Some(&true) => {}
                 Fold::Query { .. } => {}
                 Fold::Batched(_) if self.all[index].failure.is_some() => {}
                 Fold::Batched(_) => self.fold_together(index, log, timeline, &mut refused),

@@ -7,7 +7,7 @@ use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::{Changeover, Engine, Fold, ViewState, Views};
+use super::{Changeover, Engine, ViewState, Views};
 use crate::cell::Dictionary;
 use crate::query::SourceShape;
 use crate::reading::{Compiled, ReadSource, Subscription, aggregate, bind_aggregates, find};
@@ -359,7 +359,7 @@ impl Views {
     }
 
     /// Runs a query on a view, and then removes its constants from the dictionary.
-    fn with_source<T>(
+    pub(super) fn with_source<T>(
         &mut self,
         view: usize,
         run: impl FnOnce(&mut ReadSource<'_>, &mut Dictionary) -> T,
@@ -373,15 +373,11 @@ impl Views {
 
 impl ViewState {
     fn source(&mut self) -> ReadSource<'_> {
-        let query = match &self.fold {
-            Fold::Query { query, .. } => Some(&**query),
-            Fold::Declared(_) | Fold::Projector(_) | Fold::Batched(_) => None,
-        };
         ReadSource {
             name: &self.name,
             table: &self.table,
             key_columns: self.key_columns,
-            query,
+            query: self.fold.query(),
             indexes: &mut self.indexes,
         }
     }

@@ -12,6 +12,7 @@ use alloc::vec::Vec;
 
 use super::{Engine, Fold, ViewState};
 use crate::cell::{Cell, Dictionary};
+use crate::command::RowRange;
 use crate::query::QueryView;
 use crate::stale::{ROW_WORK, StaleSearch, WantedRows, exactly, known};
 use crate::table::{FROZEN, HeldEffect, HeldKey, LOOSE, Slot};
@@ -33,13 +34,14 @@ impl Engine {
         rows.iter().find(|row| row.is_missing == is_missing).map(|row| Stale::clone(&row.cause))
     }
 
-    /// Returns the reason if any row with these values is stale or may be missing. Each value follows
-    /// the index of its column, and is compared as by `=`.
-    pub fn stale_among(&self, view: &str, equal: &[(usize, Value)]) -> Option<Stale> {
-        let rows = self.search_stale(view, &mut |wanted| {
-            for (column, value) in equal {
-                if let Some(cell) = wanted.cells.get_mut(*column) {
-                    *cell = Some(value.clone());
+    /// Returns the reason if a row of a range is stale or may be missing. Only the values of
+    /// [`RowRange::eq`] narrow the search.
+    pub fn stale_range(&self, range: &RowRange) -> Option<Stale> {
+        let columns = self.view(range.view())?.columns();
+        let rows = self.search_stale(range.view(), &mut |wanted| {
+            for bound in range.bounds.iter().filter(|bound| bound.operator == "=") {
+                if let Some(column) = columns.iter().position(|name| *name == bound.column) {
+                    wanted.cells[column] = Some(bound.value.clone());
                 }
             }
         });

@@ -18,7 +18,7 @@ use crate::{Key, Value};
 #[derive(Debug, Clone)]
 pub(crate) struct Index {
     pub(crate) name: String,
-    pub(super) columns: Vec<usize>,
+    pub(crate) columns: Vec<usize>,
     is_unique: bool,
     made: Option<Made>,
 }

@@ -12,7 +12,9 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use everview_core::command::{AnyDecider, Decision, Draft, Outbox, is_event_of};
+use everview_core::command::{
+    AnyDecider, Context, Decision, DecisionAcross, Draft, Outbox, StreamDraft, is_event_of,
+};
 use everview_core::json::{Json, quote};
 use everview_core::{
     Command, CommandBus, DispatchError, Engine, Event, Log, Outcome, Position, Timestamp, Value,
@@ -104,7 +106,8 @@ impl Predictions {
     }
 
     /// Shows a command with an idempotency key: the `expected` events, a JSON list of objects with
-    /// `type` and `data`, or else those of its decider. Returns the reason if that rejects it.
+    /// `type`, `data` and maybe `stream`, or else those of its decider. Returns the reason if that
+    /// rejects it.
     pub fn show(
         &mut self,
         ahead: &mut Ahead<'_>,
@@ -366,11 +369,22 @@ impl AnyDecider for Expecting {
     }
 
     fn decide(&self, _: &[Event<'_>], _: &str, data: Json<'_>) -> Result<Decision, DispatchError> {
-        let draft = |event: Json<'_>| {
-            let event_type = event.get("type")?.as_str()?.into_owned().into();
-            let data = event.get("data").filter(|data| !data.is_null());
-            Some(Draft { event_type, data: data.map_or("{}", Json::text).into() })
-        };
-        Ok(Ok(data.elements().filter_map(draft).collect()))
+        Ok(Ok(data.elements().filter_map(expected).map(|event| event.draft).collect()))
     }
+
+    fn decide_across(
+        &self,
+        _: &Context<'_>,
+        _: &str,
+        data: Json<'_>,
+    ) -> Result<DecisionAcross, DispatchError> {
+        Ok(Ok(data.elements().filter_map(expected).collect()))
+    }
+}
+
+fn expected(event: Json<'_>) -> Option<StreamDraft> {
+    let event_type = event.get("type")?.as_str()?.into_owned().into();
+    let data = event.get("data").filter(|data| !data.is_null());
+    let draft = Draft { event_type, data: data.map_or("{}", Json::text).into() };
+    Some(StreamDraft::new(event.get("stream").and_then(Json::as_str).map(Into::into), draft))
 }

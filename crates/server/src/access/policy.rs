@@ -322,7 +322,9 @@ impl Identity {
                 return Ok(Some(Reach { views: views.to_vec(), ..Reach::default() }));
             }
             Target::Slice if !streams.is_empty() => return Ok(self.reach()),
-            Target::Stream(stream) | Target::Command(stream) if matches(streams, stream) => {
+            // Its rules may name other streams.
+            Target::Command(stream) if matches(streams, stream) => return Ok(self.reach()),
+            Target::Stream(stream) if matches(streams, stream) => {
                 return Ok(None);
             }
             _ => {}

@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 use utoipa::IntoParams;
 
 use super::conditions::precondition;
-use super::guard::{Limited, Sender, Within, tag_of};
+use super::guard::{Sender, Within, tag_of};
 use super::{Problem, slice};
 use crate::node::Node;
 use crate::writer::{CommandShape, Dispatch};
@@ -65,12 +65,12 @@ pub(super) struct CommandQuery {
     responses(
         (status = 200, description = "The command was accepted, and its events are on disk", body = Value,
             example = json!({ "outcome": "accepted", "positions": [3], "version": 1 })),
-        (status = 403, description = "The stream is not in the slice of an end user, or they may only read it"),
+        (status = 403, description = "The sender may not write to one of the streams, or into its group"),
         (status = 404, description = "The node does not decide commands of this type"),
         (status = 410, description = "The stream is erased"),
         (status = 412, description = "The stream has another version: see `expected` and `found`"),
         (status = 413, description = "The body is too large"),
-        (status = 422, description = "The command was rejected for the given `reason`, or it is invalid"),
+        (status = 422, description = "The command was rejected for the given `reason`, is invalid, or would break the `view` that is named"),
         (status = 307, description = "Another node takes the writes: see `Location`"),
         (status = 503, description = "The log is unavailable: send the same again"),
         (status = 507, description = "The disk is full"),
@@ -80,7 +80,7 @@ pub(super) async fn dispatch(
     State(node): State<Arc<Node>>,
     Path(command_type): Path<String>,
     Query(CommandQuery { stream }): Query<CommandQuery>,
-    (headers, sender, Limited(is_limited), within): (HeaderMap, Sender, Limited, Within),
+    (headers, sender, mut within): (HeaderMap, Sender, Within),
     data: String,
 ) -> Result<Json<Value>, Problem> {
     if stream.is_empty() {
@@ -93,6 +93,7 @@ pub(super) async fn dispatch(
     let key = key.transpose().map_err(|_| {
         Problem::bad_request("header-invalid", "expected text in the header Idempotency-Key")
     })?;
+    let patterns = within.0.take_if(|reach| reach.user.is_none()).map(|reach| reach.streams);
     let slice = within.slice(&node)?;
     // The writer would wait for the rights too, but all other writes would wait with it.
     if slice.as_ref().is_some_and(|slice| !slice.is_at(node.feed.head())) {
@@ -103,7 +104,6 @@ pub(super) async fn dispatch(
         Some(user) if !key.is_empty() => own_key(&tag_of(user), key),
         _ => key.to_owned(),
     };
-    let is_limited = is_limited && user.is_none();
     let command = Command {
         command_type,
         stream,
@@ -114,7 +114,7 @@ pub(super) async fn dispatch(
     let envelope = sender.envelope(command);
     match node
         .writer
-        .decide(Dispatch { envelope, precondition, is_limited, slice, row: None })
+        .decide(Dispatch { envelope, precondition, patterns, slice, row: None })
         .await?
     {
         Outcome::Accepted { positions, version } => {

@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 use crate::log::LogError;
 use crate::node::TimeAhead;
 use crate::views::Stopped;
-use crate::writer::WriteError;
+use crate::writer::{BrokenView, WriteError};
 
 /// An error response.
 #[derive(Debug)]
@@ -210,8 +210,19 @@ impl From<WriteError> for Problem {
                 Self::new(StatusCode::TEMPORARY_REDIRECT, "not-leader", detail)
                     .with("leader", address)
             }
-            WriteError::OutsideSlice(_) | WriteError::ReadOnlyStream(_) => {
-                Self::new(StatusCode::FORBIDDEN, "not-allowed", detail)
+            WriteError::OutsideSlice(_)
+            | WriteError::ReadOnlyStream(_)
+            | WriteError::RefusedBefore => Self::new(StatusCode::FORBIDDEN, "not-allowed", detail),
+            // The group may come from a row of another tenant.
+            WriteError::ForeignGroup { .. } => {
+                Self::new(StatusCode::FORBIDDEN, "not-allowed", detail).for_limited(Some(
+                    "the command would put a stream into a group that this user lacks, or share it beyond \
+                     their groups",
+                ))
+            }
+            WriteError::BreaksView(broken) => Self::of_broken_view(*broken, detail),
+            WriteError::TwoRegions(_) => {
+                Self::new(StatusCode::UNPROCESSABLE_ENTITY, "two-regions", detail)
             }
             WriteError::Rules(_) => {
                 Self::new(StatusCode::SERVICE_UNAVAILABLE, "rules-unavailable", detail)
@@ -242,6 +253,17 @@ impl From<WriteError> for Problem {
 }
 
 impl Problem {
+    fn of_broken_view(broken: BrokenView, detail: String) -> Self {
+        let value = broken.value.and_then(|json| serde_json::from_str::<Value>(&json).ok());
+        let discreet =
+            "nothing was written, since a view could not compute a row after this command";
+        Self::new(StatusCode::UNPROCESSABLE_ENTITY, "command-breaks-view", detail)
+            .with("view", broken.view)
+            .with("column", broken.column)
+            .with("value", value)
+            .for_limited(broken.quotes_others.then_some(discreet))
+    }
+
     fn of_command(error: &DispatchError, detail: String) -> Self {
         let (status, code) = match error {
             DispatchError::NoDecider { .. } => (StatusCode::NOT_FOUND, "command-unknown"),

@@ -98,7 +98,7 @@ impl DueWork {
         let row =
             Some(NeededRow { view: reaction.view.clone(), key: Arc::clone(&self.key), cells });
         let precondition = Precondition::default();
-        let dispatch = Dispatch { envelope, precondition, is_limited: false, slice: None, row };
+        let dispatch = Dispatch { envelope, precondition, patterns: None, slice: None, row };
         let error = match node.writer.decide(dispatch).await {
             // An earlier attempt had the key, when the row had other data.
             Ok(Outcome::Accepted { .. })
@@ -118,9 +118,10 @@ impl DueWork {
                 Ending::Postponed
             }
             WriteError::Log(cause) => failed(&error, !matches!(**cause, LogError::Erased)),
-            WriteError::Reserved(_) | WriteError::Command(DispatchError::InvalidCommand { .. }) => {
-                failed(&error, false)
-            }
+            WriteError::Reserved(_)
+            | WriteError::BreaksView(_)
+            | WriteError::TwoRegions(_)
+            | WriteError::Command(DispatchError::InvalidCommand { .. }) => failed(&error, false),
             _ => failed(&error, true),
         }
     }

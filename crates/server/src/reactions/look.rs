@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use everview_core::{Delta, Digest, Engine, Key, Position, Read, Row, Stale, Timestamp, Value, View};
+use everview_core::{
+    Delta, Digest, Engine, Key, Position, Read, Row, Stale, Timestamp, Value, View,
+};
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
 
 use super::chain::Chain;

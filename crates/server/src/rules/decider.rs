@@ -6,9 +6,11 @@ use std::fmt::Write as _;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use everview_core::command::{AnyDecider, Context, Decision, DispatchError, Draft, MessageError};
+use everview_core::command::{
+    AnyDecider, Context, Decision, DecisionAcross, DispatchError, MessageError, StreamDraft,
+};
 use everview_core::json::{Json, quote};
-use everview_core::{Event, Position, Value};
+use everview_core::{Event, Position};
 
 use super::description::AppDescription;
 use super::kept::{Folded, KeptStates};
@@ -82,7 +84,7 @@ impl Loaded {
         (decider, command_type): (usize, &str),
         context: &Context<'_>,
         data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
+    ) -> Result<DecisionAcross, DispatchError> {
         let (key, version) = (key_of(decider, context.stream), context.version());
         // A repeated key is checked on the stream as it was.
         if version < self.kept.get(&key).version || !self.keeps_states {
@@ -125,7 +127,7 @@ impl Loaded {
             task: command_type,
             around: Some(around),
             patience: self.patience,
-            row: &|view, key| row_json(context, view, key),
+            row: &|view, question| rows_json(context, view, question),
         };
         // The call takes the state, and gives it back only if all goes well.
         self.kept.remove(&call.key);
@@ -194,26 +196,38 @@ fn command_json(context: &Context<'_>, command_type: &str, data: Json<'_>) -> St
             quote(text, &mut out);
         }
     }
-    out.push('}');
-    out
+    out.push_str(",\"rights\":{\"role\":");
+    match context.metadata("role") {
+        Some(role) => quote(role, &mut out),
+        None => out.push_str("null"),
+    }
+    for name in ["groups", "claims"] {
+        // A program in Rust may have metadata of its own with such a name.
+        if let Some(json) = context.metadata(name).filter(|json| Json::parse(json).is_ok()) {
+            out.extend([",\"", name, "\":", json]);
+        }
+    }
+    out + "}}"
 }
 
-/// Returns a row with the cells that the npm package gives, in the form of `Natives.row`.
-fn row_json(context: &Context<'_>, view: &str, key: &str) -> Option<String> {
-    let key: Option<Vec<_>> = Json::parse(key).ok()?.elements().map(Value::from_json).collect();
-    let row = context.row(view, &key?)?;
+/// Returns rows with the cells that the npm package gives, in the form of `Natives.row`.
+fn rows_json(context: &Context<'_>, view: &str, question: &str) -> Option<String> {
     let mut out = String::from("[");
-    for (index, (column, cell)) in row.columns.iter().zip(&*row.cells).enumerate() {
-        out.push_str(if index == 0 { "[" } else { ",[" });
-        quote(column, &mut out);
-        out.push(',');
-        push_exact(cell, row.nested.contains(&index), &mut out);
+    for row in context.rows_for_json(view, question)? {
+        out.push_str(if 1 < out.len() { ",[" } else { "[" });
+        for (index, (column, cell)) in row.columns.iter().zip(&*row.cells).enumerate() {
+            out.push_str(if index == 0 { "[" } else { ",[" });
+            quote(column, &mut out);
+            out.push(',');
+            push_exact(cell, row.nested.contains(&index), &mut out);
+            out.push(']');
+        }
         out.push(']');
     }
     Some(out + "]")
 }
 
-fn read_decision(command_type: &str, answer: &str) -> Result<Decision, DispatchError> {
+fn read_decision(command_type: &str, answer: &str) -> Result<DecisionAcross, DispatchError> {
     let failed = |problem: String| undecided(command_type, problem);
     let answer = Json::parse(answer).map_err(|error| failed(format!("its events: {error}")))?;
     if let Some(reason) = answer.as_str() {
@@ -224,12 +238,12 @@ fn read_decision(command_type: &str, answer: &str) -> Result<Decision, DispatchE
         let error = MessageError::Invalid { field, problem };
         return Err(DispatchError::InvalidCommand { command_type: command_type.into(), error });
     }
-    let draft = |event: Json<'_>| {
-        let mut parts = event.elements();
-        let event_type = parts.next()?.as_str()?.into_owned().into();
-        Some(Draft { event_type, data: parts.next()?.text().into() })
-    };
-    match answer.elements().take(MOST_EVENTS + 1).map(draft).collect::<Option<Vec<_>>>() {
+    match answer
+        .elements()
+        .take(MOST_EVENTS + 1)
+        .map(StreamDraft::from_json)
+        .collect::<Option<Vec<_>>>()
+    {
         Some(drafts) if drafts.len() <= MOST_EVENTS => Ok(Ok(drafts)),
         _ => Err(failed(format!("expected a list of at most {MOST_EVENTS} events"))),
     }
@@ -240,6 +254,7 @@ pub(super) struct AppDecider {
     pub(super) loaded: Rc<RefCell<Loaded>>,
     pub(super) index: usize,
     pub(super) source: String,
+    pub(super) critical: Vec<String>,
 }
 
 impl AnyDecider for AppDecider {
@@ -262,13 +277,25 @@ impl AnyDecider for AppDecider {
         Err(undecided(command_type, "the rules of a module need a context".into()))
     }
 
-    fn decide_in(
+    fn decide_across(
         &self,
         context: &Context<'_>,
         command_type: &str,
         data: Json<'_>,
-    ) -> Result<Decision, DispatchError> {
+    ) -> Result<DecisionAcross, DispatchError> {
         self.loaded.borrow_mut().decide((self.index, command_type), context, data)
+    }
+
+    fn critical_views(&self) -> Vec<&str> {
+        self.critical.iter().map(String::as_str).collect()
+    }
+
+    fn crosses_groups(&self, command_type: &str) -> bool {
+        self.loaded
+            .borrow()
+            .description
+            .commands()
+            .any(|it| it.crosses_groups && it.name == command_type)
     }
 
     fn folded(&self, stream: &str) -> u64 {

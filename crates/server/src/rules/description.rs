@@ -16,6 +16,7 @@ pub(crate) struct AppDescription {
     /// The JSON of its definitions. After [`AppDescription::of`], they name the module.
     pub(crate) definitions: String,
     pub(super) deciders: Vec<DeciderDescription>,
+    pub(super) critical: Vec<String>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -31,6 +32,7 @@ pub(super) struct CommandDescription {
     pub(super) place: ModulePlace,
     /// A JSON Schema of its data.
     pub(super) schema: Value,
+    pub(super) crosses_groups: bool,
 }
 
 impl AppDescription {

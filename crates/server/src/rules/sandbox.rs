@@ -71,7 +71,7 @@ pub(super) struct CallTerms<'a> {
     pub(super) around: Option<ModulePlace>,
     /// How long the caller can wait on a busy machine.
     pub(super) patience: Duration,
-    /// Returns a row for the name of a view and the JSON of a key.
+    /// Returns the rows for the name of a view and the JSON of a key or a range.
     pub(super) row: &'a dyn Fn(&str, &str) -> Option<String>,
 }
 

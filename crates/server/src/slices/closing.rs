@@ -27,17 +27,17 @@ pub(crate) struct Closed {
 
 /// A row that a relation may have wrongly, or may lack. An unknown name or group stands for any.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct StaleRight {
+pub(crate) struct StaleRight {
     pub(super) relation: &'static str,
     is_missing: bool,
     /// The stream or user.
-    pub(super) name: Option<String>,
-    pub(super) group: Option<String>,
+    pub(crate) name: Option<String>,
+    pub(crate) group: Option<String>,
 }
 
 impl StaleRight {
     /// Returns none if the row grants nothing, or if nobody can tell who lacks it.
-    fn of(relation: &'static str, row: &StaleRow) -> Option<Self> {
+    pub(crate) fn of(relation: &'static str, row: &StaleRow) -> Option<Self> {
         let part = |column| match row.cells.get(column) {
             Some(Some(value)) => name_of(value).map(Some),
             _ => Some(None),
@@ -53,9 +53,9 @@ impl StaleRight {
         };
         let name = named(if self.relation == MEMBERS { "user" } else { "stream" }, &self.name);
         let group = match self.relation {
- EVERYONE => format!("`{EVERYONE}`"),
- _ => named("group", &self.group),
-};
+            EVERYONE => format!("`{EVERYONE}`"),
+            _ => named("group", &self.group),
+        };
         let hint = match cause.event {
             Some(_) => "change the view or add an upcaster, so that the event is folded",
             None => "correct the view, or the data with another event",

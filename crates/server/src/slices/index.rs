@@ -16,7 +16,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use everview_core::Position;
-use everview_protocol::definitions::slices::STREAMS;
 use everview_protocol::wire::SliceSum;
 
 use super::closing::Closed;

@@ -8,9 +8,11 @@
 
 use std::borrow::Cow;
 use std::cell::{OnceCell, RefCell};
+use std::collections::BTreeSet;
 
 use everview_core::command::{
-    Command, DispatchError, Draft, EventStore, Outcome, Receipt, RowAnswer, StoreError,
+    Command, CommandBus, DispatchError, Draft, EventStore, Outcome, Receipt, RowAnswer, RowRange,
+    RowsAnswer, StoreError,
 };
 use everview_core::json::Json;
 use everview_core::{AppendError, Epoch, Event, NewEvent, Position, UpcastError, Value};
@@ -18,15 +20,17 @@ use everview_protocol::wire::EventStamp;
 use serde::{Deserialize, Serialize};
 
 use super::group::Group;
+use super::rights::{WriteRight, remember_refusal};
 use super::rows::{NotYet, WriterViews};
-use super::{Dispatch, WriteError, WriterThread, as_line, check_unreserved, with_user};
+use super::{Dispatch, WriteError, WriterThread, as_line, with_user};
 use crate::clock;
 use crate::log::{EventLog, LogError, LogReader, Record};
-use crate::slices::Slice;
 
 /// Why a command has no outcome.
-enum Halt {
+pub(super) enum Halt {
     Error(WriteError),
+    /// An error that its key gets for good.
+    Forbidden(WriteError),
     NotYet(NotYet),
 }
 
@@ -46,28 +50,23 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
     ) -> Option<Result<Outcome, WriteError>> {
         match self.try_decide(group, dispatch) {
             Ok(outcome) => Some(Ok(outcome)),
-            Err(Halt::Error(WriteError::OutsideSlice(stream)))
-                if dispatch.slice.as_ref().is_some_and(|slice| slice.is_read_only(&stream)) =>
-            {
-                Some(Err(WriteError::ReadOnlyStream(stream)))
-            }
             Err(Halt::Error(error)) => Some(Err(error)),
+            Err(Halt::Forbidden(error)) => {
+                remember_refusal(group, &dispatch.envelope.command);
+                Some(Err(error))
+            }
             Err(Halt::NotYet(NotYet::LateViews)) => Some(Err(WriteError::ViewsLate)),
             Err(Halt::NotYet(NotYet::Stale(stale))) => Some(Err(WriteError::RowStale(stale))),
             Err(Halt::NotYet(NotYet::OpenGroup)) => None,
         }
     }
 
-    fn try_decide(
-        &mut self,
-        group: &mut Group,
-        Dispatch { envelope, precondition, is_limited, slice, row }: &Dispatch,
-    ) -> Result<Outcome, Halt> {
+    fn try_decide(&mut self, group: &mut Group, dispatch: &Dispatch) -> Result<Outcome, Halt> {
+        let Dispatch { envelope, precondition, slice, row, .. } = dispatch;
         let command = &envelope.command;
-        check_unreserved(&command.stream)?;
-        if let Some(slice) = slice {
-            self.check_rights(group, command, slice)?;
-        }
+        let crosses_groups = slice.is_some() && self.bus.crosses_groups(&command.command_type);
+        let right = WriteRight { dispatch, crosses_groups };
+        right.check_own(group, self.log.as_mut())?;
         if let Some(row) = row
             && !self.views.has(group, row).map_err(Halt::NotYet)?
         {
@@ -82,20 +81,13 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
             // The bus refuses it only if it is not repeated.
             envelope.to_mut().command.expected_version = Some(found + u64::from(unmet.is_some()));
         }
-        let Self { bus, log, reader, views, clock, .. } = self;
-        let (start, epoch) = (group.savepoint(), log.as_mut().history().epoch());
-        let log_and_group =
-            LogAndGroup { log: log.as_mut(), reader: reader.as_mut(), group: &mut *group };
-        let mut store = DecisionLog {
-            log_and_group: log_and_group.into(),
-            views: views.into(),
-            command,
-            user: envelope.identity(),
-            is_limited: *is_limited,
-            has_regions: clock.is_some(),
-            streams: ReadStreams::default(),
-            failure: RefCell::default(),
-        };
+        if let Some(slice) = slice {
+            let groups = serde_json::json!(slice.groups()).to_string();
+            envelope = Cow::Owned(envelope.into_owned().metadata("groups", groups));
+        }
+        let start = group.savepoint();
+        let epoch = self.log.as_mut().history().epoch();
+        let (bus, mut store) = self.bus_and_store(group, right);
         let outcome = bus.dispatch_envelope(&mut store, epoch, clock::now(), &envelope);
         let failure = store.failure.take();
         group.close_transaction(start)?;
@@ -113,46 +105,38 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         }
     }
 
-    /// Returns an error unless an end user may send a command, with the rights at the head of the log.
-    /// A repeated one gets its receipt in any case, since it may have ended the right itself.
-    ///
-    /// A refusal is stored too. Otherwise another attempt that is still on its way could be accepted
-    /// once the right has come, although the sender was told that the command is not done.
-    fn check_rights(
+    /// Returns the first answer to a command without asking its rules, which may be others by now.
+    pub(super) fn first_answer(
         &mut self,
         group: &mut Group,
-        Command { stream, idempotency_key, .. }: &Command,
-        slice: &Slice,
-    ) -> Result<(), Halt> {
-        let log = self.log.as_mut();
-        let refusal = idempotency_key.as_ref().map(|key| format!("{key}·refused·{stream}"));
-        let outside = || Err(WriteError::OutsideSlice(stream.clone()).into());
-        for (key, answer) in [(idempotency_key, Ok(())), (&refusal, outside())] {
-            if let Some(key) = key
-                && (group.remembered(key).is_some() || log.answer(key)?.is_some())
-            {
-                return answer;
-            }
-        }
-        let own = group.stream(stream).map(|(_, draft)| draft.event.event_type.as_str());
-        if slice.may_change(group.types(), own) {
-            return Err(Halt::NotYet(NotYet::OpenGroup));
-        }
-        match slice.may_send(stream, group.version(stream, log)? == 0, group.after) {
-            Some(true) => Ok(()),
-            Some(false) if slice.may_open(stream) => {
-                Err(WriteError::SliceClosed(stream.clone()).into())
-            }
-            // A refusal is for good, and any event may bring the stream into the slice.
-            Some(false) if 0 < group.len() => Err(Halt::NotYet(NotYet::OpenGroup)),
-            Some(false) => {
-                if let Some(key) = refusal {
-                    group.remember(key, "{}".into());
-                }
-                outside()
-            }
-            None => Err(Halt::NotYet(NotYet::LateViews)),
-        }
+        dispatch: &Dispatch,
+    ) -> Option<Outcome> {
+        let command = &dispatch.envelope.command;
+        let key = command.idempotency_key.as_deref()?;
+        let right = WriteRight { dispatch, crosses_groups: false };
+        let receipt = self.bus_and_store(group, right).1.receipt(key)?;
+        receipt.is_of(command).then_some(receipt.outcome)
+    }
+
+    fn bus_and_store<'a>(
+        &'a mut self,
+        group: &'a mut Group,
+        right: WriteRight<'a>,
+    ) -> (&'a mut CommandBus, DecisionLog<'a>) {
+        let Self { bus, log, reader, views, clock, .. } = self;
+        let Dispatch { envelope, patterns, .. } = right.dispatch;
+        let store = DecisionLog {
+            log_and_group: LogAndGroup { log: log.as_mut(), reader: reader.as_mut(), group }.into(),
+            views: views.into(),
+            command: &envelope.command,
+            user: envelope.identity(),
+            is_limited: patterns.is_some(),
+            right,
+            has_regions: clock.is_some(),
+            streams: ReadStreams::default(),
+            failure: RefCell::default(),
+        };
+        (bus, store)
     }
 }
 
@@ -240,6 +224,7 @@ struct DecisionLog<'a> {
     command: &'a Command,
     user: Option<&'a str>,
     is_limited: bool,
+    right: WriteRight<'a>,
     has_regions: bool,
     streams: ReadStreams,
     /// An error that the bus is not told. Nothing that was decided after it may be written.
@@ -285,6 +270,17 @@ impl DecisionLog<'_> {
         format!("{key}\n{}", self.command.stream)
     }
 
+    fn check_other_streams(&mut self, events: &[NewEvent]) -> Result<(), Halt> {
+        let streams = events.iter().map(|event| &event.subject);
+        let others: BTreeSet<_> =
+            streams.filter(|stream| **stream != self.command.stream).collect();
+        if self.has_regions && !others.is_empty() {
+            return Err(WriteError::TwoRegions("write to other streams than its own").into());
+        }
+        let LogAndGroup { log, group, .. } = self.log_and_group.get_mut();
+        others.into_iter().try_for_each(|stream| self.right.check(stream, group, &mut **log))
+    }
+
     fn stored_receipt(&self, name: &str, key: &str) -> Option<Receipt> {
         self.read(|LogAndGroup { log, group, .. }| {
             let answer = match group.remembered(name) {
@@ -326,6 +322,25 @@ impl EventStore for DecisionLog<'_> {
         })
     }
 
+    fn rows(&self, range: &RowRange) -> RowsAnswer {
+        let rows = if self.has_regions {
+            Err(WriteError::TwoRegions("read the rows of a range").into())
+        } else {
+            self.views
+                .borrow_mut()
+                .rows(self.log_and_group.borrow().group, range)
+                .map_err(Halt::NotYet)
+        };
+        rows.unwrap_or_else(|halt| {
+            self.failure.borrow_mut().get_or_insert(halt);
+            Ok(Vec::new())
+        })
+    }
+
+    fn takes_several_streams(&self) -> bool {
+        true
+    }
+
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {
         EventStore::upcast(&self.views.borrow().upcasters, event)
     }
@@ -337,9 +352,14 @@ impl EventStore for DecisionLog<'_> {
         events: &[NewEvent],
     ) -> Result<Vec<Position>, StoreError> {
         self.check_version(expected_version, events)?;
+        if let Err(halt) = self.check_other_streams(events) {
+            self.failure.get_mut().get_or_insert(halt);
+            return Ok(Vec::new());
+        }
         let start = self.log_and_group.get_mut().group.savepoint();
         let mut positions = Vec::with_capacity(events.len());
-        for (version, event) in (expected_version + 1..).zip(events) {
+        for event in events {
+            let version = self.version(&event.subject) + 1;
             let event = self.with_free_id(event);
             let group = &mut *self.log_and_group.get_mut().group;
             if let Err(error) = Json::parse(&event.data) {

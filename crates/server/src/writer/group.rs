@@ -7,6 +7,7 @@ use everview_core::{NewEvent, Position};
 use everview_protocol::wire::{EventStamp, transaction};
 use hashbrown::HashTable;
 
+use super::trial::UntriedCommand;
 use super::{Answer, WriteError, check_length};
 use crate::log::{Draft, EventLog, LogError, Remembered};
 use crate::traces::Spans;
@@ -24,6 +25,8 @@ pub(super) struct Group {
     /// The types of the events, maybe also of some that were taken back.
     types: BTreeSet<String>,
     replies: Replies,
+    /// The commands at its beginning, until their trial.
+    pub(super) untried: Vec<UntriedCommand>,
     /// A trace span for each request.
     pub(super) spans: Spans,
 }
@@ -69,6 +72,7 @@ impl Group {
             versions: HashMap::new(),
             types: BTreeSet::new(),
             replies: Replies::default(),
+            untried: Vec::new(),
             spans: Spans::default(),
         }
     }
@@ -81,6 +85,11 @@ impl Group {
     /// Returns a savepoint, to take back what a request adds from here on.
     pub(super) const fn savepoint(&self) -> Savepoint {
         Savepoint { drafts: self.drafts.len(), answers: self.answers.len() }
+    }
+
+    /// Returns the events from a savepoint up to another one, or to the end.
+    pub(super) fn between(&self, start: Savepoint, end: Option<Savepoint>) -> &[Draft] {
+        &self.drafts[start.drafts..end.map_or(self.len(), |end| end.drafts)]
     }
 
     /// Returns the events and the answers to write.
@@ -196,6 +205,17 @@ impl Group {
             // The client may have hung up.
             let _ = answer.send(written.and(result));
         }));
+    }
+
+    /// Returns the number of results that it will send.
+    pub(super) const fn requests(&self) -> usize {
+        self.replies.0.len()
+    }
+
+    /// Replaces the result of a request by an error.
+    pub(super) fn refuse(&mut self, request: usize, error: WriteError) {
+        let reply = std::mem::replace(&mut self.replies.0[request], Box::new(drop));
+        self.replies.0[request] = Box::new(move |written| reply(written.and(Err(error))));
     }
 
     /// Returns what is needed after the group was written or refused.

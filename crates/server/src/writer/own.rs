@@ -1,5 +1,6 @@
 //! Writes to a log that the node has to itself.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
@@ -7,6 +8,7 @@ use std::time::{Duration, Instant};
 use everview_core::Position;
 
 use super::group::{Group, GroupParts};
+use super::trial::OWN_TRIAL_TIME;
 use super::{
     ClusterJob, Erase, Erased, Job, LogChange, MAX_GROUP_EVENTS, Publish, Request, WriteError,
     WriterThread,
@@ -30,13 +32,16 @@ impl AsMut<dyn EventLog> for OwnLog {
 
 impl WriterThread<OwnLog> {
     pub(super) fn run(mut self, jobs: &Receiver<Request>) {
-        while let Some(first) = self.next(jobs) {
+        let mut queue = VecDeque::new();
+        while let Some(first) = queue.pop_front().or_else(|| self.next(jobs)) {
             let mut group = self.new_group();
-            self.take(first, &mut group);
-            while group.len() < MAX_GROUP_EVENTS
-                && !self.rules.is_group_over()
-                && let Ok(job) = jobs.try_recv()
-            {
+            queue.push_front(first);
+            while group.len() < MAX_GROUP_EVENTS && !self.rules.is_group_over() {
+                if queue.is_empty() {
+                    queue.extend(jobs.try_iter());
+                    self.sort_for_trial(queue.make_contiguous(), |(_, job, _)| job);
+                }
+                let Some(job) = queue.pop_front() else { break };
                 self.take(job, &mut group);
             }
             self.commit(group);
@@ -68,6 +73,9 @@ impl WriterThread<OwnLog> {
         if matches!(job, Job::Append(..) | Job::Command(..)) {
             group.spans.begin("append", &trace);
         }
+        if !matches!(job, Job::Command(..) | Job::Aside(_)) {
+            self.end_commands(group);
+        }
         match job {
             Job::Append(append, answer) => {
                 let result = self.append(group, append);
@@ -75,7 +83,7 @@ impl WriterThread<OwnLog> {
             }
             Job::Command(command, answer) => {
                 let result = loop {
-                    match self.take_command(group, &command) {
+                    match self.take_command(group, &command, group.requests()) {
                         Some(result) => break result,
                         None => self.begin_anew(group),
                     }
@@ -128,7 +136,14 @@ impl WriterThread<OwnLog> {
         *group = self.new_group();
     }
 
+    fn end_commands(&mut self, group: &mut Group) {
+        for (request, error) in self.try_commands(group, OWN_TRIAL_TIME) {
+            group.refuse(request, error);
+        }
+    }
+
     fn commit(&mut self, mut group: Group) {
+        self.end_commands(&mut group);
         if let Err(error) = self.stamp(&mut group) {
             return group.into_parts().replies.answer(&Err(error.into()));
         }

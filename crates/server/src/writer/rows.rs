@@ -3,10 +3,11 @@
 //! The views have every event that is written, but not those of the open group. So a row is read only
 //! if no event of the group can change its view. Otherwise the group is written first.
 
-use std::sync::mpsc::{Receiver, TryRecvError, channel};
+use std::sync::mpsc::channel;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use everview_core::command::RowAnswer;
+use everview_core::command::{RowAnswer, RowRange, RowsAnswer};
 use everview_core::{Definitions, Engine, EventStore as _, Key, Stale, Value};
 use everview_protocol::definitions;
 
@@ -42,13 +43,13 @@ pub(super) struct WriterViews {
     pub(super) upcasters: Engine,
     /// The views of the definitions. In a cluster, the thread of the views learns of them later.
     names: Vec<String>,
-    /// The answer that the writer has last waited for in vain. Until it comes, nobody waits.
-    missed: Option<Receiver<Result<RowAnswer, NotYet>>>,
+    /// Alive until the views reach the writer's last task. If it has given up on that, nobody waits meanwhile.
+    missed: Weak<()>,
 }
 
 impl WriterViews {
     pub(super) fn new(views: Views) -> Self {
-        Self { views, upcasters: Engine::default(), names: Vec::new(), missed: None }
+        Self { views, upcasters: Engine::default(), names: Vec::new(), missed: Weak::new() }
     }
 
     /// Takes the upcasters of definitions. Returns true if they are others than before.
@@ -75,31 +76,73 @@ impl WriterViews {
         view: &str,
         key: &[Value],
     ) -> Result<RowAnswer, NotYet> {
-        if self.missed.as_ref().is_some_and(|it| it.try_recv() == Err(TryRecvError::Empty)) {
-            return Err(NotYet::LateViews);
-        }
-        let (after, types): (_, Vec<_>) = (group.after, group.types().map(str::to_owned).collect());
-        let (view, key, (answer, answered)) = (view.to_owned(), key.to_vec(), channel());
+        let name = view.to_owned();
+        let key = key.to_vec();
+        self.read(group, view, move |engine| {
+            wait_if_quarantined(engine.row(&name, &key), || engine.stale_row(&name, &key))
+        })
+    }
+
+    /// Returns the rows of a range as they are after a group.
+    pub(super) fn rows(&mut self, group: &Group, range: &RowRange) -> Result<RowsAnswer, NotYet> {
+        let own = range.clone();
+        self.read(group, range.view(), move |engine| {
+            wait_if_quarantined(engine.rows_in(&own), || engine.stale_range(&own))
+        })
+    }
+
+    fn read<T: Send + 'static>(
+        &mut self,
+        group: &Group,
+        view: &str,
+        read: impl FnOnce(&mut Engine) -> Result<T, NotYet> + Send + 'static,
+    ) -> Result<T, NotYet> {
+        let after = group.after;
+        let types: Vec<_> = group.types().map(str::to_owned).collect();
+        let view = view.to_owned();
         let is_defined = self.names.contains(&view);
-        self.views.run_detached_on_latest(move |engine| {
+        self.ask(PATIENCE, move |engine| {
             let basis = engine.basis(&[&view]);
             let is_coming =
                 (is_defined || engine.building().is_some()) && engine.view(&view).is_none();
-            // The writer may have given up.
-            let _ = answer.send(if engine.position() != after || is_coming {
+            if engine.position() != after || is_coming {
                 Err(NotYet::LateViews)
             } else if types.iter().any(|event_type| basis.reads(event_type)) {
                 Err(NotYet::OpenGroup)
-            } else if let Some(stale) =
-                engine.stale_row(&view, &key).filter(|it| it.event.is_some())
-            {
-                Err(NotYet::Stale(stale))
             } else {
-                Ok(engine.row(&view, &key))
-            });
-        });
-        let row = answered.recv_timeout(PATIENCE);
-        self.missed = row.is_err().then_some(answered);
-        row.unwrap_or(Err(NotYet::LateViews))
+                read(engine)
+            }
+        })?
     }
+
+    /// Runs a task on the engine. If the views begin it soon, it has `more` time to end.
+    pub(super) fn ask<T: Send + 'static>(
+        &mut self,
+        more: Duration,
+        task: impl FnOnce(&mut Engine) -> T + Send + 'static,
+    ) -> Result<T, NotYet> {
+        if 0 < self.missed.strong_count() {
+            return Err(NotYet::LateViews);
+        }
+        let (answer, answered) = channel();
+        let queued = Arc::new(());
+        self.missed = Arc::downgrade(&queued);
+        self.views.run_detached_on_latest(move |engine| {
+            drop(queued);
+            // The writer may have given up.
+            let _ = answer.send(task(engine));
+        });
+        let has_begun = || self.missed.strong_count() == 0;
+        let later = || has_begun().then(|| answered.recv_timeout(more).ok())?;
+        answered.recv_timeout(PATIENCE).ok().or_else(later).ok_or(NotYet::LateViews)
+    }
+}
+
+/// Returns the answer to a read, unless it failed for a quarantined event, which a repair may fold.
+fn wait_if_quarantined<T>(
+    answer: Result<T, String>,
+    cause: impl FnOnce() -> Option<Stale>,
+) -> Result<Result<T, String>, NotYet> {
+    let quarantined = answer.is_err().then(cause).flatten().filter(|it| it.event.is_some());
+    quarantined.map_or(Ok(answer), |stale| Err(NotYet::Stale(stale)))
 }

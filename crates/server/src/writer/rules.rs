@@ -1,13 +1,15 @@
 //! Gives commands to the rules of a module, in portions that keep the writer free.
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use everview_core::command::{Command, Context, DispatchError, Outcome};
 
 use super::command::StreamEvent;
 use super::group::Group;
+use super::trial::UntriedCommand;
 use super::{CommandJob, WriteError, WriterThread, memo};
-use crate::log::EventLog;
+use crate::log::{EventLog, LogError};
 use crate::rules::{Admission, FEW_EVENTS, FOLD_PAGE, GROUP_TIME};
 use crate::{clock, logging};
 
@@ -25,13 +27,48 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         Group::new(head)
     }
 
-    /// Decides a command like [`WriterThread::decide`], if the rules are ready for it.
+    /// Decides a command like [`WriterThread::decide`], and notes it for the trial of the group. `request`
+    /// is its number there.
     pub(super) fn take_command(
+        &mut self,
+        group: &mut Group,
+        job: &CommandJob,
+        request: usize,
+    ) -> Option<Result<Outcome, WriteError>> {
+        self.advance_rules();
+        let is_on_trial = self.critical.exist(&self.bus) || !group.untried.is_empty();
+        // A trial folds only the commands that are noted for it.
+        if is_on_trial && group.untried.is_empty() && 0 < group.len() {
+            return None;
+        }
+        let start = group.savepoint();
+        let decided = self.decide_if_ready(group, job)?;
+        if is_on_trial {
+            group.untried.push(UntriedCommand {
+                request,
+                start,
+                dispatch: Arc::clone(&job.dispatch),
+            });
+        }
+        Some(decided.or_else(|error| match error {
+            WriteError::Rules(_)
+            | WriteError::Command(
+                DispatchError::Undecided { .. } | DispatchError::UnreadableEvent { .. },
+            ) => self.first_answer(group, &job.dispatch).ok_or(error),
+            // The reason of a rejection may have erased data.
+            WriteError::Log(ref cause) if matches!(**cause, LogError::Erased) => {
+                let first = self.first_answer(group, &job.dispatch);
+                first.filter(|it| matches!(it, Outcome::Accepted { .. })).ok_or(error)
+            }
+            _ => Err(error),
+        }))
+    }
+
+    fn decide_if_ready(
         &mut self,
         group: &mut Group,
         CommandJob { dispatch, turn }: &CommandJob,
     ) -> Option<Result<Outcome, WriteError>> {
-        self.advance_rules();
         let command = &dispatch.envelope.command;
         match self.rules.admit(&command.command_type, turn.is_some(), &self.bus) {
             Admission::Other => return self.decide(group, dispatch),

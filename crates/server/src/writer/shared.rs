@@ -12,6 +12,8 @@ use everview_core::command::Outcome;
 use everview_protocol::wire::MemberRole;
 use opentelemetry::Context;
 
+use super::group::Group;
+use super::trial::SHARED_TRIAL_TIME;
 use super::{Appended, Erased, Job, MAX_GROUP_EVENTS, Request, WriteError, WriterThread, memo};
 use crate::cluster::{Change, Replica};
 use crate::log::{Erasure, EventLog as _, LogError, OWN_SOURCE, erased_name};
@@ -65,14 +67,17 @@ impl WriterThread<Replica> {
         self.log.cluster.writer.get_or_init(thread::current);
         self.log.trouble.reason = self.trouble.clone();
         let mut queue = VecDeque::new();
+        let mut new = Vec::new();
         loop {
             match jobs.try_recv() {
                 Ok((_, Job::Aside(task), _)) => self.run_aside(task),
                 Ok((trace, job, sent)) => {
-                    queue.push_back(Pending { job, trace, deadline: sent + PATIENCE });
+                    new.push(Pending { job, trace, deadline: sent + PATIENCE });
                 }
                 Err(TryRecvError::Disconnected) => return,
                 Err(TryRecvError::Empty) => {
+                    self.sort_for_trial(&mut new, |pending| &pending.job);
+                    queue.extend(new.drain(..));
                     let writes = queue.iter().filter(|pending| pending.job.needs_leader()).count();
                     self.log.cluster.members().requests = writes as u64;
                     match self.step(&mut queue).inspect(|_| self.log.trouble.pass()) {
@@ -198,23 +203,35 @@ impl WriterThread<Replica> {
         self.log.begin_term(Some(leader)).map(|_| Vec::new())
     }
 
+    fn end_commands(&mut self, group: &mut Group, results: &mut [Result<Done, WriteError>]) {
+        for (request, error) in self.try_commands(group, SHARED_TRIAL_TIME) {
+            results[request] = Err(error);
+        }
+    }
+
     fn write_group(&mut self, jobs: &[Pending]) -> Attempt {
         // All nodes change their rules at the same entry.
         self.follow_log();
         let (mut group, mut results) = (self.new_group(), Vec::new());
         for Pending { job, trace, .. } in jobs {
+            if !matches!(job, Job::Command(..)) {
+                self.end_commands(&mut group, &mut results);
+            }
             results.push(match job {
                 _ if MAX_GROUP_EVENTS <= group.len() || self.rules.is_group_over() => break,
                 Job::Append(append, _) => self.append(&mut group, append.clone()).map(Done::Append),
-                Job::Command(command, _) => match self.take_command(&mut group, command) {
-                    Some(decided) => decided.map(Done::Command),
-                    None => break,
-                },
+                Job::Command(command, _) => {
+                    match self.take_command(&mut group, command, results.len()) {
+                        Some(decided) => decided.map(Done::Command),
+                        None => break,
+                    }
+                }
                 Job::Memos(memos, _) => self.add_memos(&mut group, memos).map(Done::Memos),
                 _ => break,
             });
             group.spans.begin("append", trace);
         }
+        self.end_commands(&mut group, &mut results);
         self.stamp(&mut group)?;
         let (start, events) = (Instant::now(), group.len());
         let change = self.log.group(group.content())?;

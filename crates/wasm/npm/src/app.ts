@@ -2,6 +2,7 @@
 
 import { coded } from "./border.js";
 import { decidersOf } from "./deciders.js";
+import { checkDeclarations, PARTS } from "./declarations.js";
 import type { Upcasters, Views } from "./definitions.js";
 import type { ContextDecider, DecideContext, DecidedEvent, RowKey } from "./exports.js";
 import type { AnyRow, RowsOf, Schema, Unknown } from "./typing.js";
@@ -56,16 +57,45 @@ export interface App {
   commands?: Readonly<Record<string, Schema>> | undefined;
   deciders?: readonly ContextDecider[] | undefined;
   reactions?: Readonly<Record<string, Reaction>> | undefined;
+  /** The commands whose events may name other streams: those of the sender's groups, or of any group. */
+  writes?: Readonly<Record<string, "own-groups" | "any-group">> | undefined;
+  /** The views that no command may break, beside those that slices and reactions read. List those that rules read. */
+  critical?: readonly string[] | undefined;
 }
 
-type Decision = ReturnType<ContextDecider["decide"][string]>;
+/** The sender of a command. Only a server knows more than `id`, so a rule that reads more is not predicted. */
+export interface Sender {
+  /** The name of their key or token, or `$anonymous`. */
+  readonly id: string;
+  /** Their role, such as `user` or `admin`. A reaction has none, nor has anybody on a node without keys. */
+  readonly role: string | undefined;
+  /** The groups of a `user` before the command. */
+  readonly groups: readonly string[];
+  /** The claims of their token that the access file names. */
+  readonly claims: Readonly<Record<string, unknown>>;
+}
+
+/** Comparisons of columns with values. One of the columns must be the first of the view's key, or of an index. */
+export type RowRange<Column extends string = string> = {
+  [Comparison in "eq" | "lt" | "lte" | "gt" | "gte"]?: {
+    [Name in Column]?: string | number | bigint | boolean | Date | null;
+  };
+} & { orderBy?: string; limit?: number };
+
+type Decision = readonly { type: string; data?: unknown; stream?: string | undefined }[] | { rejected: string };
 
 /** The rows of views by their names; any name if the views are a server's. */
 type Rows<Given> = [Given] extends [object] ? RowsOf<Given> : Record<string, AnyRow>;
 
 /** The context of a decider, with the application's views. */
-type ContextOf<Given> = Omit<DecideContext, "row"> & {
+type ContextOf<Given> = Omit<DecideContext, "row" | "user"> & {
+  readonly user: Sender;
   readonly row: <Name extends keyof Rows<Given> & string>(view: Name, key: RowKey) => Rows<Given>[Name] | undefined;
+  /** Returns the rows of a range, at most 1,000. */
+  readonly rows: <Name extends keyof Rows<Given> & string>(
+    view: Name,
+    range: RowRange<keyof Rows<Given>[Name] & string>,
+  ) => Rows<Given>[Name][];
 };
 
 /** The type of a state from its first value. `null`, `undefined` and `[]` do not tell what comes later. */
@@ -113,8 +143,6 @@ type ReactionOf<Given, Commands> = {
   >;
 }[keyof Rows<Given> & string];
 
-const PARTS = ["views", "upcasters", "slices", "commands", "deciders", "reactions"];
-
 /**
  * Returns the application, with the types of its views and commands.
  *
@@ -125,7 +153,7 @@ export function defineApp<
   Commands extends App["commands"],
   Firsts extends readonly unknown[] = Unknown[],
 >(
-  app: Pick<App, "upcasters" | "slices"> & {
+  app: Pick<App, "upcasters" | "slices" | "writes" | "critical"> & {
     views?: Given;
     commands?: Commands;
     deciders?: { readonly [At in keyof Firsts]: DeciderOf<Firsts[At], Fixed<Given>, Fixed<Commands>> };
@@ -136,7 +164,9 @@ export function defineApp<
     throw coded("argument-invalid", `expected ${expected} for \`defineApp\`, found \`${found}\``);
   };
   if (app === null || typeof app !== "object") refuse("an object", app);
-  const { commands, deciders = [] } = app as App;
+  // The context of a decider has more than `ContextDecider` tells.
+  const untyped = app as unknown as App;
+  const { commands, deciders = [] } = untyped;
   for (const part of Object.keys(app)) if (!PARTS.includes(part)) refuse(`only ${PARTS.join(", ")}`, part);
   if (!Array.isArray(deciders)) refuse("a list of deciders", typeof deciders);
   for (const [name, schema] of Object.entries(commands ?? {})) {
@@ -147,5 +177,6 @@ export function defineApp<
   for (const name of deciders.flatMap((decider) => Object.keys(decider?.decide ?? {}))) {
     if (commands && !Object.hasOwn(commands, name)) refuse(`deciders for ${Object.keys(commands).join(", ")}`, name);
   }
-  return (app.deciders ? { ...app, deciders: decidersOf(app as App) } : app) as never;
+  checkDeclarations(untyped, refuse);
+  return (app.deciders ? { ...app, deciders: decidersOf(untyped) } : app) as never;
 }

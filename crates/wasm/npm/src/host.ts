@@ -19,8 +19,10 @@ import type { Module } from "./platform.js";
 import { type Watch, Watched } from "./watched.js";
 import { type ZoneAnswer, ZoneWait } from "./zonewait.js";
 
-/** An event that a command is expected to cause in its stream. */
+/** An event that a command is expected to cause. */
 export interface Expected {
+  /** By default, the stream of the command. */
+  stream?: string | undefined;
   type: string;
   data?: unknown;
 }

@@ -76,3 +76,24 @@ test("a command that is aborted, or was done before, does not show", async (cont
   await assert.rejects(sent, { code: "aborted" });
   assert.equal((await row()).n, 1);
 });
+
+test("a prediction in several streams is never doubled", async (context) => {
+  const legs = Object.entries({ a: -5, b: 5 }).map(([stream, n]) => ({ stream, type: "Added", data: { n } }));
+  const debit = { ...added(-5, "command/k/1"), source: "/bank", everviewmore: true };
+  const credit = { ...added(5, "command/k/2"), source: "/bank", subject: "b" };
+  const cases = {
+    "a transaction": { later: [debit, credit], rows: "a -5,b 5" },
+    "a slice with one leg": { later: [debit], rows: "a -5" },
+    "another server's first leg": { later: [{ ...credit, id: "theirs" }], rows: "a -5,b 5" },
+    "a command that is sent again": { earlier: [debit, credit], rows: "a -5,b 5" },
+  };
+  for (const [name, { earlier, later, rows }] of Object.entries(cases)) {
+    const { shop } = await opened(context);
+    const shown = async () => `${(await shop.query({ view: "sums" })).map(({ subject, n }) => `${subject} ${n}`)}`;
+    if (earlier) await shop.add(earlier);
+    void shop.send("Transfer", "transfer", {}, { key: "k", post: never, expect: legs });
+    assert.equal(await shown(), "a -5,b 5", name);
+    if (later) await shop.add(later);
+    assert.equal(await shown(), rows, name);
+  }
+});

@@ -49,6 +49,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
     // Without names, Node.js runs every `*.test.mjs`.
     let quick = [
         "network.test.mjs",
+        "commands.test.mjs",
         "damage.test.mjs",
         "erasure.test.mjs",
         "failover.test.mjs",
@@ -58,6 +59,7 @@ pub(super) fn in_cluster(gate: &mut Gate) -> Result<()> {
         "operate.test.mjs",
         "pooler.test.mjs",
         "reactions.test.mjs",
+        "recipes.test.mjs",
         "released.test.mjs",
         "released-app.test.mjs",
         "rights.test.mjs",

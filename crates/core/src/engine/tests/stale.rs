@@ -2,10 +2,9 @@
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
-use alloc::vec::Vec;
 
 use super::{definitions, table};
-use crate::command::{Fields, Message, MessageError};
+use crate::command::{Fields, Message, MessageError, RowRange};
 use crate::json::Json;
 use crate::{
     Engine, Epoch, Event, EventStore as _, NewEvent, Position, ProjectError, Projector, Rng, Rows,
@@ -91,9 +90,11 @@ fn check(broken: &Engine, repaired: &Engine, about: &str) -> usize {
         let views = [broken, repaired].map(|engine| engine.view(name).unwrap());
         for (key, row) in views.iter().flat_map(|view| view.keyed(0, usize::MAX)) {
             if views[0].get(&key) != views[1].get(&key) {
-                let equal: Vec<_> = row.iter().cloned().enumerate().collect();
+                let cells = views[0].columns().iter().zip(row.iter().cloned());
+                let range = cells
+                    .fold(RowRange::new(name), |range, (column, value)| range.eq(column, value));
                 assert!(broken.stale_row(name, &key).is_some(), "{about}: {name} {key:?}");
-                assert!(broken.stale_among(name, &equal).is_some(), "{about}: {name} {row:?}");
+                assert!(broken.stale_range(&range).is_some(), "{about}: {name} {row:?}");
                 count += 1;
             }
         }
@@ -152,7 +153,8 @@ fn a_bad_value_makes_only_the_rows_stale_that_it_can_reach() {
         append(&mut engine, "Set", "$erased-2", r#""g":"e","w":"x""#);
 
         assert_eq!([stale(&engine, "t"), stale(&engine, "q")], ["ad", expected], "{sql}");
-        let among = |group| engine.stale_among("t", &[(2, Value::text(group))])?.event;
+        let among =
+            |group| engine.stale_range(&RowRange::new("t").eq("g", Value::text(group)))?.event;
         assert_eq!(["b", "c"].map(among), [None, Some(Position::new(4))]);
         assert!(engine.row("t", &["a".into()]).unwrap_err().contains("quarantined event #3"));
         assert_eq!(stale(&restored(&mut engine), "t"), "ad");

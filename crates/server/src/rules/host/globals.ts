@@ -5,8 +5,8 @@ export interface Natives {
   print(text: string): void;
   /** Returns the parts of an address as JSON, or undefined if it is invalid. */
   parseUrl(text: string, base: string | undefined): string | undefined;
-  /** Returns pairs of column and cell as JSON. A `bigint` is a list of its digits. */
-  row(view: string, key: string): string | undefined;
+  /** Returns the rows of a key or a range as JSON, each as pairs of column and cell. A `bigint` is a list of its digits. */
+  row(view: string, question: string): string | undefined;
   /** Returns true if a fold should pause. */
   isDue(): boolean;
   /** Returns true if the node has asked the rules to stop. */

@@ -1,13 +1,12 @@
 // Runs the deciders of an application inside QuickJS. `../quickjs.rs` calls it, from the bundle `../host.bundle`.
 
 import { cellFromJson, type JsonCell } from "../../../../wasm/npm/src/cell.js";
+import { checkDeclarations, PARTS } from "../../../../wasm/npm/src/declarations.js";
 import { checker } from "../../../../wasm/npm/src/schema.js";
 import { Decider } from "../../../../wasm/src/decider.js";
 import { describe } from "./describe.js";
 import { type Natives, prepareGlobals } from "./globals.js";
 import { Watch } from "./watch.js";
-
-const PARTS = ["views", "upcasters", "slices", "reactions", "commands", "deciders"];
 
 /** The most rows that one command reads. All other writes wait for each. */
 const MOST_ROWS = 1_000;
@@ -26,6 +25,8 @@ interface App {
   reactions?: object;
   commands?: Record<string, { "~standard"?: { validate?: unknown } }>;
   deciders?: Functions[];
+  writes?: Record<string, string>;
+  critical?: string[];
 }
 
 /** Returns the line and the column at which a function begins. */
@@ -52,6 +53,9 @@ function check(app: App) {
     // A misspelt name would leave the data unchecked.
     if (commands && !Object.hasOwn(commands, type)) throw new TypeError(`\`commands\` has no schema for \`${type}\``);
   }
+  checkDeclarations(app, (expected, found) => {
+    throw new TypeError(`expected ${expected}, found \`${found}\``);
+  });
 }
 
 /** Returns the parts that become definitions. */
@@ -77,13 +81,12 @@ export function start(natives: Natives) {
   let current: unknown;
   let rows = 0;
 
-  function row(view: string, key: string) {
-    rows += 1;
+  function row(view: string, question: string) {
+    const answer = rows < MOST_ROWS ? natives.row(view, question) : undefined;
+    const found: [string, JsonCell][][] | undefined = answer && JSON.parse(answer);
+    rows += found?.length || 1;
     if (rows > MOST_ROWS) throw new RangeError(`expected a command to read at most ${MOST_ROWS} rows`);
-    const found = natives.row(view, key);
-    if (found === undefined) return undefined;
-    const cells: [string, JsonCell][] = JSON.parse(found);
-    return Object.fromEntries(cells.map(([name, cell]) => [name, cellFromJson(cell)]));
+    return found?.map((cells) => Object.fromEntries(cells.map(([name, cell]) => [name, cellFromJson(cell)])));
   }
 
   /** Takes the state out, so that a failure leaves none that is half done. */
@@ -102,7 +105,7 @@ export function start(natives: Natives) {
         // The node's log is never rewound, so it keeps states by cheaper means than `Decider`.
         const initial = typeof functions?.initial === "function" ? () => current : undefined;
         const { source, evolve, decide } = functions ?? {};
-        const decider = new Decider({ source, initial, evolve, decide }, checker(app.commands));
+        const decider = new Decider({ source, initial, evolve, decide, "~writes": app.writes }, checker(app.commands));
         return { initial: () => functions.initial(), evolve: evolve.bind(functions), decider };
       });
       const described = given.map(({ source, evolve, decide }) => ({
@@ -112,9 +115,10 @@ export function start(natives: Natives) {
           name,
           place: placeOf(code),
           schema: describe(app.commands?.[name]),
+          crosses_groups: app.writes?.[name] === "any-group",
         })),
       }));
-      return JSON.stringify({ definitions: definitionsOf(app), deciders: described });
+      return JSON.stringify({ definitions: definitionsOf(app), deciders: described, critical: app.critical ?? [] });
     },
 
     /** Folds at least one event, and more until the node has other work. Returns their number. */

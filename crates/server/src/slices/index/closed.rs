@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use everview_protocol::definitions::slices::{MEMBERS, READERS, STREAMS};
 
 use super::Index;
-use crate::slices::{ALL_USERS, Reach};
 use crate::slices::closing::Closed;
+use crate::slices::{ALL_USERS, Reach};
 
 impl Index {
     /// Returns the streams that may be closed now and open with `other`, or the reverse.
@@ -38,6 +38,13 @@ impl Index {
             || certain.count() < 2
                 && (rows.iter().any(|(group, _)| is_own(group))
                     || self.closed.missing(STREAMS, name).any(|group| group.is_none_or(is_own)))
+    }
+
+    /// Returns true if a repair of the views may give a stream a group, of any user.
+    pub(in crate::slices) fn is_closed_stream(&self, name: &str) -> bool {
+        let rows = self.stream(name).map_or(&[][..], |stream| &stream.rows);
+        rows.iter().any(|(group, _)| self.closed.has(STREAMS, name, group))
+            || self.closed.missing(STREAMS, name).next().is_some()
     }
 
     /// Returns true if a part of a follower's slice is closed.

@@ -34,6 +34,13 @@ impl Index {
             && self.stream(name).is_some_and(|it| it.is_read_by(&self.groups_of(reach)))
     }
 
+    /// Returns true if the group of a stream is all that keeps a user from writing to it.
+    pub(in crate::slices) fn may_cross_to(&self, reach: &Reach, name: &str) -> bool {
+        reach.streams.is_empty()
+            && self.stream(name).is_some_and(|stream| stream.group.is_some())
+            && !self.is_reader(reach, name)
+    }
+
     /// Adds or removes a row that lets a group read a stream. [`Index::settle`] must follow.
     pub(in crate::slices) fn count_reader(&mut self, name: &str, group: &str, is_added: bool) {
         let Some(number) = self.number(name) else { return };

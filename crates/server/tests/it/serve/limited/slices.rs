@@ -278,10 +278,12 @@ fn a_user_sends_commands_to_own_and_new_streams_with_keys_of_their_own() {
     };
     let add =
         |by: &str, stream, key| shop.command(by, &format!("AddItem?stream={stream}"), key, ITEM);
+    assert_eq!(place(&bob, "b", "k-0").0, 403, "the order is in the north");
+    shop.add(&["j Joined north bob", "c Joined north cy"]);
     assert_eq!([place(&ann, "a", "k-1").0, place(&bob, "b", "k-1").0], [200, 200]);
     assert_eq!(place(&admin(), "c", "k-1").0, 200);
     assert_eq!(place(&ann, "d", "k-1").1["code"], "key-reused");
-    // Bob's order is in the north, so it is not his.
+    shop.add(&["g Left north bob"]);
     assert_eq!([add(&bob, "b", "k-2").0, add(&bob, "a", "").0], [403, 403]);
     shop.add(&["b Joined north bob"]);
     assert_eq!(add(&bob, "b", "k-2").0, 403, "a late attempt of a refused command is refused too");

@@ -19,6 +19,7 @@ const APP: &str = "export default {
   slices: { streams: 'SELECT subject, company FROM accounts', members: 'SELECT subject, company FROM staff' },
   deciders: [{ source: '/app', initial: () => 0, evolve: () => 0, decide: {
     Note: () => [{ type: 'Noted' }],
+    Count: (_, __, { rows, stream }) => rows('accounts', { eq: { subject: stream } }) && [],
     Withdraw: (_, data, { row, stream }) =>
       row('accounts', stream).balance < 90 ? { rejected: 'too little' } : [{ type: 'Withdrawn', data }],
   } }] }";
@@ -81,11 +82,13 @@ fn a_stale_row_gives_no_decision_and_keeps_no_receipt() {
     let (_, answer) = shop.command(&user("cy"), "Withdraw?stream=7", "", "{}");
     assert!(!answer.to_string().contains("accounts") && answer["position"].is_null(), "{answer}");
     assert_eq!(send(&shop, "cy", "Withdraw?stream=7"), "row-stale");
+    assert_eq!(send(&shop, "cy", "Count?stream=7"), "row-stale");
+    assert_eq!(send(&shop, "ann", "Count?stream=8"), "accepted");
     assert_eq!(send(&shop, "cy", "Note?stream=7"), "accepted");
     assert_eq!(send(&shop, "ann", "Withdraw?stream=8"), "accepted");
     assert!(shop.ask(&admin(), "GET /views", "", "").contains("`accounts` has quarantined"));
     let metrics = shop.ask(&admin(), "GET /metrics", "", "");
-    assert!(metrics.contains("stale_commands_total 3") && metrics.contains("slices_closed 0"));
+    assert!(metrics.contains("stale_commands_total 4") && metrics.contains("slices_closed 0"));
 
     repair(&shop);
     assert_eq!(send(&shop, "cy", "Withdraw?stream=7"), "rejected");

@@ -87,7 +87,7 @@ fn a_reader_sends_no_command_and_begins_no_shared_stream() {
         let (status, problem) = shop.command(&user("ann"), command, command, data);
         assert_eq!((status, &problem["code"]), (403, &json!("not-allowed")));
         assert!(problem["detail"].as_str().unwrap().contains("read-only"), "{problem}");
-        assert_eq!(shop.command(&user("ann"), command, command, data).1, problem);
+        assert_eq!(shop.command(&user("ann"), command, command, data).0, 403);
     }
     assert_eq!(shop.command(&user("bob"), "PlaceOrder?stream=new-1", "", PLACE).0, 403);
     shop.grant("g Listed o", ());
@@ -135,8 +135,11 @@ fn each_relation_comes_and_goes_with_the_definitions_and_outlasts_a_restart() {
 }
 
 #[test]
-fn a_withdrawal_that_cannot_be_folded_closes_what_its_stream_has_shared() {
-    for (grant, withdrawal) in [("Shared", "Unshared"), ("Listed", "Unlisted")] {
+fn a_withdrawal_that_cannot_be_folded_closes_what_it_may_mean() {
+    // The first names its group, and so may mean all that this reads.
+    for (grant, withdrawal, rest) in
+        [("Shared", "Unshared", &["n"][..]), ("Listed", "Unlisted", &["n", "t"])]
+    {
         let shop = start();
         shop.grant(&format!("g {grant} o"), "north");
         shop.grant(&format!("h {grant} tea"), "north");
@@ -145,7 +148,7 @@ fn a_withdrawal_that_cannot_be_folded_closes_what_its_stream_has_shared() {
 
         shop.grant(&format!("g {withdrawal}"), "north");
 
-        ann.reach(&["n", "t"]);
+        ann.reach(rest);
         assert!(!shop.reads("ann", "o") && shop.reads("bob", "o"));
     }
 }

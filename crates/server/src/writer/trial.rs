@@ -1,0 +1,154 @@
+//! Tries the commands of a group in the critical views, before the group is written.
+//!
+//! One trial for all of them costs a single wait for the thread of the views. If one is refused, the
+//! group ends before it. The later ones are decided again, since they may rest on its events.
+
+mod broken;
+mod verdict;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use everview_core::Definitions;
+use everview_core::command::CommandBus;
+use everview_protocol::definitions::{self, reactions};
+
+use super::group::{Group, Savepoint};
+use super::{Dispatch, Job, WriteError, WriterThread};
+use crate::log::EventLog;
+use crate::slices::closing::RELATIONS;
+pub use broken::BrokenView;
+use verdict::{Tenant, TrialCase, TriedCommand, Verdict};
+
+/// How long a trial that has begun may take: in a cluster, whose lease lasts 1.5 s, and alone.
+pub(super) const SHARED_TRIAL_TIME: Duration = Duration::from_millis(500);
+pub(super) const OWN_TRIAL_TIME: Duration = Duration::from_secs(5);
+
+/// The views that no command may break, without those that they read.
+#[derive(Default)]
+pub(super) struct CriticalViews {
+    definitions: Arc<Definitions>,
+    /// The views that slices and reactions read.
+    of_definitions: Vec<String>,
+    /// These, and those that deciders list.
+    names: BTreeSet<String>,
+    /// The types of events that none of them reads. Their commands never wait for the views.
+    unread_types: BTreeSet<String>,
+}
+
+/// A command in a group that was not tried yet.
+pub(super) struct UntriedCommand {
+    /// The number of its request in the group.
+    pub(super) request: usize,
+    pub(super) start: Savepoint,
+    pub(super) dispatch: Arc<Dispatch>,
+}
+
+impl CriticalViews {
+    pub(super) fn define(&mut self, text: &str) {
+        let Ok(definitions) = definitions::parse(text) else { return };
+        let relations = RELATIONS.into_iter().filter(|name| definitions.view(name).is_some());
+        let reactions = reactions::parse(text).ok().flatten().unwrap_or_default();
+        let watched = reactions.into_iter().map(|reaction| reaction.view);
+        self.of_definitions = relations.map(String::from).chain(watched).collect();
+        self.definitions = definitions.into();
+        self.unread_types.clear();
+    }
+
+    /// Returns true if there are any.
+    pub(super) fn exist(&self, bus: &CommandBus) -> bool {
+        !self.of_definitions.is_empty() || bus.critical_views().next().is_some()
+    }
+
+    fn update(&mut self, bus: &CommandBus) {
+        let names = self.of_definitions.iter().map(String::as_str).chain(bus.critical_views());
+        let names: BTreeSet<_> = names.collect();
+        if !self.names.iter().eq(&names) {
+            self.names = names.into_iter().map(String::from).collect();
+            self.unread_types.clear();
+        }
+    }
+}
+
+impl<L: AsMut<dyn EventLog>> WriterThread<L> {
+    /// Puts the commands among some new requests first, so that one group can take them all.
+    pub(super) fn sort_for_trial<T>(&self, requests: &mut [T], job_of: impl Fn(&T) -> &Job) {
+        if 1 < requests.len() && self.critical.exist(&self.bus) {
+            requests.sort_by_key(|request| !matches!(job_of(request), Job::Command(..)));
+        }
+    }
+
+    /// Tries the commands of a group, before anything else is added to it. Returns the errors of those
+    /// that were taken out of it, by the numbers of their requests.
+    pub(super) fn try_commands(
+        &mut self,
+        group: &mut Group,
+        time: Duration,
+    ) -> BTreeMap<usize, WriteError> {
+        let commands = std::mem::take(&mut group.untried);
+        if commands.is_empty() {
+            return BTreeMap::new();
+        }
+        let mut refusals = self.refusals(group, &commands, time);
+        let Some(&first) = refusals.keys().next() else { return BTreeMap::new() };
+        group.roll_back(commands[first].start);
+        self.rules.forget_unwritten();
+        let mut errors = BTreeMap::new();
+        for (index, UntriedCommand { request, dispatch, .. }) in
+            commands.iter().enumerate().skip(first)
+        {
+            let error = refusals.remove(&index).unwrap_or(WriteError::ViewsLate);
+            if let WriteError::ForeignGroup { .. } = error {
+                super::rights::remember_refusal(group, &dispatch.envelope.command);
+            }
+            errors.insert(*request, error);
+        }
+        errors
+    }
+
+    /// Returns the errors of commands, by their indexes.
+    fn refusals(
+        &mut self,
+        group: &Group,
+        commands: &[UntriedCommand],
+        time: Duration,
+    ) -> BTreeMap<usize, WriteError> {
+        self.critical.update(&self.bus);
+        let events_of = |index: usize| {
+            group.between(commands[index].start, commands.get(index + 1).map(|it| it.start))
+        };
+        let is_read = |index: &usize| {
+            events_of(*index)
+                .iter()
+                .any(|it| !self.critical.unread_types.contains(&it.event.event_type))
+        };
+        let Some(first_read) = (0..commands.len()).find(is_read) else { return BTreeMap::new() };
+        let tried = commands.iter().enumerate().map(|(index, UntriedCommand { dispatch, .. })| {
+            TriedCommand {
+                events: events_of(index).iter().map(|it| (it.event.clone(), it.version)).collect(),
+                tenant: self.tenant_of(dispatch),
+                dispatch: Arc::clone(dispatch),
+            }
+        });
+        let case = TrialCase {
+            after: group.after,
+            views: self.critical.names.clone(),
+            definitions: Arc::clone(&self.critical.definitions),
+            commands: tried.collect(),
+        };
+        let verdict = self.views.ask(time, move |engine| case.judge(engine)).ok().flatten();
+        let Some(Verdict { refusals, unread_types }) = verdict else {
+            return [(first_read, WriteError::ViewsLate)].into();
+        };
+        self.critical.unread_types.extend(unread_types);
+        refusals
+    }
+
+    /// Returns the sender of a command that may put streams only into their own groups.
+    fn tenant_of(&self, Dispatch { envelope, slice, .. }: &Dispatch) -> Option<Tenant> {
+        let slice = slice.as_ref().filter(|slice| slice.reach.has_token_groups)?;
+        let is_bound = !self.bus.crosses_groups(&envelope.command.command_type);
+        is_bound.then(|| Tenant(slice.clone()))
+    }
+}

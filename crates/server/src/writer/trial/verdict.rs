@@ -1,0 +1,172 @@
+//! The part of a trial that runs on the thread of the views.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use everview_core::command::DispatchError;
+use everview_core::{Definitions, Engine, NewEvent, Position, Trial};
+use everview_protocol::definitions::slices::{EVERYONE, MEMBERS, READERS, STREAMS};
+
+use super::BrokenView;
+use crate::logging;
+use crate::slices::Slice;
+use crate::slices::closing::{StaleRight, pair_of};
+use crate::writer::{Dispatch, WriteError};
+
+/// The relations that bring a stream into the slices of a group.
+const PLACES: [&str; 3] = [STREAMS, READERS, EVERYONE];
+
+/// The commands of a group, which follows the event at `after`.
+pub(super) struct TrialCase {
+    pub(super) after: Position,
+    pub(super) views: BTreeSet<String>,
+    /// The definitions with whose rules they were decided.
+    pub(super) definitions: Arc<Definitions>,
+    pub(super) commands: Vec<TriedCommand>,
+}
+
+pub(super) struct TriedCommand {
+    pub(super) dispatch: Arc<Dispatch>,
+    /// Its events, each with its version.
+    pub(super) events: Vec<(NewEvent, u64)>,
+    pub(super) tenant: Option<Tenant>,
+}
+
+/// The slice of a user who may put streams only into their own groups.
+pub(super) struct Tenant(pub(super) Slice);
+
+pub(super) struct Verdict {
+    /// The errors of commands, by their indexes.
+    pub(super) refusals: BTreeMap<usize, WriteError>,
+    /// The types of their events that no critical view reads.
+    pub(super) unread_types: Vec<String>,
+}
+
+impl TrialCase {
+    /// Returns none if the views cannot tell yet.
+    pub(super) fn judge(&self, engine: &mut Engine) -> Option<Verdict> {
+        if engine.head() != self.after {
+            return None;
+        }
+        let is_current = *engine.definitions() == *self.definitions;
+        let views: Vec<_> = self.views.iter().map(String::as_str).collect();
+        let unknown = views.iter().find(|view| engine.view(view).is_none());
+        if let Some(view) = unknown.filter(|_| is_current) {
+            logging::warn!("the rules list `{view}` as critical, and there is no such view");
+        }
+        let basis = engine.basis(&views);
+        let events = self.commands.iter().flat_map(|command| &command.events);
+        let mut types: BTreeSet<_> = events.map(|(event, _)| &event.event_type).collect();
+        types.retain(|name| is_current && unknown.is_none() && !basis.reads(name));
+        let unread_types = types.into_iter().cloned().collect();
+        let mut refusals = self.refusals(&mut engine.trial(&views)?);
+        // In a cluster, new rules decide before every node has built their views. The old ones may refuse
+        // too much, and cannot tell the group that a stream will have.
+        if !is_current && !self.has_same_views(engine) {
+            let of_tenant = self.commands.iter().position(|command| command.tenant.is_some());
+            refusals = refusals
+                .into_keys()
+                .chain(of_tenant)
+                .map(|it| (it, WriteError::ViewsLate))
+                .collect();
+        }
+        Some(Verdict { refusals, unread_types })
+    }
+
+    /// Returns true if an engine with other definitions has the same critical views.
+    fn has_same_views(&self, engine: &Engine) -> bool {
+        let known = engine.definitions();
+        let views: Vec<_> = self.views.iter().map(String::as_str).collect();
+        let basis = engine.basis(&views);
+        let mut names = basis.names().chain(views);
+        known.upcasters == self.definitions.upcasters
+            && names.all(|name| known.view(name) == self.definitions.view(name))
+    }
+
+    fn refusals(&self, trial: &mut Trial<'_>) -> BTreeMap<usize, WriteError> {
+        let mut refusals = BTreeMap::new();
+        // The commands after a refused one are tried too, each without the others. Otherwise many
+        // refusals would need a group each.
+        let mut unwritten_streams = BTreeSet::new();
+        for (index, command) in self.commands.iter().enumerate() {
+            let streams = command.events.iter().map(|(event, _)| &event.subject);
+            let mut read = streams.clone().chain([&command.dispatch.envelope.command.stream]);
+            if !command.events.is_empty() && !read.any(|stream| unwritten_streams.contains(stream))
+            {
+                refusals.extend(self.check(command, trial).err().map(|error| (index, error)));
+                if !refusals.is_empty() {
+                    trial.undo();
+                }
+            }
+            if !refusals.is_empty() {
+                unwritten_streams.extend(streams);
+            }
+        }
+        refusals
+    }
+
+    fn check(&self, command: &TriedCommand, trial: &mut Trial<'_>) -> Result<(), WriteError> {
+        let TriedCommand { dispatch, events, tenant } = command;
+        let held = tenant.as_ref().map(|_| held_places(trial)).unwrap_or_default();
+        let breakage =
+            trial.fold(events, dispatch.envelope.identity()).map_err(DispatchError::from)?;
+        if let Some(breakage) = breakage {
+            return Err(WriteError::BreaksView(
+                BrokenView::new(breakage, events, &self.definitions).into(),
+            ));
+        }
+        tenant.as_ref().map_or(Ok(()), |tenant| tenant.check(trial, &held))
+    }
+}
+
+impl Tenant {
+    /// Returns an error if the last command has put a stream into a group that the user lacks now, or has
+    /// shared it with one. `held` are the [`held_places`] before it.
+    fn check(&self, trial: &Trial<'_>, held: &BTreeSet<StaleRight>) -> Result<(), WriteError> {
+        let changes = PLACES.into_iter().flat_map(|it| net_changes(trial, it));
+        let mut placed: Vec<_> =
+            changes.filter_map(|(pair, count)| (0 < count).then_some(pair)).collect();
+        for StaleRight { name, group, .. } in held_places(trial).difference(held).cloned() {
+            let stream = name.unwrap_or_default();
+            let Some(group) = group else { return Err(WriteError::SliceClosed(stream)) };
+            placed.push((stream, group));
+        }
+        if placed.is_empty() {
+            return Ok(());
+        }
+        // An earlier command of the group that could change members would have ended the group.
+        let mut groups = self.0.groups();
+        let reach = &self.0.reach;
+        let mut memberships = net_changes(trial, MEMBERS);
+        memberships.retain(|(user, _), _| Some(user) == reach.user.as_ref());
+        for ((_, group), count) in memberships {
+            if 0 < count {
+                groups.insert(group);
+            } else if count < 0 && !reach.groups.contains(&group) {
+                groups.remove(&group);
+            }
+        }
+        let foreign = placed.into_iter().find(|(_, group)| !groups.contains(group));
+        foreign.map_or(Ok(()), |(stream, group)| Err(WriteError::ForeignGroup { stream, group }))
+    }
+}
+
+/// Returns by how many rows the last command has changed each pair of names in a relation.
+fn net_changes(trial: &Trial<'_>, relation: &str) -> BTreeMap<(String, String), i64> {
+    let mut counts = BTreeMap::new();
+    for (pair, sign) in
+        trial.changes(relation).filter_map(|(row, sign)| Some((pair_of(&row)?, sign)))
+    {
+        *counts.entry(pair).or_default() += sign;
+    }
+    counts
+}
+
+/// Returns the groups that streams may get from events which wait behind quarantined ones.
+fn held_places(trial: &Trial<'_>) -> BTreeSet<StaleRight> {
+    let of_relation = |relation| {
+        let missing = trial.stale_rows(relation).into_iter().filter(|row| row.is_missing);
+        missing.filter_map(move |row| StaleRight::of(relation, &row))
+    };
+    PLACES.into_iter().flat_map(of_relation).collect()
+}
