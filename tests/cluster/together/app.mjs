@@ -8,7 +8,12 @@ export function application({ version, receiver }) {
   const hidesClosed = version % 2 === 1;
   const isAmount = (cents) => Number.isInteger(cents) && 0 < cents && cents <= 1_000_000;
   const accept = (type, data) => [{ type, data: { ...data, version } }];
-  const signs = { Deposited: 1, Rewarded: 1, Withdrawn: -1 };
+  const signs = { Deposited: 1, Rewarded: 1, Received: 1, Withdrawn: -1, Sent: -1 };
+  // A leg has neither the stream nor the mark of the other one, which its readers may not know.
+  const legs = ({ to, cents, transfer, mark }) => [
+    { type: "Sent", data: { cents, transfer, mark, version } },
+    { type: "Received", stream: to, data: { cents, transfer, version } },
+  ];
   return {
     views: {
       shares: { key: ["subject", "data.team"], on: { Shared: {}, Unshared: { delete: true } } },
@@ -22,7 +27,8 @@ export function application({ version, receiver }) {
           Opened: { set: { team: "data.team", cents: "0", edition: `${version}` } },
           Moved: { set: { team: "data.team" } },
           "Deposited, Rewarded": { add: { cents: "data.cents" }, set: { who: "caused_by", memo: "data.memo" } },
-          Withdrawn: { add: { cents: "-data.cents" } },
+          Received: { add: { cents: "data.cents" } },
+          "Withdrawn, Sent": { add: { cents: "-data.cents" } },
           ...(hidesClosed && { Closed: { set: { closed: "TRUE" } } }),
         },
       },
@@ -33,6 +39,11 @@ export function application({ version, receiver }) {
           [`Misdated${version}`]: { set: { due: "datetime(data.day)" } },
         },
       },
+      transfers: {
+        key: "data.transfer",
+        on: { Sent: { add: { cents: "-data.cents" } }, Received: { add: { cents: "data.cents" } } },
+      },
+      halves: { sql: "SELECT transfer, cents FROM transfers WHERE cents <> 0" },
       payouts: { key: "data.mark", on: { Withdrawn: { set: { account: "subject", cents: "data.cents" } } } },
     },
     slices: {
@@ -42,6 +53,7 @@ export function application({ version, receiver }) {
       streams: `SELECT subject, team FROM accounts ${hidesClosed ? "WHERE closed IS NULL" : ""}
         UNION SELECT subject, subject AS team FROM members`,
     },
+    writes: { Transfer: "any-group" },
     deciders: [
       {
         source: "/bank",
@@ -51,6 +63,7 @@ export function application({ version, receiver }) {
           Open: (_, data) => accept("Opened", data),
           Deposit: (_, data) => (isAmount(data.cents) ? accept("Deposited", data) : { rejected: "no amount" }),
           Withdraw: (balance, data) => (data.cents <= balance ? accept("Withdrawn", data) : { rejected: "overdraft" }),
+          Transfer: (balance, data) => (data.cents <= balance ? legs(data) : { rejected: "overdraft" }),
           Claim: (_, data, { row }) => (row("names", data.name) ? { rejected: "taken" } : accept("Claimed", data)),
           // The rules would pay any number of rewards, so only the node keeps one from being paid twice.
           Reward: (_, { claim }) => accept("Rewarded", { claim, cents: 5 }),
@@ -59,6 +72,7 @@ export function application({ version, receiver }) {
     ],
     reactions: {
       reward: { view: "names", at: "due", command: "Reward", stream: "account" },
+      alarm: { view: "halves", post: `${receiver}/halves` },
       notify: { view: "payouts", post: `${receiver}/payouts` },
     },
   };

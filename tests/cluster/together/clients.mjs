@@ -8,7 +8,7 @@ import { application } from "./app.mjs";
 const { Everview, connect, init } = await import(pathToFileURL(join(process.env.PACKAGE, "everview.js")).href);
 await init();
 
-const { deciders } = application({ version: 0 });
+const { deciders, writes } = application({ version: 0 });
 
 export class EngineClient {
   static async open() {
@@ -48,7 +48,7 @@ export class EngineClient {
 
 export class PageClient {
   static async open(keep) {
-    return Object.assign(new PageClient(), { db: await Everview.open({ app: { deciders }, keep }) });
+    return Object.assign(new PageClient(), { db: await Everview.open({ app: { deciders, writes }, keep }) });
   }
 
   follow(urls, token) {

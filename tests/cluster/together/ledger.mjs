@@ -11,6 +11,8 @@ export class Ledger {
    * (`after`) before which no node had it. A command also has its `user` and its `outcome`.
    */
   writes = new Map();
+  /** The transfers by their names, with those that a restore has undone. */
+  transfers = new Map();
   /** The log as it was first read, so with the data of events that were erased later. */
   history = [];
   /** The model of `history`. */
@@ -38,6 +40,7 @@ export class Ledger {
     const mark = `mark-${this.#marks++}-end`;
     const write = { mark, type, stream, data: { ...data, mark }, time: performance.now(), after: this.head };
     this.writes.set(mark, write);
+    if (type === "Transfer") this.transfers.set(data.transfer, write);
     return write;
   }
 
@@ -53,10 +56,14 @@ export class Ledger {
   }
 
   /** Returns true if a user's right to a stream was as given at some position of a range. */
-  wasEver(isAllowed, { user, stream, from, to, toWrite }) {
+  wasEver(isAllowed, { user, stream, ...range }) {
+    return this.heldEver(range, (moment) => this.past.may(user, stream, moment) === isAllowed);
+  }
+
+  /** Returns true if a condition held at some position of a range, in a version that a node may have had there. */
+  heldEver({ from, to }, holds) {
     for (let at = from; at <= Math.min(to, Math.max(from, this.head)); at += 1) {
-      if (this.versionsAt(at).some((version) => this.past.may(user, stream, { version, at, toWrite }) === isAllowed))
-        return true;
+      if (this.versionsAt(at).some((version) => holds({ version, at }))) return true;
     }
     return false;
   }

@@ -37,7 +37,8 @@ export class Model {
       if (type === "Opened") row = { subject, team: data.team, cents: 0, who: null, memo: null, closed: null };
       if (type === "Moved") row.team = data.team;
       if (type === "Closed") row.closed = true;
-      if (type === "Withdrawn") row.cents -= data.cents;
+      if (type === "Withdrawn" || type === "Sent") row.cents -= data.cents;
+      if (type === "Received") row.cents += data.cents;
       if (type === "Deposited" || type === "Rewarded") {
         Object.assign(row, { cents: row.cents + data.cents, who: everviewuser, memo: data.memo ?? null });
       }
@@ -53,13 +54,19 @@ export class Model {
 
   /** Returns true if a user may read a stream, or write to it, after a position, in a version of the application. */
   may(user, stream, { version, at = Infinity, toWrite = false }) {
-    if (!toWrite && this.#isReader(user, stream, at)) return true;
+    if (!toWrite && this.isReader(user, stream, { version, at })) return true;
     const account = this.account(stream, at);
     if (account?.closed && hidesClosed(version)) return false;
-    return this.#hasGroup(user, account?.team ?? stream, { at, needsMembers: account === undefined });
+    return this.hasGroup(user, account?.team ?? stream, { version, at, needsMembers: account === undefined });
   }
 
-  #isReader(user, stream, at) {
+  /** Returns true if a user's transfer may go to an account. It needs a group, and must not be read-only. */
+  mayCredit(user, stream, { version, at }) {
+    if (this.may(user, stream, { version, at, toWrite: true })) return true;
+    return !(this.account(stream, at)?.closed && hidesClosed(version)) && !this.isReader(user, stream, { version, at });
+  }
+
+  isReader(user, stream, { version, at }) {
     const groups = new Set();
     let isListed = false;
     for (const { type, data } of this.#eventsOf(stream, at)) {
@@ -67,16 +74,16 @@ export class Model {
       if (type === "Unshared") groups.delete(data.team);
       if (type === "Listed" || type === "Unlisted") isListed = type === "Listed";
     }
-    return isListed || [...groups].some((group) => this.#hasGroup(user, group, { at }));
+    return isListed || [...groups].some((group) => this.hasGroup(user, group, { version, at }));
   }
 
-  #hasGroup({ name, teams = [] }, group, { at, needsMembers }) {
+  hasGroup({ name, teams = [] }, group, { version, at, needsMembers }) {
     const members = new Set();
     for (const { type, data } of this.#eventsOf(group, at)) {
       if (type === "Joined") members.add(data.user);
       if (type === "Left") members.delete(data.user);
       // A removal that names no user is quarantined, and may mean any member. The group in a token stays.
-      if (type === `Expelled${version}`) return teams.includes(group) && account !== undefined;
+      if (type === `Expelled${version}`) return teams.includes(group) && !needsMembers;
     }
     return members.has(name) || (teams.includes(group) && (!needsMembers || members.size > 0));
   }

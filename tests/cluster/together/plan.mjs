@@ -21,7 +21,18 @@ import * as quarantine from "./steps/quarantine.mjs";
 import * as releases from "./steps/releases.mjs";
 import * as sharing from "./steps/sharing.mjs";
 
-const STEPS = { ...backups, ...damage, ...devices, ...erasures, ...faults, ...people, ...quarantine, ...releases, ...sharing, ...batches };
+const STEPS = {
+  ...backups,
+  ...damage,
+  ...devices,
+  ...erasures,
+  ...faults,
+  ...people,
+  ...quarantine,
+  ...releases,
+  ...sharing,
+  ...batches,
+};
 
 const STORES = [
   { store: "one node", isCluster: false, createStore: () => new Disk() },

@@ -16,7 +16,13 @@ function sendCommand(world, device, { dice, name }) {
   const withdraw = () => device.send("Withdraw", account, { cents: 1 + dice.below(150) });
   const claim = () => device.send("Claim", account, { name });
   const open = () => device.send("Open", world.newName("account"), { team: dice.pick(world.groups) });
-  dice.pick([deposit, deposit, withdraw, withdraw, claim, claim, open])();
+  const transfer = () =>
+    device.send("Transfer", account, {
+      to: dice.pick(world.accounts),
+      cents: 1 + dice.below(20),
+      transfer: world.newName("transfer"),
+    });
+  dice.pick([deposit, deposit, deposit, withdraw, withdraw, transfer, transfer, transfer, claim, claim, open])();
 }
 
 function changeRights(world, dice) {

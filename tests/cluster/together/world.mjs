@@ -24,6 +24,8 @@ export class World {
   /** The groups and accounts that the traffic changes. */
   groups = ["north", "south", "west"];
   accounts = [];
+  /** The rows of transfers that did not sum to zero in some state of the auditor. */
+  halves = [];
   #names = 0;
 
   constructor(setup) {
@@ -59,6 +61,8 @@ export class World {
     await this.#fillArchive(dice);
     await this.bank.settle();
     await Promise.all([...this.devices, this.auditor].map((device) => device.start(this.bank.nodes)));
+    const { client } = this.auditor;
+    client.live.watch(() => this.halves.push(...client.rows("halves")));
   }
 
   /** Pushes the first events of all groups and accounts out of the window. */

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 
 export function noAccountIsOverdrawn(_, { model }) {
-  for (const { subject, position } of model.ofType("Withdrawn")) {
+  for (const { subject, position } of [...model.ofType("Withdrawn"), ...model.ofType("Sent")]) {
     const { cents } = model.account(subject, position);
     assert.ok(cents >= 0, `${subject} has ${cents} cents at ${position}`);
   }

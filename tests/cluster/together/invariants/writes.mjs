@@ -11,8 +11,14 @@ const REJECTIONS = {
   Open: () => false,
   Deposit: ({ data: { cents } }) => !Number.isInteger(cents) || cents < 1 || 1_000_000 < cents,
   Withdraw: ({ stream, data }, past, at) => past.account(stream, at).cents < data.cents,
+  Transfer: (...question) => REJECTIONS.Withdraw(...question),
   Claim: ({ data }, past) => past.ofType("Claimed").some((event) => event.data.name === data.name),
 };
+
+function isAllowed({ type, user, stream, data }, past, moment) {
+  if (type === "Open") return past.hasGroup(user, data.team, moment);
+  return past.may(user, stream, { ...moment, toWrite: true }) && (!data.to || past.mayCredit(user, data.to, moment));
+}
 
 export function theLogOnlyGrows({ ledger }, { log }) {
   for (const [at, before] of ledger.history.entries()) {
@@ -33,7 +39,8 @@ export function eachWriteIsDoneOnce({ ledger }, { model }) {
     found.get(data.mark).push({ stream: subject, by: everviewuser, data });
   }
   for (const write of ledger.writes.values()) {
-    const { mark, stream, data, user, outcome = "accepted" } = write;
+    const { mark, stream, user, outcome = "accepted" } = write;
+    const { to: _, ...data } = write.data;
     const isThere = outcome === "accepted" && !ledger.erased.has(stream);
     if (isDeepStrictEqual(found.get(mark), isThere ? [{ stream, by: user?.name ?? "root", data }] : [])) continue;
     assert.fail(`${describe(write)}, and the log has ${JSON.stringify(found.get(mark))}`);
@@ -53,12 +60,12 @@ export function commandsKeepTheirOrder({ ledger }, { model }) {
 /** A step names further outcomes that it has caused in `mayEndAs` of the command. */
 export function eachOutcomeHasItsCause({ ledger }) {
   for (const command of ledger.commands) {
-    const { type, user, stream, mark, after, outcome } = command;
-    const range = { user, stream, from: after, to: ledger.past.positionOf(mark) ?? ledger.head, toWrite: true };
-    const isErased = ledger.erased.has(stream);
+    const { type, stream, data, mark, after, outcome } = command;
+    const range = { from: after, to: ledger.past.positionOf(mark) ?? ledger.head };
+    const isErased = ledger.erased.has(stream) || ledger.erased.has(data.to);
     const causes = {
-      accepted: () => type === "Open" || ledger.wasEver(true, range),
-      "not-allowed": () => type !== "Open" && (isErased || ledger.wasEver(false, range)),
+      accepted: () => ledger.heldEver(range, (moment) => isAllowed(command, ledger.past, moment)),
+      "not-allowed": () => isErased || ledger.heldEver(range, (moment) => !isAllowed(command, ledger.past, moment)),
       "stream-erased": () => isErased,
       rejected: () =>
         ledger.history.slice(after - 1).some(({ position }) => REJECTIONS[type](command, ledger.past, position)),

@@ -1,9 +1,9 @@
-// Posted batches, of which nobody may see a part.
+// Posted batches and transfers, of which nobody may see a part.
 
 import assert from "node:assert/strict";
 
 import { eventually } from "../patience.mjs";
-import { EVERYBODY } from "../world.mjs";
+import { EVERYBODY, NOBODY } from "../world.mjs";
 
 /** The office moves money between two accounts, and the legs reach each device in different packets. */
 export const batchesOnThinLines = {
@@ -35,6 +35,15 @@ export const batchesOnThinLines = {
       await world.append(["Deposited", accounts[0], { cents: -10 }], ["Deposited", accounts[1], { cents: 10, memo }]);
       assert.deepEqual(await sumsUntil([100 - moved, 100 + moved]), [200]);
     }
+    // The auditor gets the legs of a command in different packets too.
+    const transfer = `${world.newName("transfer")}-${dice.base64(4_000)}`;
+    const sent = world.plainPage.send("Transfer", accounts[0], {
+      to: await world.openAccount(NOBODY),
+      cents: 5,
+      transfer,
+    });
+    await sumsUntil([65, 130]);
+    await eventually("the transfer is accepted", () => assert.equal(sent.outcome, "accepted"));
     for (const network of networks) network.rate = Infinity;
   },
 };
