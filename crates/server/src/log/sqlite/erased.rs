@@ -37,7 +37,8 @@ pub(super) fn noted<T: FromSql, C: FromIterator<T>>(
     kind: &str,
 ) -> rusqlite::Result<C> {
     let mut select = copy.prepare("SELECT content FROM notes WHERE name GLOB ?1")?;
-    select.query_map([format!("erased {kind} *")], |row| row.get(0))?.collect()
+    let pattern = format!("erased {kind} *");
+    select.query_map([pattern], |row| row.get(0))?.collect()
 }
 
 impl SqliteLog {
