@@ -82,7 +82,8 @@ impl<'a> View<'a> {
     }
 
     /// Returns the rows of [`View::page`] with their keys, for use with [`View::get`],
-    /// [`Engine::why`] and [`Engine::history`]. In a derived view, the key need not be among the
+    /// [`why`](crate::Engine::why) and [`history`](crate::Engine::history).
+    /// In a derived view, the key need not be among the
     /// columns.
     ///
     /// ```
