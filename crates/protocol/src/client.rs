@@ -226,7 +226,8 @@ impl Client {
     /// Returns how far it has got while it loads the log, or is at least 1,000 events behind.
     pub fn progress(&self) -> Option<Progress> {
         let link = self.link()?;
-        let (loaded, head) = (link.received(), link.head);
+        let loaded = link.received();
+        let head = link.head;
         let total = match self.phase {
             Phase::Loading | Phase::Reloading => head.max(self.opening.goal.unwrap_or_default()),
             Phase::Following if head.get().saturating_sub(loaded.get()) >= BEHIND => head,

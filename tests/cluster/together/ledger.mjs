@@ -1,4 +1,4 @@
-// What the test has asked of the bank, and what it was told. Invariants compare the bank with this.
+// The test's requests to the bank, and their answers. Invariants compare the bank with this.
 
 import { Model } from "./model.mjs";
 

@@ -1,4 +1,4 @@
-// What an operator does in several steps: releases, boards, backups and restores.
+// An operator's tasks with several steps: releases, boards, backups and restores.
 
 import { renameSync } from "node:fs";
 

@@ -1,4 +1,4 @@
-//! What the quarantined events of a table view would do to its rows.
+//! The effects that the quarantined events of a table view would have on its rows.
 //!
 //! [`Cell::UNREADABLE`] stands for a value that cannot be computed.
 
@@ -40,7 +40,7 @@ pub(crate) const FROZEN: Cell = Cell::TRUE;
 /// The tag of a key whose later events are folded.
 pub(crate) const LOOSE: Cell = Cell::FALSE;
 
-/// What some events may do to a row. It only grows, so a key has few, however many events wait.
+/// The possible effect of events on a row. It only grows, so a key has few, however many events wait.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct HeldEffect {
     /// The value of each column that they change. One that changes twice is unknown.

@@ -181,7 +181,8 @@ pub(super) async fn place_of(
     if resume.shared(&node.feed.history_of(followed), node.feed.head()) < resume.position() {
         node.writer.in_cluster(ClusterJob::CatchUp).await?;
     }
-    let (history, head) = (node.feed.history_of(followed), node.feed.head());
+    let history = node.feed.history_of(followed);
+    let head = node.feed.head();
     let shared = resume.shared(&history, head);
     if shared == head && !node.is_in_touch() {
         return Err(LogError::Unavailable("follow another node".into()).into());

@@ -227,7 +227,8 @@ impl Subscriptions {
 
     /// Follows the events after the cursor that some looks share.
     fn follow(&mut self, looks: &mut [Look], past: &mut Past<'_>) -> Result<(), String> {
-        let (mut cursor, start) = (looks[0].open.reached(), Instant::now());
+        let mut cursor = looks[0].open.reached();
+        let start = Instant::now();
         for look in looks.iter_mut().filter(|look| look.wants_old) {
             past.go_to(Position::new(cursor))?;
             let old =

@@ -1,4 +1,4 @@
-// What the nodes have sent to users since the last check.
+// The messages that the nodes have sent to users since the last check.
 
 import assert from "node:assert/strict";
 

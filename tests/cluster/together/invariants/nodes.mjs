@@ -1,4 +1,4 @@
-// What every node answers and stores.
+// The answers and files of every node.
 
 import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";

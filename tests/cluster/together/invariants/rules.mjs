@@ -1,4 +1,4 @@
-// What the rules of the application promise.
+// The promises of the application's rules.
 
 import assert from "node:assert/strict";
 

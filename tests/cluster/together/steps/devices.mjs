@@ -1,4 +1,4 @@
-// What happens to devices.
+// The mishaps of devices.
 
 import { hold } from "../../../../crates/wasm/npm/test/network.mjs";
 import { PageClient } from "../clients.mjs";

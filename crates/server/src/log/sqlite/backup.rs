@@ -45,7 +45,7 @@ pub struct Restored {
     pub replaced: Option<PathBuf>,
 }
 
-/// What a copy of a log gets.
+/// The contents of a copy of a log.
 struct Contents {
     head: Position,
     rewind: Rewind,

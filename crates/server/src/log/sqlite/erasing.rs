@@ -16,7 +16,7 @@ use super::{LogKeys, SqliteLog, StreamEnd, event, salvage};
 use crate::log::{ERASED_STREAM, Erasure, LogError};
 use crate::logging;
 
-/// What an open log knows about its erasures, besides their slots.
+/// The state of an open log's erasures, besides their slots.
 #[derive(Debug, Default)]
 pub(super) struct Erasing {
     /// False if the log is plain, or if a cluster has its secrets.

@@ -119,7 +119,8 @@ impl SqliteLog {
         events: &[MovedEvent],
     ) -> Result<(usize, Tombstones), LogError> {
         self.with_connection(|log, connection| {
-            let (keys, mut erasures) = (log.shared.keys.as_deref(), Tombstones::default());
+            let keys = log.shared.keys.as_deref();
+            let mut erasures = Tombstones::default();
             let mut page = Vec::new().into_iter();
             for (count, moved) in events.iter().enumerate() {
                 if let Some(from) = moved.from.filter(|_| page.len() == 0) {

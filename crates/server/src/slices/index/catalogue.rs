@@ -23,7 +23,7 @@ pub(super) struct Catalogue {
     journal: VecDeque<CatalogueChange>,
     /// The number of changes so far, with those that the journal has dropped.
     pub(super) changes: u64,
-    /// That number when the followers were last woken.
+    /// The number at the last waking of the followers.
     announced: u64,
     /// True if a stream has left since then.
     has_lost: bool,

@@ -1,4 +1,4 @@
-//! What deciders learn of a token.
+//! The parts of a token that deciders get.
 
 use std::borrow::Cow;
 
