@@ -39,9 +39,9 @@ pub use middleware::{Middleware, Next};
 pub use needs::Need;
 pub use outbox::{Outbox, Pending};
 pub use past::Past;
-pub use range::{RowRange, RowsAnswer};
+pub use range::RowRange;
 pub use receipt::Receipt;
-pub use rows::{FoundRow, RowAnswer};
+pub use rows::{FoundRow, LookupError, RowAnswer};
 pub use store::{EventStore, StoreError};
 
 /// The longest idempotency key, in bytes.

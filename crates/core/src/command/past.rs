@@ -1,10 +1,11 @@
 //! A log as it was at an earlier position, to decide commands from.
 
 use alloc::borrow::Cow;
+use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use super::store::{EventStore, StoreError};
-use super::{Draft, RowAnswer, RowRange, RowsAnswer, rows};
+use super::{Draft, FoundRow, LookupError, RowAnswer, RowRange};
 use crate::json::Json;
 use crate::{AppendError, Engine, Epoch, Event, Log, NewEvent, Position, UpcastError, Value};
 
@@ -132,11 +133,11 @@ impl EventStore for Past<'_> {
     }
 
     fn row(&self, view: &str, key: &[Value]) -> RowAnswer {
-        rows::at_playhead(self.current_views()?, view, key)
+        self.current_views()?.row_with(view, key).map_err(|error| error.to_string())
     }
 
-    fn rows(&self, range: &RowRange) -> RowsAnswer {
-        self.current_views()?.scan_range(range)
+    fn rows(&self, range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
+        self.current_views().map_err(LookupError::Unavailable)?.scan_range(range)
     }
 
     fn upcast(&self, event: &Event<'_>) -> Result<Option<Draft>, UpcastError> {

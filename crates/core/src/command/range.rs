@@ -6,13 +6,11 @@ use alloc::vec::Vec;
 
 use super::FoundRow;
 use crate::json::Json;
+use crate::value::amount_of;
 use crate::{Read, Value};
 
 /// The most rows of a range.
 pub(crate) const MAX_ROWS: usize = 1_000;
-
-/// The rows of a range, or the reason why nobody can tell.
-pub type RowsAnswer = Result<Vec<FoundRow>, String>;
 
 /// The rows of a view whose columns pass some comparisons, for [`Context::rows`](super::Context::rows).
 ///
@@ -128,12 +126,37 @@ impl RowRange {
 }
 
 impl ColumnBound {
+    /// Returns the condition. SQL sorts all numbers before all texts, which would hide a row of the
+    /// other kind. So such rows pass, and [`ColumnBound::is_mixed_in`] finds them.
     fn sql(&self) -> String {
+        let column = format!("\"{}\"", self.column.replace('"', "\"\""));
         let operator = if self.value == Value::Null { "IS" } else { self.operator };
         let value = match &self.value {
             Value::Text(text) => format!("'{}'", text.replace('\'', "''")),
             other => other.to_string(),
         };
-        format!("\"{}\" {operator} {value}", self.column.replace('"', "\"\""))
+        let condition = format!("{column} {operator} {value}");
+        match operator {
+            "<" | "<=" if is_number(&self.value) => format!("({condition} OR {column} > 9e308)"),
+            ">" | ">=" if is_word(&self.value) => format!("({condition} OR {column} < '')"),
+            _ => condition,
+        }
     }
+
+    /// Returns true if this orders a number and a text that is no number.
+    pub(crate) fn is_mixed_in(&self, row: &FoundRow) -> bool {
+        let column = row.columns.iter().position(|name| name.eq_ignore_ascii_case(&self.column));
+        let cell = row.get(&self.column).or_else(|| row.cells.get(column?));
+        let Some(cell) = cell.filter(|_| self.operator != "=") else { return false };
+        is_number(cell) && is_word(&self.value) || is_word(cell) && is_number(&self.value)
+    }
+}
+
+const fn is_number(value: &Value) -> bool {
+    matches!(value, Value::Int(_) | Value::Decimal(_))
+}
+
+/// Returns true for a text that does not count as a number beside one.
+fn is_word(value: &Value) -> bool {
+    matches!(value, Value::Text(text) if amount_of(text).is_none())
 }

@@ -1,14 +1,15 @@
 //! The rows of views that a decider reads.
 
-use alloc::format;
-use alloc::string::String;
+use alloc::boxed::Box;
+use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cell::{Cell, OnceCell};
 use core::sync::atomic::{AtomicBool, Ordering};
 
+use super::range::MAX_ROWS;
 use super::{EventStore, RowRange};
-use crate::{Engine, Row, Value};
+use crate::{ReadError, Row, Stale, Value};
 
 /// A row that a decider has read.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,6 +32,63 @@ impl FoundRow {
 /// The row with a key, none if there is no such row, or the reason why nobody can tell.
 pub type RowAnswer = Result<Option<FoundRow>, String>;
 
+/// The reason why no decision may rest on a row or a range.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum LookupError {
+    /// The log has no rows for its last position, for this reason.
+    #[error("{0}")]
+    Unavailable(&'static str),
+    /// There is no view of this name.
+    #[error("expected the name of a view, found `{0}`")]
+    UnknownView(String),
+    /// This view, which is read directly or through others, has outgrown its budget.
+    #[error("the view `{0}` has outgrown its budget")]
+    OverBudget(String),
+    /// The key has too few or too many values.
+    #[error("expected {expected} values for a key of `{view}`, found {found}")]
+    KeyWidth {
+        /// The view.
+        view: String,
+        /// The number of values in its keys.
+        expected: usize,
+        /// The number of values that were given.
+        found: usize,
+    },
+    /// A row is stale, or may be missing.
+    #[error("a row of `{view}` is stale, since {cause}")]
+    Stale {
+        /// The view that was read.
+        view: String,
+        /// The reason.
+        cause: Box<Stale>,
+    },
+    /// No index of this view serves the range.
+    #[error(
+        "expected a range of `{0}` that compares the first column of its key or of an index: add `indexes` to the view"
+    )]
+    NoIndex(String),
+    /// This column is compared with NULL.
+    #[error("expected a value as the bound of `{0}`, found NULL")]
+    NullBound(String),
+    /// A bound is a number and the value of a row is a text, or the reverse.
+    #[error(
+        "expected `{column}` of `{view}` and its bound to be both numbers or both texts, found one of each: give the column a type"
+    )]
+    Mixed {
+        /// The view.
+        view: String,
+        /// The column.
+        column: String,
+    },
+    /// The range of this view has too many rows.
+    #[error("expected at most {MAX_ROWS} rows in a range of `{0}`, found more: give it a limit")]
+    TooManyRows(String),
+    /// The range is no valid query, or cannot be computed for a row.
+    #[error(transparent)]
+    Read(#[from] ReadError),
+}
+
 /// The reason why a context has no views on another thread.
 pub(super) const OTHER_THREAD: &str =
     "expected rows and upcasters to be read on the thread that got the context, found another one";
@@ -52,7 +110,7 @@ impl Questions {
 
     pub(super) fn rows(&self, log: &dyn EventStore, range: &RowRange) -> Vec<FoundRow> {
         self.has_read.set(true);
-        log.rows(range).map_err(|problem| self.failure.set(problem)).unwrap_or_default()
+        log.rows(range).map_err(|error| self.failure.set(error.to_string())).unwrap_or_default()
     }
 
     /// Returns the reason why a question got no answer. A decision that follows must not count.
@@ -60,25 +118,4 @@ impl Questions {
         let off_thread = || self.is_off_thread.load(Ordering::Relaxed).then(|| OTHER_THREAD.into());
         self.failure.get().cloned().or_else(off_thread)
     }
-}
-
-/// Returns a row at the playhead.
-pub(super) fn at_playhead(engine: &Engine, name: &str, key: &[Value]) -> RowAnswer {
-    let Some(view) = engine.view(name) else {
-        return Err(format!("expected the name of a view, found `{name}`"));
-    };
-    if let Some(failed) = engine.basis(&[name]).failed() {
-        return Err(format!("the view `{failed}` has outgrown its budget"));
-    }
-    let expected = view.key_width();
-    if expected != key.len() {
-        let found = key.len();
-        return Err(format!("expected {expected} values for a key of `{name}`, found {found}"));
-    }
-    if let Some(stale) = engine.stale_row(name, key) {
-        return Err(format!("a row of `{name}` is stale, since {stale}"));
-    }
-    let found =
-        |cells| FoundRow { columns: view.columns().into(), cells, nested: view.nested_columns() };
-    Ok(view.get(key).map(found))
 }

@@ -1,9 +1,10 @@
 //! The log as the command bus sees it.
 
+use alloc::string::ToString as _;
 use alloc::vec::Vec;
 use core::cell::Cell;
 
-use super::{Draft, Receipt, RowAnswer, RowRange, RowsAnswer, rows};
+use super::{Draft, FoundRow, LookupError, Receipt, RowAnswer, RowRange};
 use crate::{AppendError, Engine, Epoch, Event, Log, NewEvent, Position, UpcastError, Value};
 
 const IN_THE_PAST: &str = "the views show the past: seek to the head";
@@ -47,8 +48,8 @@ pub trait EventStore {
     /// # Errors
     ///
     /// Returns the reason if it cannot tell which they are.
-    fn rows(&self, _range: &RowRange) -> RowsAnswer {
-        Err("this log has no views to read a range from".into())
+    fn rows(&self, _range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
+        Err(LookupError::Unavailable("this log has no views to read a range from"))
     }
 
     /// Returns the type and data that upcasters give an event, or none if no upcaster applies.
@@ -196,12 +197,12 @@ impl EventStore for Engine {
         if self.position() != self.head() {
             return Err(IN_THE_PAST.into());
         }
-        rows::at_playhead(self, view, key)
+        self.row_with(view, key).map_err(|error| error.to_string())
     }
 
-    fn rows(&self, range: &RowRange) -> RowsAnswer {
+    fn rows(&self, range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
         if self.position() != self.head() {
-            return Err(IN_THE_PAST.into());
+            return Err(LookupError::Unavailable(IN_THE_PAST));
         }
         self.scan_range(range)
     }
@@ -293,7 +294,7 @@ impl EventStore for UserStore<'_> {
         self.engine.row(view, key)
     }
 
-    fn rows(&self, range: &RowRange) -> RowsAnswer {
+    fn rows(&self, range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
         self.has_read.set(true);
         self.engine.rows(range)
     }

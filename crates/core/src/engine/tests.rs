@@ -4,6 +4,7 @@ mod changeover;
 mod joins;
 mod kept;
 mod lists;
+mod lookup;
 mod overs;
 mod quarantine;
 mod retention;

@@ -11,8 +11,8 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeSet;
 
 use everview_core::command::{
-    Command, CommandBus, DispatchError, Draft, EventStore, Outcome, Receipt, RowAnswer, RowRange,
-    RowsAnswer, StoreError,
+    Command, CommandBus, DispatchError, Draft, EventStore, FoundRow, LookupError, Outcome, Receipt,
+    RowAnswer, RowRange, StoreError,
 };
 use everview_core::json::Json;
 use everview_core::{AppendError, Epoch, Event, NewEvent, Position, UpcastError, Value};
@@ -322,7 +322,7 @@ impl EventStore for DecisionLog<'_> {
         })
     }
 
-    fn rows(&self, range: &RowRange) -> RowsAnswer {
+    fn rows(&self, range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
         let rows = if self.has_regions {
             Err(WriteError::TwoRegions("read the rows of a range").into())
         } else {

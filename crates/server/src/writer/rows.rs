@@ -7,8 +7,8 @@ use std::sync::mpsc::channel;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use everview_core::command::{RowAnswer, RowRange, RowsAnswer};
-use everview_core::{Definitions, Engine, EventStore as _, Key, Stale, Value};
+use everview_core::command::{FoundRow, LookupError, RowAnswer, RowRange};
+use everview_core::{Definitions, Engine, Key, Stale, Value};
 use everview_protocol::definitions;
 
 use super::group::Group;
@@ -65,7 +65,14 @@ impl WriterViews {
 
     /// Returns true if a row is there after a group.
     pub(super) fn has(&mut self, group: &Group, needed: &NeededRow) -> Result<bool, NotYet> {
-        let Ok(Some(row)) = self.row(group, &needed.view, &needed.key)? else { return Ok(false) };
+        let name = needed.view.clone();
+        let key = needed.key.clone();
+        let found = self.read(group, &needed.view, move |engine| {
+            let row = wait_if_quarantined(engine.row_with(&name, &key))?.ok().flatten();
+            // A row whose key is spelt otherwise has work of its own.
+            Ok(row.filter(|_| engine.view(&name).is_some_and(|view| view.get(&key).is_some())))
+        });
+        let Some(row) = found? else { return Ok(false) };
         Ok(needed.cells.iter().all(|(column, value)| row.get(column) == Some(value)))
     }
 
@@ -79,16 +86,18 @@ impl WriterViews {
         let name = view.to_owned();
         let key = key.to_vec();
         self.read(group, view, move |engine| {
-            wait_if_quarantined(engine.row(&name, &key), || engine.stale_row(&name, &key))
+            Ok(wait_if_quarantined(engine.row_with(&name, &key))?.map_err(|it| it.to_string()))
         })
     }
 
     /// Returns the rows of a range as they are after a group.
-    pub(super) fn rows(&mut self, group: &Group, range: &RowRange) -> Result<RowsAnswer, NotYet> {
+    pub(super) fn rows(
+        &mut self,
+        group: &Group,
+        range: &RowRange,
+    ) -> Result<Result<Vec<FoundRow>, LookupError>, NotYet> {
         let own = range.clone();
-        self.read(group, range.view(), move |engine| {
-            wait_if_quarantined(engine.rows_in(&own), || engine.stale_range(&own))
-        })
+        self.read(group, range.view(), move |engine| wait_if_quarantined(engine.rows_in(&own)))
     }
 
     fn read<T: Send + 'static>(
@@ -140,9 +149,12 @@ impl WriterViews {
 
 /// Returns the answer to a read, unless it failed for a quarantined event, which a repair may fold.
 fn wait_if_quarantined<T>(
-    answer: Result<T, String>,
-    cause: impl FnOnce() -> Option<Stale>,
-) -> Result<Result<T, String>, NotYet> {
-    let quarantined = answer.is_err().then(cause).flatten().filter(|it| it.event.is_some());
-    quarantined.map_or(Ok(answer), |stale| Err(NotYet::Stale(stale)))
+    answer: Result<T, LookupError>,
+) -> Result<Result<T, LookupError>, NotYet> {
+    match answer {
+        Err(LookupError::Stale { cause, .. }) if cause.event.is_some() => {
+            Err(NotYet::Stale(*cause))
+        }
+        other => Ok(other),
+    }
 }

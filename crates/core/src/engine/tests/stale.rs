@@ -59,7 +59,7 @@ fn engine(key: &str, sql: &str, is_repaired: bool) -> Engine {
     engine
 }
 
-fn append(engine: &mut Engine, event_type: &str, subject: &str, fields: &str) {
+pub(super) fn append(engine: &mut Engine, event_type: &str, subject: &str, fields: &str) {
     let event = NewEvent {
         id: engine.head().to_string(),
         source: "/test".into(),

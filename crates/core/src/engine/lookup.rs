@@ -1,0 +1,142 @@
+//! Answers the questions of deciders: for the row with a key, and for the rows of a range.
+
+use alloc::string::ToString as _;
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use super::Engine;
+use crate::cell::Dictionary;
+use crate::command::range::{ColumnBound, MAX_ROWS};
+use crate::command::{FoundRow, LookupError, RowRange};
+use crate::reading::{FoundRows, ReadSource, find};
+use crate::{Key, ReadError, Value};
+
+impl Engine {
+    /// Returns the row with a key at the playhead. If there is none, it looks for a key that `=`
+    /// treats as equal, such as `'42'` for `42`.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if no decision may rest on the answer.
+    pub fn row_with(&self, name: &str, key: &[Value]) -> Result<Option<FoundRow>, LookupError> {
+        let view = self.view(name).ok_or_else(|| LookupError::UnknownView(name.into()))?;
+        self.check_basis(name)?;
+        let expected = view.key_width();
+        if expected != key.len() {
+            return Err(LookupError::KeyWidth { view: name.into(), expected, found: key.len() });
+        }
+        for key in spellings(key) {
+            if let Some(cause) = self.stale_row(name, &key) {
+                return Err(LookupError::Stale { view: name.into(), cause: cause.into() });
+            }
+            if let Some(cells) = view.get(&key) {
+                let nested = view.nested_columns();
+                return Ok(Some(FoundRow { columns: view.columns().into(), cells, nested }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the rows of a range at the playhead, by an index that it builds if it has to.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if no decision may rest on them.
+    pub fn rows_in(&mut self, range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
+        self.check_basis(range.view())?;
+        let view = self.views.number(range.view())?;
+        let (.., found) = self
+            .views
+            .with_source(view, |source, dictionary| find(&range.read(), source, dictionary))?;
+        self.checked_rows(view, range, &found)
+    }
+
+    /// Returns the same without changing the engine, and reads the whole view for that.
+    pub(crate) fn scan_range(&self, range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
+        self.check_basis(range.view())?;
+        let view = self.views.number(range.view())?;
+        let state = &self.views.all[view];
+        let mut source = ReadSource {
+            name: &state.name,
+            table: &state.table,
+            key_columns: state.key_columns,
+            query: state.fold.query(),
+            indexes: &mut [],
+        };
+        let (.., found) = find(&range.read(), &mut source, &mut self.views.dictionary.clone())?;
+        self.checked_rows(view, range, &found)
+    }
+
+    fn check_basis(&self, view: &str) -> Result<(), LookupError> {
+        let basis = self.basis(&[view]);
+        basis.failed().map_or(Ok(()), |failed| Err(LookupError::OverBudget(failed.into())))
+    }
+
+    fn checked_rows(
+        &self,
+        view: usize,
+        range: &RowRange,
+        found: &FoundRows,
+    ) -> Result<Vec<FoundRow>, LookupError> {
+        let state = &self.views.all[view];
+        let name = range.view();
+        let columns = &state.table.columns;
+        let mut firsts = state.indexes.iter().filter_map(|index| index.columns.first());
+        if !firsts.any(|first| range.bounds.iter().any(|it| it.column == columns[*first])) {
+            return Err(LookupError::NoIndex(name.into()));
+        }
+        let is_open = |it: &&ColumnBound| it.operator != "=" && it.value == Value::Null;
+        if let Some(bound) = range.bounds.iter().find(is_open) {
+            return Err(LookupError::NullBound(bound.column.clone()));
+        }
+        if let Some(cause) = self.stale_range(range) {
+            return Err(LookupError::Stale { view: name.into(), cause: cause.into() });
+        }
+        if let Some((_, error)) = found.errors.first() {
+            return Err(ReadError::Evaluate(error.clone()).into());
+        }
+        if MAX_ROWS < found.slots.len() {
+            return Err(LookupError::TooManyRows(name.into()));
+        }
+        let nested = self.view(name).map(super::View::nested_columns).unwrap_or_default();
+        let mut rows = Vec::new();
+        for cells in found.slots.iter().filter_map(|slot| state.table.row(*slot)) {
+            let cells = self.views.dictionary.values(cells);
+            let row = FoundRow { columns: Arc::clone(columns), cells, nested: nested.clone() };
+            if let Some(bound) = range.bounds.iter().find(|bound| bound.is_mixed_in(&row)) {
+                return Err(LookupError::Mixed { view: name.into(), column: bound.column.clone() });
+            }
+            rows.push(row);
+        }
+        Ok(rows)
+    }
+}
+
+/// Returns a key, and then those that `=` treats as equal to it.
+fn spellings(key: &[Value]) -> Vec<Key> {
+    let mut all = vec![Key::from(key)];
+    for (place, part) in key.iter().enumerate() {
+        let Some(other) = other_spelling(part) else { continue };
+        for earlier in 0..all.len() {
+            let mut key = all[earlier].to_vec();
+            key[place] = other.clone();
+            all.push(key.into());
+        }
+    }
+    all
+}
+
+/// Returns the text of a number, the number in a text, or the usual text of a moment.
+fn other_spelling(value: &Value) -> Option<Value> {
+    match value {
+        Value::Int(_) | Value::Decimal(_) => Some(Value::text(&value.canonical().to_string())),
+        Value::Text(text) if text.starts_with(|it: char| it == '-' || it.is_ascii_digit()) => {
+            let mut scratch = Dictionary::default();
+            let cell = scratch.cell(value);
+            let common = scratch.common(cell);
+            (common != cell).then(|| scratch.value(common))
+        }
+        _ => None,
+    }
+}

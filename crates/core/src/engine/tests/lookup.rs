@@ -1,0 +1,70 @@
+//! A decider misses no row because of the way in which a value is written.
+
+use alloc::format;
+use alloc::string::ToString as _;
+
+use super::stale::append;
+use super::{definitions, table};
+use crate::command::{LookupError, RowRange};
+use crate::{Engine, Value};
+
+/// Returns an engine with a row for each key and value, which are given as JSON.
+fn engine(rows: &[(&str, &str)]) -> Engine {
+    let view = table("data.k", &[("Set", &["set v = data.v"]), ("Add", &["add v = data.v"])]);
+    let mut engine = Engine::default();
+    engine.define(&definitions(&[("t", view)])).unwrap();
+    for (key, value) in rows {
+        append(&mut engine, "Set", "s", &format!(r#""k":{key},"v":{value}"#));
+    }
+    engine
+}
+
+#[test]
+fn a_key_finds_the_row_that_equals_finds_and_its_own_first() {
+    let moment = r#""2026-02-01T09:00:00.000Z""#;
+    let engine =
+        engine(&[(r#""42""#, "1"), ("7", "2"), ("8", "3"), (r#""8""#, "4"), (moment, "5")]);
+    let found = |key| engine.row_with("t", &[key]).unwrap().map(|row| row.cells[1].to_string());
+
+    assert_eq!(found(Value::Int(42)).as_deref(), Some("1"));
+    assert_eq!(found(Value::text("7")).as_deref(), Some("2"));
+    assert_eq!(found(Value::Int(8)).as_deref(), Some("3"));
+    assert_eq!(found(Value::text("8")).as_deref(), Some("4"));
+    assert_eq!(found(Value::text("2026-02-01T10:00:00+01:00")).as_deref(), Some("5"));
+    assert_eq!(found(Value::text("007")), None);
+}
+
+#[test]
+fn a_row_is_stale_under_either_spelling_of_its_key() {
+    let mut engine = engine(&[(r#""42""#, "1")]);
+    append(&mut engine, "Add", "s", r#""k":"42","v":"x""#);
+
+    let error = engine.row_with("t", &[Value::Int(42)]).unwrap_err();
+
+    assert_eq!(
+        error.to_string(),
+        "a row of `t` is stale, since the view `t` has quarantined event #2"
+    );
+}
+
+#[test]
+fn a_range_that_would_order_a_number_and_a_word_gives_no_rows() {
+    let mut engine = engine(&[("1", "9"), ("2", r#""9.50""#), ("3", r#""noon""#), ("4", "null")]);
+    let mixed = || Err(LookupError::Mixed { view: "t".into(), column: "v".into() });
+    let row = |key| RowRange::new("t").eq("k", key);
+
+    for (range, expected) in [
+        (row(1).lt("v", 12), Ok(1)),
+        (row(2).lt("v", 12), Ok(1)),
+        (row(2).lt("v", 9), Ok(0)),
+        (row(3).gt("v", "evening"), Ok(1)),
+        (row(3).gt("v", "teatime"), Ok(0)),
+        (row(4).lt("v", 12), Ok(0)),
+        (row(3).lt("v", 12), mixed()),
+        (row(3).gte("v", 12), mixed()),
+        (row(1).lte("v", "noon"), mixed()),
+        (row(1).gt("v", "noon"), mixed()),
+    ] {
+        assert_eq!(engine.rows_in(&range).map(|rows| rows.len()), expected, "{range:?}");
+    }
+}
