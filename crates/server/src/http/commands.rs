@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
-use everview_core::command::{Command, Need, Outcome};
+use everview_core::command::{Command, DispatchError, Need, Outcome};
 use everview_protocol::wire::own_key;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -15,7 +15,7 @@ use super::conditions::precondition;
 use super::guard::{Sender, Within, tag_of};
 use super::{Problem, slice};
 use crate::node::Node;
-use crate::writer::{CommandShape, Dispatch};
+use crate::writer::{CommandShape, Dispatch, WriteError};
 
 /// Returns the commands that the node decides, each with a JSON Schema of its fields.
 #[utoipa::path(
@@ -112,11 +112,15 @@ pub(super) async fn dispatch(
         expected_version: precondition.version(),
     };
     let envelope = sender.envelope(command);
-    match node
-        .writer
-        .decide(Dispatch { envelope, precondition, patterns, slice, row: None })
-        .await?
-    {
+    let dispatch = Dispatch { envelope, precondition, patterns, slice, row: None };
+    let as_sent = |mut error| {
+        // The writer knows the key only with the tag of its user.
+        if let WriteError::Command(DispatchError::KeyReused { key: tagged }) = &mut error {
+            key.unwrap_or_default().clone_into(tagged);
+        }
+        error
+    };
+    match node.writer.decide(dispatch).await.map_err(as_sent)? {
         Outcome::Accepted { positions, version } => {
             let positions: Vec<u64> = positions.iter().map(|position| position.get()).collect();
             Ok(Json(json!({ "outcome": "accepted", "positions": positions, "version": version })))

@@ -282,7 +282,9 @@ fn a_user_sends_commands_to_own_and_new_streams_with_keys_of_their_own() {
     shop.add(&["j Joined north bob", "c Joined north cy"]);
     assert_eq!([place(&ann, "a", "k-1").0, place(&bob, "b", "k-1").0], [200, 200]);
     assert_eq!(place(&admin(), "c", "k-1").0, 200);
-    assert_eq!(place(&ann, "d", "k-1").1["code"], "key-reused");
+    let (_, reused) = place(&ann, "d", "k-1");
+    assert_eq!(reused["code"], "key-reused");
+    assert!(reused["detail"].as_str().unwrap().contains("`k-1`"), "{reused}");
     shop.add(&["g Left north bob"]);
     assert_eq!([add(&bob, "b", "k-2").0, add(&bob, "a", "").0], [403, 403]);
     shop.add(&["b Joined north bob"]);
