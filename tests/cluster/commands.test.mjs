@@ -257,6 +257,16 @@ describe("a command", { concurrency: 2, timeout: 300_000 }, () => {
     await assert.rejects(db.send("Tell", "red-1", {}), /"user",\["red"\]/);
   });
 
+  test("that breaks a view shows no half of itself, and its error says where", async (context) => {
+    const { node } = await start(context);
+    const db = await Everview.open({ app: application() });
+    context.after(() => db.close());
+    await db.follow(node.url, { token: ANN });
+    const sent = db.send("Own", "red-1", { events: [added("red-1", -5), added("red-2", "five")] });
+    assert.equal(`${(await db.query({ view: "accounts" })).map(({ n }) => n ?? 0)}`, "100,0");
+    await assert.rejects(sent, { code: "command-breaks-view", view: "accounts", column: "n", value: "five" });
+  });
+
   for (const [name, Store] of Object.entries({ "one node": Disk, "two active nodes": JetStream })) {
     test(`holds its rules under races, beside refused ones, on ${name}`, async (context) => {
       const { send, log } = await start(context, new Store({ servers: 1 }));

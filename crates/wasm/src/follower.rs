@@ -220,7 +220,11 @@ impl Follower {
                         ("done", ticket, out(&Outcome::from(it))?.js_value(), JsValue::NULL)
                     }
                     (_, Err(error)) => {
-                        let told = list(&[error.message.into(), error.field.into()]);
+                        let told = list(&[
+                            error.message.into(),
+                            error.field.into(),
+                            error.breakage.into(),
+                        ]);
                         ("undecided", ticket, error.code.into(), told)
                     }
                 }

@@ -227,7 +227,7 @@ class Connection {
       if (kind === "fetch") void this.#fetch(number, one, ...other);
       else if (kind === "abort") this.#requests.get(number)?.abort();
       else if (kind === "failed") wait?.reject(coded(one, other, number ? undefined : this.#cause));
-      else if (kind === "undecided") wait?.reject(Object.assign(coded(one, other[0]), other[1] !== undefined && { field: other[1] }));
+      else if (kind === "undecided") wait?.reject(Object.assign(coded(one, other[0]), other[1] !== undefined && { field: other[1] }, JSON.parse(other[2] ?? "{}")));
       else if (kind === "thrown") wait?.reject(one);
       else if (kind === "messages") isFirst = one;
       else wait?.resolve(one);

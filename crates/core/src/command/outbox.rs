@@ -1,5 +1,6 @@
 //! Commands that are shown before the server has decided them.
 
+use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -92,6 +93,7 @@ pub struct Outbox {
     pending: Vec<Pending>,
     /// The metadata that a node would give the commands.
     identity: Option<(String, String)>,
+    hides_halves: bool,
 }
 
 /// A command that the server has not decided yet.
@@ -119,7 +121,7 @@ impl Pending {
 impl Outbox {
     /// Creates an empty outbox for an engine whose log is as the server has it.
     pub fn new(engine: &Engine) -> Self {
-        Self { position: engine.head(), pending: Vec::new(), identity: None }
+        Self { position: engine.head(), pending: Vec::new(), identity: None, hides_halves: false }
     }
 
     /// Sets the name that predicted events get as [`Event::caused_by`](crate::Event::caused_by),
@@ -127,6 +129,29 @@ impl Outbox {
     /// [`Outbox::confirmed`].
     pub fn set_user(&mut self, user: Option<String>) {
         self.identity = user.map(|user| ("identity".into(), user));
+    }
+
+    /// From now on, a command with several events is [`DispatchError::Undecided`] if a view
+    /// quarantines one of them. That view would show the others alone, such as half a transfer.
+    pub const fn hide_halves(&mut self) {
+        self.hides_halves = true;
+    }
+
+    /// Returns a prediction, unless it has to be hidden. Then its events are taken back to `head`.
+    fn whole(
+        &self,
+        engine: &mut Engine,
+        head: Position,
+        command: &Command,
+        outcome: Outcome,
+    ) -> Result<Outcome, DispatchError> {
+        let has_several = self.hides_halves && head.get() + 1 < engine.head().get();
+        let Some(view) = has_several.then(|| engine.refusing_after(head)).flatten() else {
+            return Ok(outcome);
+        };
+        let problem = format!("the view `{view}` cannot fold one of its events");
+        engine.rewind(head);
+        Err(DispatchError::Undecided { command_type: command.command_type.clone(), problem })
     }
 
     fn user(&self) -> Option<&str> {
@@ -165,10 +190,11 @@ impl Outbox {
             return if is_same { pending.prediction.clone() } else { reused };
         }
         let epoch = engine.log().epoch();
+        let head = engine.head();
         let (decided, outcome) = UserStore::decide(engine, self.user(), |store| {
             bus.predict(store, epoch, now, (command, self.identity.as_slice()))
         });
-        let outcome = outcome?;
+        let outcome = self.whole(engine, head, command, outcome?)?;
         if let Outcome::Accepted { positions, .. } = &outcome
             && !self.are_confirmed(positions)
         {
@@ -210,9 +236,12 @@ impl Outbox {
             }
             let epoch = engine.log().epoch();
             let command = (&pending.decided, self.identity.as_slice());
-            pending.prediction = UserStore::decide(engine, self.user(), |store| {
+            let head = engine.head();
+            let outcome = UserStore::decide(engine, self.user(), |store| {
                 bus.decide_again(store, epoch, pending.now, command)
             });
+            pending.prediction =
+                outcome.and_then(|outcome| self.whole(engine, head, &pending.command, outcome));
             match &pending.prediction {
                 Ok(Outcome::Accepted { positions, .. }) if self.are_confirmed(positions) => {
                     confirmed.push(pending);

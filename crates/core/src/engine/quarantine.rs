@@ -136,6 +136,14 @@ impl Views {
 }
 
 impl Engine {
+    /// Returns a view that has refused an event after a position. Events that only wait do not count.
+    pub(crate) fn refusing_after(&self, position: Position) -> Option<&str> {
+        let mut later = self.views.all.iter().flat_map(|view| {
+            view.quarantine.kept().iter().rev().take_while(move |it| position < it.position)
+        });
+        later.find(|it| it.behind().is_none()).map(|it| it.view.as_str())
+    }
+
     /// Returns the events up to the playhead that views set aside, in order. Each view keeps up to
     /// [`Limits::kept`](crate::Limits::kept) refused events and as many waiting ones.
     pub fn quarantine(&self) -> impl Iterator<Item = &Quarantined> {

@@ -1,6 +1,9 @@
 //! Which answers end a command. Proxies and captive portals answer too, with any status and body, so
 //! only the forms that nodes write count.
 
+use alloc::format;
+use alloc::string::String;
+
 use everview_core::json::Json;
 use everview_core::{Outcome, Position};
 
@@ -23,6 +26,13 @@ pub(super) fn is_refusal(answer: Json<'_>, setback: &Setback) -> bool {
     // A decider that fails would do so again, and keep all later commands waiting.
     let is_final = setback.is_final() || code == "command-undecided";
     is_final && is_problem(answer) && !UNDELIVERED.contains(&code)
+}
+
+/// Returns the view that a refused command would break, with column and value, as a JSON object.
+pub(super) fn breakage_in(answer: Json<'_>) -> Option<String> {
+    let view = answer.get("view")?.text();
+    let [column, value] = ["column", "value"].map(|it| answer.get(it).map_or("null", Json::text));
+    Some(format!(r#"{{"view":{view},"column":{column},"value":{value}}}"#))
 }
 
 /// Returns the outcome in the answer of a node.

@@ -189,11 +189,13 @@ pub struct ClientError {
     pub message: String,
     /// The field of a command's data that the server has refused, such as `lines.0.quantity`.
     pub field: Option<String>,
+    /// For `command-breaks-view`: the `view`, `column` and `value` of the answer, as a JSON object.
+    pub breakage: Option<String>,
 }
 
 impl ClientError {
     pub(super) fn new(code: &str, message: String) -> Self {
-        Self { code: code.into(), message, field: None }
+        Self { code: code.into(), message, field: None, breakage: None }
     }
 }
 

@@ -130,6 +130,7 @@ impl Predictions {
         }
         // This fails from the second time on.
         let _ = ahead.bus.register(Expecting);
+        ahead.outbox.hide_halves();
         // Without a decider for it, a command shows only once the server has decided it.
         let outcome = ahead.outbox.dispatch(ahead.engine, ahead.bus, now, &command).ok()?;
         if let Outcome::Rejected(reason) = outcome {

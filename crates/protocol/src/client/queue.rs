@@ -11,7 +11,7 @@ use everview_core::json::Json;
 use everview_core::{Command, Outcome, Position};
 
 use super::address::encoded;
-use super::decision::{is_problem, is_refusal, outcome_in};
+use super::decision::{breakage_in, is_problem, is_refusal, outcome_in};
 use super::exchange::{ANSWER_MS, Purpose, Setback, text_at};
 use super::opening::position_in;
 use super::{Client, ClientError, ClientOutput, Phase, STALE_MS, Status};
@@ -251,8 +251,9 @@ impl Client {
             }
             other => {
                 self.queue.all.remove(at);
-                let outcome =
-                    other.ok_or(ClientError { field: text_at(json, "field"), ..setback.error });
+                let field = text_at(json, "field");
+                let error = ClientError { field, breakage: breakage_in(json), ..setback.error };
+                let outcome = other.ok_or(error);
                 self.outputs.push_back(ClientOutput::Decided { ticket, outcome });
             }
         }

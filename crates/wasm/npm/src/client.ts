@@ -416,7 +416,8 @@ export class Everview<Types extends AppTypes = any> {
    * have its events. If the deciders reject it, nothing shows, and the server is asked all the same.
    *
    * Throws `command-invalid` with the `field` that a schema refuses and its `reason`, `command-rejected`, `command-undecided`,
-   * `command-breaks-view`, `aborted`, `closed`, `user-changed`, `server-refused`, `not-following`, and what `post` throws.
+   * `command-breaks-view` with `view`, `column` and `value`, `aborted`, `closed`, `user-changed`, `server-refused`,
+   * `not-following`, and what `post` throws.
    */
   async send<Answer, Name extends string = string>(
     type: CommandName<Types, Name>,

@@ -14,7 +14,10 @@ export type Remote<Target> = <Name extends keyof Target>(
   ...values: Target[Name] extends (...values: infer Values) => unknown ? Values : never
 ) => Promise<Target[Name] extends (...values: never[]) => infer Answer ? Awaited<Answer> : never>;
 
-type Answer = { call: number } & ({ value: unknown } | { code: string | undefined; message: string; field: string | undefined });
+/** The properties of an error that say where it is. */
+const DETAILS = ["field", "view", "column", "value"];
+
+type Answer = { call: number } & ({ value: unknown } | { code: string | undefined; message: string; details: object });
 
 /** The news of the object, with the answers to calls. The news comes first. */
 interface Message<News> {
@@ -72,8 +75,9 @@ export function serve<News>(
       const value = await target.inTurn(name, () => target[name](...values));
       answers.push({ call, value });
     } catch (error) {
-      const { code, message, field } = error as Error & { code?: string; field?: string };
-      answers.push({ call, code, message, field });
+      const { code, message } = error as Error & { code?: string };
+      const details = Object.fromEntries(Object.entries(error as Error).filter(([name]) => DETAILS.includes(name)));
+      answers.push({ call, code, message, details });
     }
     changed();
   };
@@ -96,7 +100,7 @@ export function remote<Target, News>(port: Port, take: (news: News) => void): [R
       const { resolve, reject } = waiting.get(answer.call)!;
       waiting.delete(answer.call);
       if ("value" in answer) resolve(answer.value as never);
-      else reject(Object.assign(coded(answer.code ?? "failed", answer.message), answer.field !== undefined && { field: answer.field }));
+      else reject(Object.assign(coded(answer.code ?? "failed", answer.message), answer.details));
     }
     port.postMessage(TAKEN);
   };
