@@ -187,6 +187,12 @@ impl Query {
         self.result.ordered()
     }
 
+    /// Returns a number that grows whenever [`Query::ordered`] may have changed. A row that is sorted
+    /// by a column that it does not show can move without a change of the table.
+    pub(crate) const fn moves(&self) -> u64 {
+        self.result.moves
+    }
+
     /// Returns the columns that it sorts by. Returns none if it does not sort, or not by its
     /// columns alone.
     pub(crate) fn terms(&self) -> Option<&[Term]> {

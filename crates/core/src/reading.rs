@@ -11,6 +11,7 @@ mod index;
 mod interval;
 mod plan;
 mod run;
+mod sequence;
 mod sorted;
 mod subscription;
 

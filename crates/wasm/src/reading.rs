@@ -82,8 +82,8 @@ impl Engine {
         out_rows(&Batch::from(batch), nested).map(Some)
     }
 
-    /// Polls a subscription, and returns only whether the answer changed. That is quicker than `poll`
-    /// for a program that then reads the rows again.
+    /// Polls a subscription, and returns only whether the answer changed, also in its order. That is
+    /// quicker than `poll` for a program that then reads the rows again.
     ///
     /// Throws as `poll` does.
     #[wasm_bindgen(js_name = pollChanged)]

@@ -197,7 +197,7 @@ impl Engine {
         Ok(Batch { as_of: self.as_of(view, now), deltas })
     }
 
-    /// Polls a subscription, and returns only whether its rows changed. That is quicker than
+    /// Polls a subscription, and returns only whether its rows changed or moved. That is quicker than
     /// [`Engine::poll`] for a subscriber that then asks the query again.
     ///
     /// # Errors
@@ -303,7 +303,10 @@ impl Subscriptions {
         for followed in self.each() {
             match followed.at {
                 Some((view, _)) if views.all[view].failure.is_some() => followed.forget(),
-                Some((view, _)) => followed.follow(&views.all[view].table, &mut views.dictionary),
+                Some((view, _)) => {
+                    let ViewState { table, fold, .. } = &views.all[view];
+                    followed.follow(table, fold.query(), &mut views.dictionary);
+                }
                 None => {}
             }
         }
@@ -335,8 +338,9 @@ impl Subscriptions {
     pub(super) fn attach(&mut self, views: &mut Views) {
         for followed in self.each() {
             let view = views.number(&followed.read.view).ok();
-            followed.at =
+            let at =
                 view.and_then(|view| Some((view, views.compile_read(view, &followed.read).ok()?)));
+            followed.attach(at);
         }
     }
 }

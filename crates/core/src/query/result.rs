@@ -60,6 +60,8 @@ pub(super) struct ResultRows {
     skipped: Option<Top>,
     /// The window functions, if there are any. The result then has no order and no limit.
     overs: Option<Overs>,
+    /// Grows whenever the shown rows may have got another sequence.
+    pub(super) moves: u64,
     key: Vec<Cell>,
 }
 
@@ -92,6 +94,7 @@ impl ResultRows {
     }
 
     pub(super) fn restore(&mut self, kept: &ResultState) {
+        self.moves += 1;
         self.rows.clone_from(&kept.rows);
         let ordered = self.order.iter_mut().chain(&mut self.skipped);
         let tops = self.qualify.iter_mut().flatten().chain(ordered);
@@ -111,7 +114,7 @@ impl ResultRows {
         overs: Option<Overs>,
     ) -> Self {
         let (rows, key) = (ResultCells::new(width), Vec::new());
-        Self { columns, rows, qualify, order, skipped, overs, key }
+        Self { columns, rows, qualify, order, skipped, overs, moves: 0, key }
     }
 
     /// Returns the memory that a row takes here beside its table, roughly, in bytes.
@@ -217,7 +220,7 @@ impl ResultRows {
     /// Adds a row to the orders or removes it, and updates the rows that are shown.
     fn enter_or_leave(&mut self, branch: usize, change: Shown, context: &mut QueryContext<'_>) {
         let QueryContext { table, dictionary, .. } = context;
-        let Self { rows, qualify, order, skipped, columns, .. } = self;
+        let Self { rows, qualify, order, skipped, columns, moves, .. } = self;
         let qualified = step(qualify[branch].as_mut(), change, rows, table, dictionary);
         for change in qualified.into_iter().flatten() {
             let shown = step(order.as_mut(), change, rows, table, dictionary);
@@ -230,6 +233,7 @@ impl ResultRows {
                 }
             }
             for (slot, is_shown) in shown.into_iter().chain(others).flatten() {
+                *moves += 1;
                 let is_shown = is_shown && !is_shown_by(skipped.as_ref(), slot);
                 let row = rows.get(slot).filter(|_| is_shown);
                 show(table, slot, row.map(|row| &row[..*columns]));

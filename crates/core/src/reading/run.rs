@@ -43,7 +43,7 @@ impl ReadSource<'_> {
 #[derive(Debug, Clone)]
 pub(crate) struct Compiled {
     filter: Filter,
-    order: ReadOrder,
+    pub(super) order: ReadOrder,
     /// True if the query keeps the view's own order.
     is_natural: bool,
     limit: usize,

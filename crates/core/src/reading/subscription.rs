@@ -5,9 +5,11 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::run::{Compiled, ReadSource};
+use super::sequence::KnownSequence;
 use super::{AsOf, Read};
 use crate::cell::{Cell, Dictionary};
 use crate::order;
+use crate::query::Query;
 use crate::table::{Slot, Table};
 use crate::{Delta, Key, Row};
 
@@ -30,6 +32,7 @@ pub(crate) struct Subscription {
     known: KnownRows,
     /// The rows that the subscriber knows from a replaced table, whatever [`KnownRows::Since`] says.
     carried: BTreeMap<Key, Option<Row>>,
+    sequence: KnownSequence,
 }
 
 /// The rows that the subscriber knows.
@@ -49,14 +52,34 @@ enum Freshness {
 
 impl Subscription {
     /// Creates a subscription whose subscriber knows no rows.
-    pub(crate) const fn new(read: Read, view: usize, compiled: Compiled) -> Self {
+    pub(crate) fn new(read: Read, view: usize, compiled: Compiled) -> Self {
         let known = KnownRows::Rows(BTreeMap::new(), Freshness::Stale);
-        Self { read, at: Some((view, compiled)), known, carried: BTreeMap::new() }
+        let sequence = KnownSequence::new(&compiled);
+        Self { read, at: Some((view, compiled)), known, carried: BTreeMap::new(), sequence }
+    }
+
+    /// Attaches it to a view of new definitions, if they have one that its query fits.
+    pub(crate) fn attach(&mut self, at: Option<(usize, Compiled)>) {
+        if let Some((_, compiled)) = &at {
+            self.sequence.attach(compiled);
+        }
+        self.at = at;
     }
 
     /// Takes in the changes that the table's last settling found.
-    pub(crate) fn follow(&mut self, table: &Table, dictionary: &mut Dictionary) {
+    pub(crate) fn follow(
+        &mut self,
+        table: &Table,
+        query: Option<&Query>,
+        dictionary: &mut Dictionary,
+    ) {
         let Some((_, compiled)) = &self.at else { return };
+        self.sequence.follow(query);
+        if let (true, KnownRows::Rows(_, freshness)) = (self.sequence.may_differ(), &mut self.known)
+        {
+            // A move may bring other rows within the limit.
+            *freshness = Freshness::Stale;
+        }
         for (slot, before, _) in table.changes() {
             match &mut self.known {
                 KnownRows::Rows(_, freshness) => {
@@ -74,7 +97,7 @@ impl Subscription {
     /// Returns true if rows may have changed since the last poll.
     pub(crate) fn has_news(&self) -> bool {
         match &self.known {
-            _ if self.at.is_none() => true,
+            _ if self.at.is_none() || self.sequence.may_differ() => true,
             KnownRows::Rows(_, freshness) => matches!(freshness, Freshness::Stale),
             KnownRows::Since(since) => !since.is_empty() || !self.carried.is_empty(),
         }
@@ -142,6 +165,11 @@ impl Subscription {
         source: &mut ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> Vec<Delta> {
+        self.sequence.skip();
+        self.deltas(source, dictionary)
+    }
+
+    fn deltas(&mut self, source: &mut ReadSource<'_>, dictionary: &mut Dictionary) -> Vec<Delta> {
         let Some((_, compiled)) = &self.at else { return Vec::new() };
         match &mut self.known {
             KnownRows::Rows(_, Freshness::Fresh) => Vec::new(),
@@ -188,12 +216,19 @@ impl Subscription {
         }
     }
 
-    /// Returns true if [`Subscription::poll`] would return a change, and counts as that poll.
+    /// Returns true if [`Subscription::poll`] would return a change, or if rows have moved. Counts as
+    /// that poll.
     pub(crate) fn poll_changed(
         &mut self,
         source: &mut ReadSource<'_>,
         dictionary: &mut Dictionary,
     ) -> bool {
+        let has_changed = self.has_deltas(source, dictionary);
+        let Some((_, compiled)) = &self.at else { return false };
+        self.sequence.poll(has_changed, compiled, source, dictionary)
+    }
+
+    fn has_deltas(&mut self, source: &mut ReadSource<'_>, dictionary: &mut Dictionary) -> bool {
         let Some((_, compiled)) = &self.at else { return false };
         match &mut self.known {
             KnownRows::Since(known) if self.carried.is_empty() => {
@@ -207,7 +242,7 @@ impl Subscription {
                 self.known = KnownRows::Since(BTreeMap::new());
                 !compiled.run(source, None, dictionary).slots.is_empty()
             }
-            _ => !self.poll(source, dictionary).is_empty(),
+            _ => !self.deltas(source, dictionary).is_empty(),
         }
     }
 }

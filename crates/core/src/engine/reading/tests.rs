@@ -1,4 +1,5 @@
 mod laws;
+mod sequences;
 
 use alloc::format;
 use alloc::string::{String, ToString};
