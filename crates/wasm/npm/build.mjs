@@ -35,7 +35,7 @@ if (existsSync(join(folder, "worker.js"))) await bundleHosts();
 /** Writes the functions that `seldom.json` lists and the time zones to the files of their parts, and the rest to `wasm.js`. */
 function split(module) {
   const list = join(folder, "seldom.json");
-  const gaps = JSON.parse(readFileSync(list));
+  const gaps = JSON.parse(readFileSync(list)).map((range) => [...range, "seldom"]);
   rmSync(list);
   if (entries.includes("zones.ts")) {
     const zones = readFileSync(join(import.meta.dirname, "../../core/src/time/zone/zones.txt"));
@@ -47,9 +47,7 @@ function split(module) {
   const between = [...gaps, [module.length]].map(([start], at) => [gaps[at - 1]?.[1] ?? 0, start]);
   const joined = (bytes, ranges) => Buffer.concat(ranges.map(([start, end]) => bytes.subarray(start, end)));
   const part = (ranges) => packed(joined(module, ranges), joined(module.subarray(0, endOfCode(module)), ranges).length);
-  for (const name of ["inquired", "seldom"]) {
-    writeFileSync(join(folder, `${name}.js`), part(gaps.filter((gap) => gap[2] === name)));
-  }
+  writeFileSync(join(folder, "seldom.js"), part(gaps.filter((gap) => gap[2] === "seldom")));
   writeFileSync(join(folder, "wasm.js"), `${part(between)}export const gaps = ${JSON.stringify(gaps)};\n`);
 }
 

@@ -23,7 +23,7 @@ import type { PageWorker } from "./platform.js";
 import { Queries } from "./queries.js";
 import { applied } from "./change.js";
 import { type Check, checker } from "./schema.js";
-import { type Running, complete, start } from "./start.js";
+import { type Running, start } from "./start.js";
 import { keyOf } from "./table.js";
 import type { Aggregates, AnyRow, AppTypes, Checked, ColumnName, CommandData, CommandName } from "./typing.js";
 import type { Found, Opened, RowOf, RowsOf, Sent, ViewName } from "./typing.js";
@@ -121,8 +121,6 @@ export class Everview<Types extends AppTypes = any> {
   #target: number | undefined;
   #seeking: Promise<void> | undefined;
   #token: Token | undefined;
-  /** Settles when the engine has the code for inquiries. */
-  #completing: Promise<void> | undefined;
   #warnings = new Warnings(() => this.ignored());
   #wake = () => void this.#engine.call("wake").catch(() => undefined);
 
@@ -533,16 +531,7 @@ export class Everview<Types extends AppTypes = any> {
   }
 
   async #inquire<Name extends keyof Inquiries>(name: Name, ...values: Values<Name>): Promise<ReturnType<Inquiries[Name]>> {
-    await (this.#completing ??= this.#complete().catch((error) => {
-      this.#completing = undefined;
-      throw error;
-    }));
     return this.#engine.call("inquire", name, values) as never;
-  }
-
-  async #complete(): Promise<void> {
-    if (!(await this.#engine.call("isPartial"))) return;
-    await this.#engine.call("complete", await complete());
   }
 
   async #seek(): Promise<void> {

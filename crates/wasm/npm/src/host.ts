@@ -8,14 +8,12 @@ import { followWith, forgetUser, notePosted, showPosted } from "./everview_bg.js
 import { Engine, Reader } from "./exports.js";
 import type { Answer, AtTime, Command, ContextDecider, Intake, Live, LoadProgress, Outcome, Query, ReadOptions } from "./exports.js";
 import { type Inquiries, inquiries } from "./inquiries.js";
-import { complete, isPartial } from "./load.js";
 import { Keeper, type KeptConnection } from "./keep/keeper.js";
 import type { Keep } from "./keep/option.js";
 import type { Keeping, Submitted } from "./keep/state.js";
 import { loginOf } from "./login.js";
 import { Messages } from "./messages.js";
 import { withImported } from "./plan.js";
-import type { Module } from "./platform.js";
 import { type Watch, Watched } from "./watched.js";
 import { type ZoneAnswer, ZoneWait } from "./zonewait.js";
 
@@ -179,15 +177,6 @@ export class Host {
 
   query(query: Asked): Answer {
     return this.#engine.query({ ...query, where: textOf(query.where) });
-  }
-
-  /** Returns true until `complete` has got the code that `inquire` needs. */
-  isPartial(): boolean {
-    return isPartial();
-  }
-
-  complete(module: Module): Promise<void> {
-    return complete(module);
   }
 
   inquire(name: keyof Inquiries, values: unknown[]): unknown {

@@ -1,5 +1,4 @@
 import { type Input, whole } from "./compile.js";
-import { part as inquired } from "./inquired.js";
 import { loadOnce } from "./load.js";
 import { part as seldom } from "./seldom.js";
 import { unpack } from "./unpack.js";
@@ -15,5 +14,5 @@ export * from "./exports.js";
  * @param input the WebAssembly module, if the one inside the package is not to be used
  */
 export function init(input?: Input | Promise<Input>): Promise<void> {
-  return loadOnce(() => whole.compile(() => input ?? unpack(wasm, { inquired, seldom })));
+  return loadOnce(() => whole.compile(() => input ?? unpack(wasm, seldom)));
 }

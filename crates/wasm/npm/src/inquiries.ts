@@ -1,4 +1,4 @@
-// The questions of an `Everview` beyond live rows. A page loads the code of the engine that only they need at the first one.
+// The questions of an `Everview` beyond live rows.
 
 import { coded, takeNumber } from "./border.js";
 import type { RowQuery } from "./client.js";

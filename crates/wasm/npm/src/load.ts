@@ -7,9 +7,6 @@ import type { Module } from "./platform.js";
 
 type Find = () => Promise<Module> | Module;
 
-/** The bytes by which a memory grows. */
-const PAGE = 65_536;
-
 const notInitialised = new Proxy(
   {},
   {
@@ -31,9 +28,6 @@ export function loadOnce(find: Find): Promise<void> {
   return loading;
 }
 
-/** The exports of a module that lacks the code for inquiries, while it is in use. */
-let partial: WebAssembly.Exports | undefined;
-
 /** The exports in use, and the data of time zones once it has been given. */
 let current: WebAssembly.Exports | undefined;
 let zones: string | undefined;
@@ -47,37 +41,11 @@ export function giveZones(text: string): void {
   if (address) new TextEncoder().encodeInto(text, new Uint8Array(buffer, address, text.length));
 }
 
-function instantiate(module: Module): Promise<WebAssembly.Instance> {
-  return WebAssembly.instantiate(module, { "./everview_bg.js": bindings as unknown as WebAssembly.ModuleImports });
-}
-
 async function load(find: Find): Promise<void> {
-  const module = await find();
-  const { exports } = await instantiate(module);
+  const imports = { "./everview_bg.js": bindings as unknown as WebAssembly.ModuleImports };
+  const { exports } = await WebAssembly.instantiate(await find(), imports);
   bindings.__wbg_set_wasm(exports);
   (exports.__wbindgen_start as () => void)();
   current = exports;
   if (zones) giveZones(zones);
-  if (WebAssembly.Module.customSections(module, "partial").length > 0) partial = exports;
-}
-
-export const isPartial = (): boolean => partial !== undefined;
-
-/**
- * Moves all engines to an instance of the same module with more of its functions. Between calls, the state of an
- * instance is its memory and its table of JavaScript values.
- */
-export async function complete(module: Module): Promise<void> {
-  const { exports } = await instantiate(module);
-  if (!partial) return;
-  const [memory, newMemory] = [partial.memory, exports.memory] as WebAssembly.Memory[];
-  const [table, newTable] = [partial.__wbindgen_externrefs, exports.__wbindgen_externrefs] as WebAssembly.Table[];
-  newMemory.grow((memory.buffer.byteLength - newMemory.buffer.byteLength) / PAGE);
-  new Uint8Array(newMemory.buffer).set(new Uint8Array(memory.buffer));
-  newTable.grow(table.length - newTable.length);
-  for (let at = 0; at < table.length; at += 1) newTable.set(at, table.get(at));
-  // This detaches the old buffer, so the bindings drop their views of it.
-  memory.grow(0);
-  bindings.__wbg_set_wasm(exports);
-  [current, partial] = [exports, undefined];
 }

@@ -12,20 +12,17 @@ const asset = ({ href }: URL) => import(/* @vite-ignore */ /* webpackIgnore: tru
 
 export const parts: {
   wasm(): Promise<typeof import("./wasm.js")>;
-  inquired(): Promise<typeof import("./inquired.js")>;
   script(): Promise<typeof import("./script.js")>;
   beside(): Promise<typeof import("./beside.js")>;
 } =
   import.meta.env?.SSR === false && import.meta.env?.MODE !== "test" && !import.meta.hot
     ? {
         wasm: () => asset(new URL("./wasm.js", import.meta.url)),
-        inquired: () => asset(new URL("./inquired.js", import.meta.url)),
         script: () => asset(new URL("./script.js", import.meta.url)),
         beside: () => asset(new URL("./beside.js", import.meta.url)),
       }
     : {
         wasm: () => import("./wasm.js"),
-        inquired: () => import("./inquired.js"),
         script: () => import("./script.js"),
         beside: () => import("./beside.js"),
       };

@@ -1,4 +1,4 @@
 import type { Part } from "./unpack.js";
 
-/** The other functions that `wasm.js` lacks, one after the other. */
+/** The functions that `wasm.js` lacks, one after the other. */
 export const part: Part;

@@ -4,16 +4,11 @@ import { coded } from "./border.js";
 import { Compiled, notLoaded, whole } from "./compile.js";
 import type { Host, News } from "./host.js";
 import { loadZones, parts } from "./parts.js";
-import type { Module } from "./platform.js";
 import { type Port, type Remote, connected, remote, serve } from "./port.js";
 import { unpack } from "./unpack.js";
 
-const [common, completed] = [new Compiled(), new Compiled()];
+const common = new Compiled();
 const compiled = () => whole.module ?? common.compile(async () => unpack(await parts.wasm()));
-
-/** Returns the module with the code for inquiries. */
-export const complete = (): Promise<Module> =>
-  completed.compile(async () => unpack(await parts.wasm(), { inquired: (await parts.inquired()).part }));
 
 /** A running engine. */
 export interface Running {

@@ -6,7 +6,6 @@
 // and drops the branch below, with the condition of `parts.ts`.
 
 import * as beside from "./beside.js";
-import * as inquired from "./inquired.js";
 import { parts, zonePart } from "./parts.js";
 import * as script from "./script.js";
 import * as wasm from "./wasm.js";
@@ -15,7 +14,6 @@ import * as zones from "./zonedata.js";
 if (!(import.meta.env?.SSR === false && import.meta.env?.MODE !== "test" && !import.meta.hot)) {
   Object.assign(parts, {
     wasm: async () => wasm,
-    inquired: async () => inquired,
     script: async () => script,
     beside: async () => beside,
   });

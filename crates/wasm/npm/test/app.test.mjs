@@ -58,7 +58,7 @@ for (const [place, worker] of [
       return db;
     };
 
-    test("inquiries answer, and all that began before the first one goes on", async (context) => {
+    test("inquiries answer, and live queries go on", async (context) => {
       const [db, other] = [await tracker(context), await tracker(context)];
       const live = db.live({ view: "seen" });
       await db.send("Score", "b", { points: 1 }, { post: async () => undefined });

@@ -132,11 +132,11 @@ test("it works in a bundle, and comes to the same as in Node.js", async () => {
   assert.deepEqual(await resultOnPage(outDir, "/index.html"), resultInNode());
 });
 
-test("a bundled page runs deciders in its worker, and loads the code for Why when it asks", async () => {
+test("a bundled page runs deciders in its worker, and downloads nothing more for Why", async () => {
   const outDir = join(consumer, "dist-app");
   await build({ root: join(consumer, "app"), build: { outDir, emptyOutDir: true, chunkSizeWarningLimit: 20_000 }, logLevel: "warn" });
 
-  assert.deepEqual(await resultOnPage(outDir, "/index.html"), { reason: "none, in a worker", causes: [1], chunks: [0, 1] });
+  assert.deepEqual(await resultOnPage(outDir, "/index.html"), { reason: "none, in a worker", causes: [1], downloads: 0 });
 });
 
 test("installed from the repository, it has the same entries", () => {

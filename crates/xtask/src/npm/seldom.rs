@@ -1,6 +1,5 @@
-//! Finds the code that `Everview` seldom or never runs. The package has it in two further parts. A
-//! page loads one at its first inquiry, such as Why. Only `init` imports the other, so bundlers
-//! leave it out for programs without an `Engine` of their own.
+//! Finds the code that `Everview` never runs. The package has it in a further part that only `init`
+//! imports, so bundlers leave it out for programs without an `Engine` of their own.
 
 use std::collections::BTreeSet;
 
@@ -10,24 +9,14 @@ use wasmparser::{ElementItems, ExternalKind, Operator, Parser, Payload, TypeRef}
 use crate::project;
 
 /// The scripts that hold the engine of an `Everview`, below `crates/wasm`.
-const CALLERS: [&str; 3] = ["npm/src/host.ts", "npm/src/watched.ts", "src/live.js"];
-
-/// The script whose calls wait until their part is loaded.
-const INQUIRIES: &str = "npm/src/inquiries.ts";
-
-/// Returns the start, the end and the part of each function that a page lacks at first.
-pub(super) fn functions(module: &[u8]) -> Result<Vec<(usize, usize, &'static str)>> {
-    let never = unreached(module, &[&CALLERS[..], &[INQUIRIES]].concat())?;
-    let part = |range| if never.binary_search(&range).is_ok() { "seldom" } else { "inquired" };
-    let lacking = unreached(module, &CALLERS)?;
-    Ok(lacking.into_iter().map(|range| (range.0, range.1, part(range))).collect())
-}
+const CALLERS: [&str; 4] =
+    ["npm/src/host.ts", "npm/src/watched.ts", "npm/src/inquiries.ts", "src/live.js"];
 
 /// Returns the start and end of each function that is reached only by methods of `Engine` whose
 /// names are not in these scripts.
-fn unreached(module: &[u8], callers: &[&str]) -> Result<Vec<(usize, usize)>> {
+pub(super) fn functions(module: &[u8]) -> Result<Vec<(usize, usize)>> {
     let scripts: Result<String> =
-        callers.iter().map(|file| project::read(&format!("crates/wasm/{file}"))).collect();
+        CALLERS.iter().map(|file| project::read(&format!("crates/wasm/{file}"))).collect();
     let scripts = scripts?;
     let code = scripts.lines().filter(|line| !line.trim_start().starts_with(['/', '*']));
     let words: BTreeSet<&str> =

@@ -2,7 +2,7 @@ import { Everview } from "everview";
 
 import app from "../tracker.js";
 
-const chunks = () => performance.getEntriesByType("resource").filter(({ name }) => name.includes("/inquired")).length;
+const downloads = () => performance.getEntriesByType("resource").filter(({ name }) => name.endsWith(".js")).length;
 
 async function exercise() {
   const db = await Everview.open({
@@ -11,9 +11,9 @@ async function exercise() {
   });
   await db.add({ type: "Created", subject: "a", data: { title: "one" } });
   const reason = await db.send("Score", "b", {}, { post: async () => undefined }).catch(({ message }) => message);
-  const before = chunks();
+  const before = downloads();
   const { causes } = await db.why("issues", "a", "title");
-  return { reason, causes: causes.map(({ position }) => position), chunks: [before, chunks()] };
+  return { reason, causes: causes.map(({ position }) => position), downloads: downloads() - before };
 }
 
 globalThis.result = exercise();
