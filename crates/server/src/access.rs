@@ -23,9 +23,6 @@ use rate::Buckets;
 pub(crate) use rate::Taken;
 use token::TokenRules;
 
-/// How often the file and the running responses are checked.
-pub(crate) const CHECK_PAUSE: Duration = Duration::from_secs(2);
-
 /// Why an access file cannot be used.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]

@@ -7,6 +7,7 @@
 //!
 //! Each node copies the entries into a log of its own ([`Replica`]), from which it serves.
 
+mod bulletin;
 mod entry;
 mod erasures;
 mod incident;
@@ -22,21 +23,17 @@ use std::time::Instant;
 
 use tokio::sync::watch;
 
-use crate::command_line::output::printable;
+use crate::log::COPY;
 use crate::log::{LogError, SqliteLog};
 use crate::logging;
+use crate::logging::printable;
 use crate::tls::{Certificate, CertificateError, Trust};
+pub(crate) use bulletin::Bulletin;
 pub(crate) use entry::Change;
 pub(crate) use erasures::ErasureTicket;
 pub(crate) use incident::Recorder;
 pub(crate) use members::{Heard, Members};
 pub(crate) use replica::{Copied, Replica};
-
-/// The folder in a data folder that has the copy of the shared log.
-pub(crate) const COPY: &str = "copy";
-
-/// The file in that folder with the secrets of the subjects.
-pub(crate) const SECRETS: &str = "subjects";
 
 /// Which nodes take writes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]

@@ -7,7 +7,6 @@ mod erase;
 mod import;
 mod input;
 mod mapping;
-pub(crate) mod output;
 mod progress;
 mod replay;
 mod report;
@@ -19,13 +18,13 @@ mod store;
 mod study;
 mod verify;
 
-use std::io::Write as _;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 /// The allocator of the command. That of glibc took a fifth of a request's time.
 pub use mimalloc::MiMalloc as Allocator;
 
+use crate::logging::eprint_line;
 use crate::{access, tls};
 
 /// Read models that stay up.
@@ -122,9 +121,4 @@ pub fn main() -> ExitCode {
             ExitCode::from(code)
         }
     }
-}
-
-/// Writes a line to standard error. A closed standard error is ignored.
-pub(crate) fn eprint_line(line: &str) {
-    let _ = writeln!(std::io::stderr(), "{line}");
 }

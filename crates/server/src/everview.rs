@@ -16,9 +16,9 @@ use everview_core::{
 use serde::de::DeserializeOwned;
 
 use crate::log::{EventLog, MemoryLog};
-use crate::node::{DefinitionsText, Node, Publication, Threads};
+use crate::node::{DefinitionsText, Node, NodeSetup, Publication, Threads};
 use crate::reactions::ReactionSettings;
-use crate::server::{NodeSetup, Running, ServeError, Server, new_engine, open_log};
+use crate::server::{Running, ServeError, Server, new_engine, open_log};
 use crate::views::PointInTime;
 use crate::writer::{Append, NodeLog, as_line};
 pub use error::{Error, Result};
@@ -93,7 +93,7 @@ impl Everview {
     pub(crate) fn start(
         folder: Option<PathBuf>,
         log: NodeLog,
-        setup: NodeSetup,
+        setup: NodeSetup<ServeError>,
     ) -> Result<Self, ServeError> {
         Ok(Self { shared: Arc::new(Node::start(folder, log, setup)?), playhead: None })
     }

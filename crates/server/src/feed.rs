@@ -6,7 +6,7 @@
 
 mod uniform;
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
@@ -18,7 +18,7 @@ use everview_core::{Epoch, Position};
 use everview_protocol::wire::{self, PieceWriter};
 use tokio::sync::{Notify, watch};
 
-use crate::log::{Draft, Histories, Record};
+use crate::log::{Draft, EventLog, Histories, Record};
 use crate::traces::Spans;
 pub(crate) use uniform::{for_followers, uniform};
 
@@ -408,6 +408,33 @@ pub(crate) fn lineage_at(history: &History, position: Position) -> Lineage {
     let begun = terms.partition_point(|term| term.first <= position);
     begun.checked_sub(1).map_or_else(Lineage::default, |at| terms[at].lineage)
 }
+
+/// A change of the log.
+pub(crate) enum LogChange {
+    Appended(Arc<Commit>),
+    /// A term has begun, and the log has these histories now.
+    Term(Histories),
+    /// Events of the past have changed, and the log has these histories and this head now.
+    Rewritten {
+        histories: Histories,
+        head: Position,
+        /// The new names of the streams, if their erasure is all that has changed.
+        erased: BTreeSet<String>,
+    },
+}
+
+impl LogChange {
+    pub(crate) fn rewritten(log: &dyn EventLog, erased: impl IntoIterator<Item = String>) -> Self {
+        Self::Rewritten {
+            histories: Histories::of(log),
+            head: log.head(),
+            erased: erased.into_iter().collect(),
+        }
+    }
+}
+
+/// Called with each change, before the requests are answered.
+pub(crate) type Publish = Box<dyn FnMut(LogChange) + Send>;
 
 #[cfg(test)]
 mod tests {

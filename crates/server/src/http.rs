@@ -44,11 +44,10 @@ use crate::metrics::{Answered, Requests};
 use crate::node::Node;
 use crate::traces;
 use crate::views::Stopped;
-pub(crate) use boards::name_of as boards_memo;
 pub(crate) use forward::Forwarder;
 pub(crate) use guard::Guard;
 pub(crate) use listener::Listener;
-pub(crate) use origin::Allowed;
+pub(crate) use origin::{Allowed, InvalidAllowed};
 use problem::Problem;
 
 /// Returns all routes. Their handlers also describe them for the `OpenAPI` document.

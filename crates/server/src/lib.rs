@@ -18,6 +18,7 @@ mod logging;
 mod machine;
 mod metrics;
 mod node;
+mod output;
 mod reactions;
 mod region;
 mod rules;

@@ -3,8 +3,10 @@
 //! A node uses any storage that implements [`EventLog`] and [`LogReader`]. One writer appends
 //! events in groups, and any number of readers run beside it.
 
+pub(crate) mod memo;
 mod memory;
 mod private;
+mod readers;
 mod sqlite;
 
 use std::fmt;
@@ -13,14 +15,22 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use everview_cluster::{History, Lineage, Term};
 use everview_core::{Epoch, NewEvent, Position, RefuseReason, Timestamp};
+use everview_protocol::wire::AUDIT_STREAM;
 
 pub(crate) use memory::MemoryLog;
-pub(crate) use private::{close_to_others, create_folder_for_owner, for_owner, write_for_owner};
+pub(crate) use private::close_to_others;
+pub(crate) use readers::{BlockingReader, Readers};
 pub(crate) use sqlite::definitions::{CHOSEN, LAST_READ, PROPOSED, REPLACED, StoredDefinitions};
 pub(crate) use sqlite::{Arrival, MovedAnswer, MovedEvent, MovedRows, SourceLog};
 pub(crate) use sqlite::{DefinitionsMismatch, ERASED_SECRET, ErasedStreams, GroupRows, SLOT_BYTES};
 pub(crate) use sqlite::{Locations, Moment, Salvage, Tombstones, restore};
 pub use sqlite::{LogKeys, RestoreOptions, Restored, SqliteLog};
+
+/// The folder in a data folder that has the copy of the shared log.
+pub(crate) const COPY: &str = "copy";
+
+/// The file in that folder with the secrets of the subjects.
+pub(crate) const SECRETS: &str = "subjects";
 
 /// The words for an event whose checksum matches, so that its secret is the likely damage.
 const UNDECRYPTABLE: &str = "cannot be decrypted";
@@ -478,4 +488,9 @@ pub(crate) fn new_term(latest: Epoch, head: Position) -> Result<Term, LogError> 
         epoch: Epoch::new(latest.get().saturating_add(1)),
         first: head.next(),
     })
+}
+
+/// Returns true for the streams and the source that only a node itself writes.
+pub(crate) fn is_reserved(name: &str) -> bool {
+    [AUDIT_STREAM, OWN_SOURCE].contains(&name) || name.starts_with(ERASED_STREAM)
 }

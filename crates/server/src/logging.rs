@@ -5,6 +5,7 @@
 
 pub(crate) mod stderr;
 
+use std::io::Write as _;
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
@@ -104,6 +105,24 @@ macro_rules! error {
 
 // A macro that is defined as `warn` cannot be exported, since an attribute has that name.
 pub(crate) use {error, info, paced, unpaced, warning as warn};
+
+/// Escapes control characters, because a terminal would act on those in the text of an event.
+pub(crate) fn printable(text: &str) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for character in text.chars() {
+        if character.is_control() {
+            shown.extend(character.escape_default());
+        } else {
+            shown.push(character);
+        }
+    }
+    shown
+}
+
+/// Writes a line to standard error. A closed standard error is ignored.
+pub(crate) fn eprint_line(line: &str) {
+    let _ = writeln!(std::io::stderr(), "{line}");
+}
 
 #[cfg(test)]
 mod tests {

@@ -6,8 +6,8 @@ mod audit;
 mod definitions;
 mod erasure;
 mod membership;
-mod readers;
 mod releases;
+mod setup;
 mod vitals;
 
 use std::path::PathBuf;
@@ -22,24 +22,23 @@ use everview_protocol::wire::{MemberRole, Pulse, PulseNotes};
 use tokio::sync::watch;
 
 use crate::cluster::Cluster;
-use crate::feed::{EventFilter, Feed};
-use crate::log::{ERASED_STREAM, EventLog, Histories, LogError, LogKeys, Record};
+use crate::feed::{EventFilter, Feed, LogChange, Publish};
+use crate::log::{ERASED_STREAM, EventLog, Histories, LogError, LogKeys, Readers, Record};
 use crate::metrics::Metrics;
 use crate::reactions::Reactions;
-use crate::server::{NodeSetup, ServeError};
 use crate::status::Status;
 use crate::views::{Archive, LogStreams, MemoryBudget, Views, ViewsState};
-use crate::writer::{LogChange, NodeLog, Publish, Writer, WriterSetup};
+use crate::writer::{NodeLog, Writer, WriterSetup};
 pub use ahead::TimeAhead;
-pub(crate) use app::module_of;
 pub(crate) use audit::{Action, Audit, RefusedRequest};
 pub(crate) use definitions::{
-    DefinitionsText, ReplaceError, check_for_regions, for_viewers, hides_reactions,
+    DefinitionsFileError, DefinitionsText, ReplaceError, check_for_regions, for_viewers,
+    hides_reactions,
 };
 use erasure::ErasureQueue;
 pub(crate) use erasure::{ErasureError, ErasureReport, MAX_ERASED_STREAMS};
-pub(crate) use readers::{BlockingReader, Readers};
-pub(crate) use releases::{KEPT_BYTES, Publication, last_release, text_memo, version_memo};
+pub(crate) use releases::{KEPT_BYTES, Publication};
+pub(crate) use setup::NodeSetup;
 
 /// The parts of a running node, which all requests share.
 pub(crate) struct Node {
@@ -85,11 +84,11 @@ impl Drop for Threads {
 
 impl Node {
     /// Starts the threads of the node.
-    pub(crate) fn start(
+    pub(crate) fn start<E: From<LogError> + Send + 'static>(
         folder: Option<PathBuf>,
         mut node_log: NodeLog,
-        setup: NodeSetup,
-    ) -> Result<(Arc<Self>, Threads), ServeError> {
+        setup: NodeSetup<E>,
+    ) -> Result<(Arc<Self>, Threads), E> {
         let (log, cluster): (&dyn EventLog, _) = match &mut node_log {
             NodeLog::Own(log) => {
                 log.lead()?;
@@ -111,7 +110,7 @@ impl Node {
             archive.keep_all();
         }
         let streams = LogStreams(log.reader()?.into());
-        let (views, folding) = Views::start(archive, move || {
+        let (views, folding) = Views::start::<E>(archive, move || {
             let mut engine = (setup.make_engine)()?;
             engine.set_stream_reader(streams);
             Ok(engine)

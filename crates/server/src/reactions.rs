@@ -29,7 +29,7 @@ use journal::Journal;
 use ledger::LedgerChange;
 use look::Columns;
 pub(crate) use report::{Summary, WorkSelection};
-pub(crate) use settings::ReactionSettings;
+pub(crate) use settings::{InvalidSetting, ReactionSettings};
 pub(crate) use worker::Working;
 
 /// The reactions of a definitions file, and the views that they are meant for.

@@ -32,7 +32,7 @@ pub(crate) use decider::{FEW_EVENTS, FOLD_PAGE};
 pub(crate) use description::AppDescription;
 pub(crate) use kept::Folded;
 use kept::KeptStates;
-pub(crate) use module::{AppModule, head_memo};
+pub(crate) use module::AppModule;
 use sandbox::Sandbox;
 pub(crate) use sandbox::{Abandoned, RulesError};
 

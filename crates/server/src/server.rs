@@ -18,15 +18,16 @@ use everview_core::{Definitions, Engine, Limits};
 
 use crate::access::Access;
 use crate::cluster::{Replica, SharedLog, check_not_in_cluster};
+use crate::everview::Everview;
 use crate::http::{Allowed, Forwarder};
 use crate::log::{CHOSEN, DefinitionsMismatch, LogKeys, SqliteLog};
 use crate::logging;
-use crate::node::DefinitionsText;
+use crate::node::{DefinitionsText, NodeSetup};
 use crate::reactions::{self, ReactionSettings};
 use crate::region::{self, Exchange, Region};
 use crate::tls::{Acceptor, Certificate, CertificateError};
 use crate::writer::NodeLog;
-use crate::{Everview, example, machine};
+use crate::{example, machine};
 use app_file::AppFile;
 pub(crate) use check::Checked;
 pub use error::ServeError;
@@ -36,20 +37,6 @@ use views_file::ViewsFile;
 
 /// Creates the engine on the thread of the views.
 pub(crate) type MakeEngine = Box<dyn FnOnce() -> Result<Engine, ServeError> + Send>;
-
-/// The deciders of commands and the views in Rust that a program adds to a node.
-pub(crate) struct NodeSetup {
-    pub(crate) register_commands: Box<dyn FnOnce(&mut CommandBus) + Send>,
-    pub(crate) make_engine: MakeEngine,
-    pub(crate) definitions: DefinitionsText,
-    /// The keys of an encrypted log.
-    pub(crate) keys: Option<Arc<LogKeys>>,
-    pub(crate) is_audited: bool,
-    pub(crate) region: Option<u8>,
-    pub(crate) max_ahead: Option<Duration>,
-    pub(crate) reactions: ReactionSettings,
-    pub(crate) memory: Option<u64>,
-}
 
 /// The settings of a node that has not started yet.
 ///
@@ -477,7 +464,7 @@ pub(crate) fn open_log(
     given: Option<&Path>,
 ) -> Result<SqliteLog, ServeError> {
     let failed = |error| ServeError::File { file: folder.display().to_string(), error };
-    crate::log::create_folder_for_owner(folder).map_err(failed)?;
+    crate::machine::create_folder_for_owner(folder).map_err(failed)?;
     check_not_in_cluster(folder)?;
     let log = SqliteLog::open_with(folder, keys)?;
     // With `--data . --views views.toml`, every change of the stored file is meant.

@@ -1,60 +1,39 @@
 //! The measurements of a node for whoever is on call: its followers, the last hour and the uptime.
 //!
 //! One task looks at the node ten times a second ([`observer`]). A write only reads the clock and
-//! adds to counters ([`answers`]). Nodes tell each other what they see in a [`Bulletin`].
+//! adds to counters ([`AnswerTimes`](crate::metrics::AnswerTimes)). Nodes tell each other what they see in a [`Bulletin`](crate::cluster::Bulletin).
 
-mod answers;
 mod followers;
+mod gauges;
 mod hour;
 mod observer;
 mod report;
 mod saved;
-mod uptime;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use everview_core::Position;
-use everview_protocol::wire::{FollowerStatus, Lag};
-use serde::{Deserialize, Serialize};
+use everview_protocol::wire::Lag;
 
 use crate::clock;
 use crate::feed::Feed;
-pub(crate) use answers::AnswerTimes;
+use crate::metrics::Uptime;
 pub(crate) use followers::{Connected, Visitor};
+pub(crate) use gauges::metrics_text;
 
 /// The measurements that a node's requests share with its observer.
 #[derive(Debug, Default)]
 pub(crate) struct Status {
     followers: followers::Followers,
     hour: Mutex<hour::Hour>,
-    uptime: Mutex<uptime::Uptime>,
+    uptime: Mutex<Uptime>,
     /// The reason why writes have not been answered for long.
     stall: Mutex<Option<String>>,
     refused: Mutex<report::Refused>,
     saved: tokio::sync::Mutex<saved::Saved>,
     /// Locked by the observer. A program may listen at several addresses, and each starts one.
     seat: tokio::sync::Mutex<()>,
-}
-
-/// The news that a node sends the others once a second. The first release ignores it, and sends none.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct Bulletin {
-    pub(crate) node: String,
-    /// The position of its views.
-    position: u64,
-    write_trouble: Option<String>,
-    trouble: Option<String>,
-    /// The number of its followers, and as many of them as fit, those furthest behind first.
-    connected: u64,
-    followers: Vec<FollowerStatus>,
-    /// For each node that is down, the number of followers that have come since.
-    arrived: Vec<(String, u64)>,
-    /// The writes that it has answered since its last bulletin.
-    answers: answers::Counts,
-    /// The end of the uptime that it knows.
-    uptime: uptime::Uptime,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

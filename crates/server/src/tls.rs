@@ -17,7 +17,7 @@ use tokio_rustls::rustls::server::{ClientHello, ParsedCertificate, ResolvesServe
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::{self, InconsistentKeys, RootCertStore};
 
-use crate::log::for_owner;
+use crate::machine::for_owner;
 use crate::watched::{Files, Watched};
 pub(crate) use acceptor::Acceptor;
 pub(crate) use trust::{Check, Trust, with_hint};

@@ -34,7 +34,6 @@ use tokio::sync::{oneshot, watch};
 
 use crate::feed::Commit;
 use crate::log::LogError;
-use crate::server::ServeError;
 use crate::slices::{Relations, Slices};
 pub(crate) use archive::Archive;
 pub(crate) use budget::MemoryBudget;
@@ -124,10 +123,10 @@ pub(crate) struct Views {
 impl Views {
     /// Starts the thread, which creates the engine and folds the log into it. The thread ends when
     /// the last `Views` is dropped.
-    pub(crate) fn start(
+    pub(crate) fn start<E: From<LogError> + Send + 'static>(
         archive: Archive,
-        make: impl FnOnce() -> Result<Engine, ServeError> + Send + 'static,
-    ) -> Result<(Self, thread::JoinHandle<()>), ServeError> {
+        make: impl FnOnce() -> Result<Engine, E> + Send + 'static,
+    ) -> Result<(Self, thread::JoinHandle<()>), E> {
         let (messages, received) = mpsc::channel();
         let (sender, state) = watch::channel(ViewsState::default());
         let (alive, begun) = mpsc::channel::<()>();

@@ -3,9 +3,13 @@
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::time::Duration;
 use std::{fs, io};
 
 use crate::logging;
+
+/// How often watched files, and the rights of running responses, are checked.
+pub(crate) const CHECK_PAUSE: Duration = Duration::from_secs(2);
 
 /// A value that is read from some files.
 #[derive(Debug)]

@@ -11,6 +11,7 @@ mod group;
 mod memo;
 mod own;
 mod precondition;
+mod region_clock;
 mod rights;
 mod rows;
 mod rules;
@@ -18,7 +19,6 @@ mod shared;
 mod trial;
 mod user;
 
-use std::collections::BTreeSet;
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, mpsc};
 use std::thread;
@@ -27,25 +27,23 @@ use std::time::{Duration, Instant};
 use everview_core::command::{CommandBus, DispatchError, Envelope, Need, Outcome};
 use everview_core::json::Json;
 use everview_core::{EventParser, Limits, NewEvent, Position, RefuseReason};
-use everview_protocol::wire::{AUDIT_STREAM, EventStamp};
+use everview_protocol::wire::EventStamp;
 use opentelemetry::Context;
 use tokio::sync::{oneshot, watch};
 
 use crate::cluster::{Cluster, Replica};
-use crate::feed::Commit;
-use crate::log::{ERASED_STREAM, EventLog, Histories, LogError, LogReader, OWN_SOURCE};
-use crate::metrics::Metrics;
-use crate::node::module_of;
-use crate::region::RegionClock;
+use crate::feed::Publish;
+use crate::log::memo::module_of;
+use crate::log::{EventLog, LogError, LogReader, is_reserved};
+use crate::metrics::{AnswerTimes, Metrics};
 use crate::rules::{Rules, RulesStatus, SlowTurn};
 use crate::slices::Slice;
-use crate::status::AnswerTimes;
 use crate::views::Views;
 use erasure::{Erase, Erased};
 use group::Group;
-pub(crate) use memo::{MemoReader, key_of as memo_key};
 use own::OwnLog;
 pub(crate) use precondition::{Precondition, Versions};
+use region_clock::RegionClock;
 pub(crate) use rows::NeededRow;
 use rows::WriterViews;
 pub(crate) use shared::ClusterJob;
@@ -237,33 +235,6 @@ pub(crate) enum CommandShape {
     Schema(serde_json::Value),
 }
 
-/// A change of the log.
-pub(crate) enum LogChange {
-    Appended(Arc<Commit>),
-    /// A term has begun, and the log has these histories now.
-    Term(Histories),
-    /// Events of the past have changed, and the log has these histories and this head now.
-    Rewritten {
-        histories: Histories,
-        head: Position,
-        /// The new names of the streams, if their erasure is all that has changed.
-        erased: BTreeSet<String>,
-    },
-}
-
-impl LogChange {
-    pub(crate) fn rewritten(log: &dyn EventLog, erased: impl IntoIterator<Item = String>) -> Self {
-        Self::Rewritten {
-            histories: Histories::of(log),
-            head: log.head(),
-            erased: erased.into_iter().collect(),
-        }
-    }
-}
-
-/// Called with each change, before the requests are answered.
-pub(crate) type Publish = Box<dyn FnMut(LogChange) + Send>;
-
 /// Returns an event as it will be read back, and its line of JSON.
 pub(crate) fn as_line(event: &NewEvent) -> Result<(NewEvent, String), RefuseReason> {
     // Outside of strings, JSON may have a space for a line end.
@@ -290,8 +261,7 @@ fn check_length(json: &str) -> Result<(), RefuseReason> {
 
 /// Returns an error for the streams and the source that only a node itself writes.
 pub(crate) fn check_unreserved(name: &str) -> Result<(), WriteError> {
-    let is_reserved = [AUDIT_STREAM, OWN_SOURCE].contains(&name) || name.starts_with(ERASED_STREAM);
-    if is_reserved { Err(WriteError::Reserved(name.into())) } else { Ok(()) }
+    if is_reserved(name) { Err(WriteError::Reserved(name.into())) } else { Ok(()) }
 }
 
 /// The log that a node writes to.

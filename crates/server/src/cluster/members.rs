@@ -11,10 +11,10 @@ use everview_core::Epoch;
 use everview_protocol::wire::{ClusterReport, Liveness, MemberReport, MemberRole, StoreStatus};
 use serde::{Deserialize, Serialize};
 
+use super::Bulletin;
 use super::Mode;
 use super::erasures::{ClusterErasures, ErasureNotice};
 use crate::log::LogError;
-use crate::status::Bulletin;
 
 /// The longest that a node leaves the next entry to one that was refused before.
 const TURN: Duration = Duration::from_millis(100);

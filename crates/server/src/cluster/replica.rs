@@ -23,15 +23,16 @@ use tokio::sync::watch;
 use super::entry::{Change, Entry, EntryHash, Wrapping, hash, read_or_skip};
 use super::members::{Members, Notice, timing};
 use super::store::{Placing, StoreAddress};
-use super::{COPY, Cluster, SharedLog, check_has_no_own_log};
+use super::{Cluster, SharedLog, check_has_no_own_log};
 use crate::clock;
+use crate::feed::Publish;
 use crate::log::{
-    Draft, ErasedStreams, EventLog, LogError, LogKeys, Remembered, SqliteLog, new_term,
+    COPY, Draft, ErasedStreams, EventLog, LogError, LogKeys, Remembered, SECRETS, SqliteLog,
+    new_term,
 };
 use crate::logging;
 use crate::tls::Certificate;
 use crate::traces::Spans;
-use crate::writer::Publish;
 use apply::Mark;
 use connection::StoreConnection;
 pub(crate) use start::Copied;
@@ -120,7 +121,7 @@ impl Replica {
             Arc::new(Cluster { members: members.into(), definitions, writer: OnceLock::new() });
         let mut store = StoreConnection::new(address, Wrapping(keys.clone()), &cluster)?;
         let has_copy = SqliteLog::is_in(&folder.join(COPY))
-            && (keys.is_none() || folder.join(COPY).join(super::SECRETS).exists());
+            && (keys.is_none() || folder.join(COPY).join(SECRETS).exists());
         let patience =
             if has_copy && progress.is_some() { Patience::ToServeCopy } else { Patience::ToStart };
         let reached = patience.run(|| {
@@ -351,7 +352,7 @@ fn open_copy(folder: &Path, keys: Option<Arc<LogKeys>>) -> Result<SqliteLog, Log
             let aside = folder.join(format!("unreadable-{}", clock::now().millis()));
             fs::rename(&copy, &aside)?;
             // No erasure would reach them there. A log that is not encrypted has none.
-            let _ = fs::remove_file(aside.join(super::SECRETS));
+            let _ = fs::remove_file(aside.join(SECRETS));
             logging::error!("the log is copied anew; the old copy is in {}", aside.display());
             SqliteLog::open_copy(&copy, keys)
         }

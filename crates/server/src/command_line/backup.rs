@@ -4,9 +4,10 @@ use std::fs;
 use std::path::PathBuf;
 
 use super::serve::usual_folder;
-use super::{eprint_line, source};
+use super::source;
 use crate::cluster::check_not_in_cluster;
 use crate::log::{CHOSEN, LogError, LogKeys, Moment, REPLACED, SqliteLog, restore};
+use crate::logging::eprint_line;
 use crate::views::PointInTime;
 
 /// The options of `everview backup`.

@@ -5,8 +5,7 @@ use std::path::PathBuf;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
-use super::eprint_line;
-use super::output::printable;
+use crate::logging::{eprint_line, printable};
 use crate::tls::{CertificateError, client};
 
 /// Destroy the keys of subjects, so that nobody can read their events again. This cannot be undone

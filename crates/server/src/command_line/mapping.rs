@@ -3,6 +3,8 @@
 use everview_core::json::Json;
 use everview_core::{Format, Mapping, sample};
 
+use crate::logging::printable;
+
 /// How many records at the start of a file are used to recognise its fields.
 const SAMPLED_RECORDS: usize = 20;
 
@@ -129,7 +131,7 @@ fn fields_hint(record: &str) -> String {
         let names: Vec<String> = json.members().map(|(name, _)| name.into_owned()).collect();
         names.join(", ")
     });
-    format!(". The fields are: {}", super::output::printable(&fields.unwrap_or_default()))
+    format!(". The fields are: {}", printable(&fields.unwrap_or_default()))
 }
 
 /// Quotes a word for a shell if needed.
@@ -138,5 +140,5 @@ fn shell_word(word: &str) -> String {
     if word.chars().all(is_plain) {
         return word.to_owned();
     }
-    format!("'{}'", super::output::printable(word).replace('\'', r"'\''"))
+    format!("'{}'", printable(word).replace('\'', r"'\''"))
 }

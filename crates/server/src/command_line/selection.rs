@@ -2,9 +2,9 @@
 
 use everview_core::{Engine, Read};
 
-use super::eprint_line;
-use super::output::{Listing, printable};
 use super::replay::ReplayError;
+use crate::logging::{eprint_line, printable};
+use crate::output::Listing;
 
 /// A query over the one view that is written.
 #[derive(Debug, clap::Args)]

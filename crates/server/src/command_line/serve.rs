@@ -13,12 +13,12 @@ use everview_core::orders::{self, Orders};
 use everview_protocol::definitions::span;
 
 use super::budget::BudgetOption;
-use super::output::printable;
 use super::settings::{self, ServeSettings};
-use super::{Arguments, Command, eprint_line};
+use super::{Arguments, Command};
 use crate::cluster::SharedLog;
 use crate::logging;
 use crate::logging::stderr::{LineFormat, LineLevel, Lines};
+use crate::logging::{eprint_line, printable};
 use crate::region::Region;
 use crate::server::{Checked, ServeError, Server};
 use crate::traces::Export;

@@ -4,11 +4,9 @@ use std::path::{Path, PathBuf};
 
 use everview_protocol::wire::transaction::is_marked;
 
-use super::eprint_line;
-use super::output::printable;
 use super::progress::counted;
-use crate::cluster::{COPY, SECRETS};
-use crate::log::{Locations, LogError, LogKeys, Moment, SourceLog, SqliteLog};
+use crate::log::{COPY, Locations, LogError, LogKeys, Moment, SECRETS, SourceLog, SqliteLog};
+use crate::logging::{eprint_line, printable};
 use crate::views::PointInTime;
 
 /// The option that names the secrets of an encrypted log.

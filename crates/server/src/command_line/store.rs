@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use tempfile::TempDir;
 
-use crate::cluster::{COPY, Replica, SharedLog};
-use crate::log::{LogError, LogKeys};
+use crate::cluster::{Replica, SharedLog};
+use crate::log::{COPY, LogError, LogKeys};
 use crate::tls;
 
 /// The beginning of the names of temporary folders.

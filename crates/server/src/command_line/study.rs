@@ -12,8 +12,8 @@ use everview_cluster::study::{
     self, Configuration, ConfigurationError, Load, Rates, Recovery, Study, StudyConfig,
 };
 
-use super::eprint_line;
 use super::progress::Progress;
+use crate::logging::eprint_line;
 use rate::RateAssignment;
 
 /// The options of `everview study`.

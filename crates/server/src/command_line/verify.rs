@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use everview_protocol::definitions;
 
-use super::eprint_line;
 use super::progress::{Bar, counted};
 use super::serve::usual_folder;
 use super::source::{self, SecretsOption};
 use super::store::StoreOptions;
 use crate::log::{DefinitionsMismatch, LogError, LogKeys, SourceLog, SqliteLog};
+use crate::logging::eprint_line;
 
 /// The options of `everview verify`.
 #[derive(Debug, clap::Args)]

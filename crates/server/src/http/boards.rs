@@ -21,6 +21,7 @@ use super::guard::Caller;
 use super::{Problem, to_its_end};
 use crate::clock;
 use crate::log::LogError;
+use crate::log::memo::BOARDS;
 use crate::node::Node;
 use crate::views::PointInTime;
 use crate::writer::Writer;
@@ -35,34 +36,17 @@ const SAVES_A_MINUTE: u64 = 60;
 const ROWS: u64 = 100_000;
 const CURVES_TIME: Duration = Duration::from_millis(150);
 
-pub(crate) fn name_of(version: u64) -> String {
-    format!("boards/{version}")
-}
-
 /// Returns the text of a version, if it was saved.
 async fn text_of(writer: &Writer, version: u64) -> Result<Option<String>, Problem> {
-    Ok(writer.memos(vec![name_of(version)]).await?.pop().flatten())
+    Ok(writer.memos(vec![BOARDS.name(version)]).await?.pop().flatten())
 }
 
 async fn saved(writer: &Writer, version: u64) -> Result<SavedBoards, Problem> {
     let Some(text) = text_of(writer, version).await? else { return Ok(SavedBoards::default()) };
     serde_json::from_str(&text).map_err(|error| {
-        let detail = format!("the memo `{}` cannot be read: {error}", name_of(version));
+        let detail = format!("the memo `{}` cannot be read: {error}", BOARDS.name(version));
         LogError::Corrupt { detail }.into()
     })
-}
-
-/// Returns the number of saves that this node's log has.
-async fn last_version(writer: &Writer) -> Result<u64, Problem> {
-    let (mut known, mut missing) = (0, None);
-    while missing != Some(known + 1) {
-        let version = missing.map_or(2 * known + 1, |missing: u64| missing.midpoint(known));
-        match text_of(writer, version).await? {
-            Some(_) => known = version,
-            None => missing = Some(version),
-        }
-    }
-    Ok(known)
 }
 
 fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
@@ -81,7 +65,8 @@ fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
     responses((status = 200, description = "The boards; none, and version 0, before the first save", body = Value))
 )]
 pub(super) async fn read(State(node): State<Arc<Node>>) -> Result<Json<SavedBoards>, Problem> {
-    Ok(Json(saved(&node.writer, last_version(&node.writer).await?).await?))
+    let version = node.writer.last_memo(BOARDS).await?.map_or(0, |(version, _)| version);
+    Ok(Json(saved(&node.writer, version).await?))
 }
 
 /// Replaces all boards, unless somebody else has saved since `version`.
@@ -114,7 +99,7 @@ pub(super) async fn save(
         let detail = format!("expected at most {SAVES_A_MINUTE} saves a minute; try again later");
         return Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "boards-too-often", detail));
     }
-    let memo = (name_of(next.version), json!(next).to_string());
+    let memo = (BOARDS.name(next.version), json!(next).to_string());
     let follows = version == 0 || text_of(&node.writer, version).await?.is_some();
     let add = async move { Ok::<_, Problem>(follows && node.writer.add_memos(vec![memo]).await?) };
     if to_its_end(add).await?? {

@@ -19,9 +19,10 @@ use serde::Deserialize;
 
 use super::problem::DiscreetBody;
 use super::{Problem, event_stream, slice};
-use crate::access::{Access, CHECK_PAUSE, Expiry, Identity, Need, Refusal, Taken};
+use crate::access::{Access, Expiry, Identity, Need, Refusal, Taken};
 use crate::node::{Node, RefusedRequest};
 use crate::slices::{Reach, Slice};
+use crate::watched::CHECK_PAUSE;
 
 /// The cookie with the API key of a browser. Scripts cannot read it.
 const COOKIE: &str = "everview";

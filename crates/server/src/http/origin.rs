@@ -18,7 +18,6 @@ use axum::response::{IntoResponse as _, Response};
 
 use super::Problem;
 use crate::cluster::Cluster;
-use crate::server::ServeError;
 
 /// The host names and origins that a node accepts besides its own.
 #[derive(Debug, Clone, Default)]
@@ -35,12 +34,18 @@ const READ: &str = "etag, everview-cursor, everview-digest, everview-next, everv
                     everview-user, ratelimit, \
                     ratelimit-policy, retry-after, www-authenticate";
 
+/// An allowed origin or host name that is none.
+#[derive(Debug)]
+pub(crate) struct InvalidAllowed {
+    pub(crate) expected: &'static str,
+    pub(crate) found: String,
+}
+
 impl Allowed {
     /// Returns the names and origins as browsers write them.
-    pub(crate) fn checked(&self) -> Result<Self, ServeError> {
+    pub(crate) fn checked(&self) -> Result<Self, InvalidAllowed> {
         let is_host = |host: &str| !host.is_empty() && !host.contains(['/', '*', ',', ' ']);
-        let refusal =
-            |expected, found: &String| ServeError::Allowed { expected, found: found.clone() };
+        let refusal = |expected, found: &String| InvalidAllowed { expected, found: found.clone() };
         let hosts = self.hosts.iter().map(|host| {
             let name = if host.parse::<IpAddr>().is_ok() { host } else { name_of(host) };
             let name = (is_host(host) && is_host(name)).then(|| name.to_owned());

@@ -15,8 +15,9 @@ use super::Problem;
 use super::guard::{Caller, Limited};
 use crate::feed::cursor_at;
 use crate::node::{Action, Node};
+use crate::region;
+use crate::status::metrics_text;
 use crate::writer::ClusterJob;
-use crate::{metrics, region};
 
 /// Returns 200 while the process answers.
 #[utoipa::path(get, path = "/healthz", responses((status = 200, description = "The process answers", body = String)))]
@@ -128,7 +129,7 @@ pub(super) async fn lead(
 )]
 pub(super) async fn metrics(State(node): State<Arc<Node>>) -> Response {
     let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-    ([(header::CONTENT_TYPE, kind)], metrics::text(&node).await).into_response()
+    ([(header::CONTENT_TYPE, kind)], metrics_text(&node).await).into_response()
 }
 
 /// Returns a snapshot of the views, so that clients with the same definitions need not read all

@@ -15,8 +15,8 @@ use utoipa::IntoParams;
 
 use super::guard::Within;
 use super::{Problem, group_rows};
-use crate::command_line::output::{self, Listing, json as rows};
 use crate::node::Node;
+use crate::output::{self, Listing, json as rows};
 use crate::slices::matches;
 use crate::views::{NotInLog, PastError, PointInTime, notices};
 

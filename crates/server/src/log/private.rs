@@ -1,31 +1,7 @@
-//! Files and folders that only their owner can read. Other users of the machine would otherwise get
-//! around the access file.
+//! Closes the data folders of earlier releases to other users.
 
-use std::fs::{self, DirBuilder, DirEntry, OpenOptions};
-use std::io::{self, Write as _};
+use std::fs::{self, DirEntry};
 use std::path::Path;
-
-/// Returns the options for a file that only its owner can read.
-pub(crate) fn for_owner() -> OpenOptions {
-    let mut options = OpenOptions::new();
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options
-}
-
-/// Writes a file that only its owner can read.
-pub(crate) fn write_for_owner(file: &Path, bytes: &[u8]) -> io::Result<()> {
-    for_owner().write(true).create(true).truncate(true).open(file)?.write_all(bytes)
-}
-
-/// Creates a folder that only its owner can open, and the folders above it. One that exists stays
-/// as it is.
-pub(crate) fn create_folder_for_owner(folder: &Path) -> io::Result<()> {
-    let mut builder = DirBuilder::new();
-    #[cfg(unix)]
-    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-    builder.recursive(true).create(folder)
-}
 
 /// Closes the files in a data folder that all users can read, as earlier releases wrote them. The
 /// folder itself may hold other things, and stays as it is.

@@ -13,8 +13,7 @@ use tracing_subscriber::filter::{dynamic_filter_fn, filter_fn};
 use tracing_subscriber::fmt;
 use tracing_subscriber::layer::{Layer as _, SubscriberExt as _};
 
-use crate::command_line::eprint_line;
-use crate::command_line::output::printable;
+use crate::logging::{eprint_line, printable};
 
 /// The most lines that wait for a reader of standard error. Further ones are only counted.
 const WAITING_LINES: usize = 4_096;

@@ -97,7 +97,7 @@ impl Requests {
         self.paces.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn register(&self, registry: &mut Registry) {
+    pub(crate) fn register(&self, registry: &mut Registry) {
         for status in STATUSES {
             drop(self.failed.get_or_create(&[("status", status)]));
         }

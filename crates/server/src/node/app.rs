@@ -2,18 +2,14 @@
 
 use std::sync::Arc;
 
-use everview_protocol::definitions::{DefinitionsError, NO_APP, app_of};
+use everview_protocol::definitions::DefinitionsError;
 use everview_protocol::release::check_keeps_rules;
 
 use super::{Node, ReplaceError};
-use crate::rules::{AppDescription, AppModule, RulesError, head_memo};
+use crate::log::memo::{head_memo, module_of};
+use crate::rules::{AppDescription, AppModule, RulesError};
 use crate::views::Stopped;
 use crate::writer::WriteError;
-
-/// Returns the hash of the module that definitions name.
-pub(crate) fn module_of(definitions: &str) -> Option<String> {
-    app_of(definitions).filter(|app| app != NO_APP)
-}
 
 impl Node {
     /// Checks a module and stores it. Returns the definitions that put it to use.

@@ -13,12 +13,12 @@ use everview_protocol::definitions::{self, ANY_STREAM, DefinitionsError, reactio
 use everview_protocol::proposal::propose;
 use everview_protocol::release::{HiddenPart, Release, check_keeps_hidden, removed_parts};
 
-use super::{Action, Node, Publication, module_of};
+use super::{Action, Node, Publication};
 use crate::cluster::Cluster;
+use crate::log::memo::module_of;
 use crate::log::{CHOSEN, LogError, LogKeys, PROPOSED};
 use crate::logging;
 use crate::rules::RulesError;
-use crate::server::ServeError;
 use crate::views::Stopped;
 use crate::writer::{ClusterJob, WriteError};
 
@@ -58,6 +58,15 @@ pub(crate) enum ReplaceError {
     Overtaken,
 }
 
+/// A definitions file that cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DefinitionsFileError {
+    #[error("{file}: {error}")]
+    Unreadable { file: String, error: io::Error },
+    #[error("{file}: {error}")]
+    Invalid { file: String, error: DefinitionsError },
+}
+
 impl DefinitionsText {
     fn new(text: String, are_proposed: bool) -> Self {
         let mut parsed = definitions::parse(&text).unwrap_or_default();
@@ -87,7 +96,7 @@ impl DefinitionsText {
         file: Option<(&Path, &str)>,
         first: Option<String>,
         keys: Option<&LogKeys>,
-    ) -> Result<(Self, Definitions), ServeError> {
+    ) -> Result<(Self, Definitions), DefinitionsFileError> {
         let (chosen, proposed) = (folder.join(CHOSEN), folder.join(PROPOSED));
         let (text, name, are_proposed) = if let Some((path, text)) = file {
             (text.into(), path.display().to_string(), false)
@@ -101,12 +110,15 @@ impl DefinitionsText {
             (ANY_STREAM.into(), "the first definitions".into(), true)
         };
         let definitions = definitions::parse(&text)
-            .map_err(|error| ServeError::Definitions { file: name.clone(), error })?;
+            .map_err(|error| DefinitionsFileError::Invalid { file: name.clone(), error })?;
         Ok((Self::new(text, are_proposed), definitions))
     }
 
     /// Returns the text of a definitions file.
-    pub(crate) fn of_file(path: &Path, keys: Option<&LogKeys>) -> Result<String, ServeError> {
+    pub(crate) fn of_file(
+        path: &Path,
+        keys: Option<&LogKeys>,
+    ) -> Result<String, DefinitionsFileError> {
         read(path, keys)
     }
 
@@ -173,14 +185,15 @@ pub(crate) fn check_for_regions(definitions: &Definitions) -> Result<(), Definit
 }
 
 /// Reads definitions that a node has encrypted, or that somebody wrote.
-fn read(path: &Path, keys: Option<&LogKeys>) -> Result<String, ServeError> {
+fn read(path: &Path, keys: Option<&LogKeys>) -> Result<String, DefinitionsFileError> {
     let text = |bytes: Vec<u8>| {
         let opened = keys.and_then(|keys| keys.open_whole(0, &bytes));
         text_of(&opened.unwrap_or(bytes)).ok_or_else(|| io::Error::other("it is not text"))
     };
-    fs::read(path)
-        .and_then(text)
-        .map_err(|error| ServeError::File { file: path.display().to_string(), error })
+    fs::read(path).and_then(text).map_err(|error| DefinitionsFileError::Unreadable {
+        file: path.display().to_string(),
+        error,
+    })
 }
 
 impl Node {
@@ -440,7 +453,7 @@ impl Node {
         let sealed = sealed.transpose().map_err(io::Error::other)?;
         let file = folder.join(name);
         let new = file.with_extension("toml.new");
-        crate::log::write_for_owner(&new, sealed.as_deref().unwrap_or(text.as_bytes()))?;
+        crate::machine::write_for_owner(&new, sealed.as_deref().unwrap_or(text.as_bytes()))?;
         fs::File::open(&new)?.sync_all()?;
         fs::rename(new, file)
     }

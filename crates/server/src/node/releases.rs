@@ -12,9 +12,9 @@ use everview_protocol::release::{Release, Releases, check_keeps_hidden, removed_
 
 use super::{DefinitionsText, Node, ReplaceError};
 use crate::clock;
-use crate::log::LogError;
+use crate::log::memo::{VERSIONS, last_release, read_release, text_memo};
 use crate::logging;
-use crate::writer::{ClusterJob, MemoReader, Versions, WriteError};
+use crate::writer::{ClusterJob, Versions, WriteError};
 
 /// The most bytes of a text that is kept. A longer one is listed, but cannot be rolled back to.
 pub(crate) const KEPT_BYTES: usize = 1 << 20;
@@ -81,38 +81,8 @@ impl InUse {
     }
 }
 
-pub(crate) fn version_memo(version: u64) -> String {
-    format!("definitions/{version}")
-}
-
-pub(crate) fn text_memo(hash: &str) -> String {
-    format!("definitions/text/{hash}")
-}
-
 fn hash_of(text: &str) -> String {
     blake3::hash(text.as_bytes()).to_string()
-}
-
-fn read(memo: &str) -> Result<Release, LogError> {
-    let corrupt = |error| LogError::Corrupt {
-        detail: format!("a version of the definitions cannot be read: {error}"),
-    };
-    serde_json::from_str(memo).map_err(corrupt)
-}
-
-/// Returns the last version that is recorded.
-pub(crate) fn last_release(memo: &mut MemoReader<'_>) -> Result<Option<Release>, LogError> {
-    let mut last = 0;
-    let mut missing = None;
-    let mut record = None;
-    while missing != Some(last + 1) {
-        let version = missing.map_or(2 * last + 1, |missing: u64| missing.midpoint(last));
-        match memo(&version_memo(version))? {
-            Some(found) => (last, record) = (version, Some(found)),
-            None => missing = Some(version),
-        }
-    }
-    record.as_deref().map(read).transpose()
 }
 
 /// Returns a version of which only the text is known.
@@ -211,7 +181,7 @@ impl Node {
             let job = ClusterJob::Replace {
                 text: text.into(),
                 replaced: in_use.text,
-                next_memo: version_memo(next),
+                next_memo: VERSIONS.name(next),
             };
             match self.writer.in_cluster(job).await {
                 Err(WriteError::Precondition { .. }) => has_waited = false,
@@ -253,7 +223,7 @@ impl Node {
     /// failure is only printed.
     async fn add_release(&self, release: Release, text: &str) {
         let memo = serde_json::to_string(&release).unwrap_or_default();
-        let memo = (version_memo(release.version), memo);
+        let memo = (VERSIONS.name(release.version), memo);
         let text = (text.len() <= KEPT_BYTES).then(|| (text_memo(&release.hash), text.to_owned()));
         let adding = async {
             let both = text.into_iter().chain([memo.clone()]).collect();
@@ -269,8 +239,8 @@ impl Node {
     }
 
     async fn release(&self, version: u64) -> Result<Option<Release>, WriteError> {
-        let memo = self.writer.memos(vec![version_memo(version)]).await?.pop().flatten();
-        Ok(memo.as_deref().map(read).transpose()?)
+        let memo = self.writer.memos(vec![VERSIONS.name(version)]).await?.pop().flatten();
+        Ok(memo.as_deref().map(read_release).transpose()?)
     }
 
     async fn now_in_use(&self) -> Result<InUse, WriteError> {
@@ -282,11 +252,12 @@ impl Node {
     pub(crate) async fn releases(&self, before: u64) -> Result<Releases, WriteError> {
         let in_use = self.now_in_use().await?;
         let end = before.min(in_use.last + 1);
-        let names = (end.saturating_sub(PAGE)..end).rev().map(version_memo).collect();
+        let names =
+            (end.saturating_sub(PAGE)..end).rev().map(|version| VERSIONS.name(version)).collect();
         let memos = self.writer.memos(names).await?;
         let unrecorded = in_use.unrecorded().filter(|_| in_use.version < before);
         let unrecorded = unrecorded.map(|text| Ok(anonymous(in_use.version, text)));
-        let recorded = memos.iter().flatten().map(|memo| read(memo));
+        let recorded = memos.iter().flatten().map(|memo| read_release(memo));
         let mut releases = Releases::default();
         releases.in_use = in_use.version;
         releases.versions = unrecorded.into_iter().chain(recorded).collect::<Result<_, _>>()?;

@@ -16,9 +16,9 @@ use ureq::Agent;
 use super::ledger::{Id, Work};
 use super::look::Columns;
 use crate::clock;
-use crate::command_line::output::json::{push_row, quoted};
 use crate::log::LogError;
 use crate::node::Node;
+use crate::output::json::{push_row, quoted};
 use crate::writer::{Dispatch, NeededRow, Precondition, WriteError};
 
 /// The name that the events of a reaction's command have as their cause.

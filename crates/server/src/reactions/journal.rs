@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ledger::{Ledger, LedgerChange};
 use crate::log::LogError;
+use crate::log::memo::JOURNAL;
 use crate::node::Node;
 use crate::writer::{WriteError, Writer};
 
@@ -55,34 +56,23 @@ pub(super) struct Journal {
     seed: Option<Vec<u8>>,
 }
 
-fn name_of(number: u64) -> String {
-    format!("reactions/{number}")
-}
-
 fn corrupt(name: &str, error: &dyn std::fmt::Display) -> WriteError {
     LogError::Corrupt { detail: format!("the memo `{name}` cannot be read: {error}") }.into()
 }
 
 /// Returns the records from a number on, up to the first that is missing.
 async fn records(writer: &Writer, first: u64, most: u64) -> Result<Vec<JournalRecord>, WriteError> {
-    let texts = writer.memos((first..first + most).map(name_of).collect()).await?;
+    let texts = writer.memos((first..first + most).map(|it| JOURNAL.name(it)).collect()).await?;
     let read = |(number, text): (u64, String)| {
-        serde_json::from_str(&text).map_err(|error| corrupt(&name_of(number), &error))
+        serde_json::from_str(&text).map_err(|error| corrupt(&JOURNAL.name(number), &error))
     };
     (first..).zip(texts.into_iter().map_while(|text| text)).map(read).collect()
 }
 
 /// Returns the number of the record at which a reader begins.
 async fn beginning(writer: &Writer) -> Result<u64, WriteError> {
-    let (mut known, mut missing, mut from) = (0, None, 1);
-    while missing != Some(known + 1) {
-        let number = missing.map_or(2 * known + 1, |missing: u64| missing.midpoint(known));
-        match records(writer, number, 1).await?.pop() {
-            Some(record) => (known, from) = (number, record.from),
-            None => missing = Some(number),
-        }
-    }
-    Ok(from)
+    let Some((last, _)) = writer.last_memo(JOURNAL).await? else { return Ok(1) };
+    Ok(records(writer, last, 1).await?.pop().map_or(1, |record| record.from))
 }
 
 impl Journal {
@@ -181,7 +171,7 @@ impl Journal {
 
     async fn add(&mut self, writer: &Writer, record: JournalRecord) -> Result<bool, WriteError> {
         let text = serde_json::to_string(&record).map_err(|error| LogError::Other(error.into()))?;
-        let is_added = writer.add_memos(vec![(name_of(self.last + 1), text)]).await?;
+        let is_added = writer.add_memos(vec![(JOURNAL.name(self.last + 1), text)]).await?;
         if is_added {
             (self.worker, self.from) = (record.worker, record.from);
             (self.last, self.length) = (self.last + 1, self.length + record.changes.len());

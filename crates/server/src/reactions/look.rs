@@ -17,8 +17,8 @@ use super::ledger::Id;
 use super::missing::MissingRows;
 use super::settings::Unfit;
 use super::transaction::OpenTransaction;
-use crate::command_line::output::json::push_value;
 use crate::log::ERASED_STREAM;
+use crate::output::json::push_value;
 use crate::views::Past;
 
 /// How long the views follow events before other tasks get their turn.

@@ -18,8 +18,8 @@ use super::journal::Journal;
 use super::ledger::{Id, Ledger, LedgerChange, OUTCOMES, Outcome, STATES, Work, WorkState};
 use super::look::{Columns, locate};
 use super::settings::secret_of;
-use crate::command_line::output::json::{push_row, quoted};
 use crate::node::Node;
+use crate::output::json::{push_row, quoted};
 use crate::writer::{ClusterJob, WriteError};
 
 /// The numbers of all reactions.

@@ -7,8 +7,6 @@ use base64::prelude::BASE64_STANDARD;
 use everview_protocol::definitions::reactions::{Reaction, ReactionAction};
 use url::Url;
 
-use crate::server::ServeError;
-
 /// The beginning of a secret in Standard Webhooks.
 const SECRET_PREFIX: &str = "whsec_";
 
@@ -36,15 +34,21 @@ impl Default for ReactionSettings {
     }
 }
 
+/// A host or a secret that is none.
+#[derive(Debug)]
+pub(crate) enum InvalidSetting {
+    Host(String),
+    Secret,
+}
+
 impl ReactionSettings {
     /// Returns an error for a host or a secret that is none.
-    pub(crate) fn checked(self) -> Result<Self, ServeError> {
+    pub(crate) fn checked(self) -> Result<Self, InvalidSetting> {
         if let Some(host) = self.hosts.iter().find(|host| address_of("http", host).is_none()) {
-            let expected = "a host such as hooks.shop.example or localhost:9000";
-            return Err(ServeError::Allowed { expected, found: host.clone() });
+            return Err(InvalidSetting::Host(host.clone()));
         }
         if self.secrets.iter().any(|secret| key_of(secret).is_none()) {
-            return Err(ServeError::WebhookSecret);
+            return Err(InvalidSetting::Secret);
         }
         Ok(self)
     }

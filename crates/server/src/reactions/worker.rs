@@ -25,8 +25,8 @@ use super::look::{Look, Subscriptions};
 use super::report::Summary;
 use super::settings::key_of;
 use crate::clock;
-use crate::command_line::output::printable;
 use crate::logging;
+use crate::logging::printable;
 use crate::node::Node;
 use crate::writer::WriteError;
 

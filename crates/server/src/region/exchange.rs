@@ -17,9 +17,9 @@ use ureq::Agent;
 
 use super::Region;
 use crate::clock;
-use crate::command_line::output::printable;
 use crate::log::LogError;
 use crate::logging;
+use crate::logging::printable;
 use crate::node::Node;
 use crate::tls::client::with_key;
 use crate::tls::{CertificateError, client};

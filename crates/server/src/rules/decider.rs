@@ -16,7 +16,7 @@ use super::description::AppDescription;
 use super::kept::{Folded, KeptStates};
 use super::quickjs::HostCall;
 use super::sandbox::{CallTerms, RulesError, Sandbox};
-use crate::command_line::output::json::push_exact;
+use crate::output::json::push_exact;
 
 /// The most events that are folded in the time of a command. More get calls of their own.
 pub(crate) const FEW_EVENTS: u64 = 32;

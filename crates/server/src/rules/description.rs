@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 
 use super::module::{AppModule, ModulePlace};
 use super::sandbox::{Abandoned, RulesError, Sandbox};
-use crate::writer::check_unreserved;
+use crate::log::is_reserved;
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct AppDescription {
@@ -65,7 +65,12 @@ impl AppDescription {
         let description: Self =
             serde_json::from_str(&json).map_err(|error| failed(None, error.to_string()))?;
         for DeciderDescription { source, evolve, .. } in &description.deciders {
-            check_unreserved(source).map_err(|error| failed(Some(*evolve), error.to_string()))?;
+            if is_reserved(source) {
+                let problem = format!(
+                    "only the node itself writes events of `{source}`: choose another name"
+                );
+                return Err(failed(Some(*evolve), problem));
+            }
         }
         let mut names = BTreeSet::new();
         if let Some(second) = description.commands().find(|command| !names.insert(&command.name)) {

@@ -8,6 +8,7 @@ use oxc_sourcemap::SourceMap;
 use serde::{Deserialize, Serialize};
 
 use crate::log::LogError;
+use crate::log::memo::head_memo;
 
 /// The most bytes of a memo. NATS takes 1 MiB at once, unless it is set to less.
 const PART_BYTES: usize = 60 << 10;
@@ -37,11 +38,6 @@ pub(crate) struct AppModule {
 struct HeadMemo {
     name: String,
     parts: usize,
-}
-
-/// Returns the name of the memo that a stored module has.
-pub(crate) fn head_memo(hash: &str) -> String {
-    format!("app/{hash}")
 }
 
 impl AppModule {

@@ -6,9 +6,9 @@ use std::time::Duration;
 use std::{fs, io};
 
 use super::{ServeError, views_file};
-use crate::command_line::output::printable;
 use crate::log::LogError;
 use crate::logging;
+use crate::logging::printable;
 use crate::node::{Node, ReplaceError};
 use crate::rules::{Abandoned, AppDescription, AppModule, RulesError};
 use crate::writer::WriteError;

@@ -7,7 +7,10 @@ use everview_core::DefineError;
 use everview_protocol::definitions::DefinitionsError;
 
 use crate::access::AccessError;
+use crate::http::InvalidAllowed;
 use crate::log::LogError;
+use crate::node::DefinitionsFileError;
+use crate::reactions::InvalidSetting;
 use crate::tls::CertificateError;
 
 /// Why a node did not start.
@@ -92,4 +95,31 @@ pub enum ServeError {
     /// The operating system refused a thread, a socket or the like.
     #[error("the node could not be started: {0}")]
     System(io::Error),
+}
+
+impl From<DefinitionsFileError> for ServeError {
+    fn from(error: DefinitionsFileError) -> Self {
+        match error {
+            DefinitionsFileError::Unreadable { file, error } => Self::File { file, error },
+            DefinitionsFileError::Invalid { file, error } => Self::Definitions { file, error },
+        }
+    }
+}
+
+impl From<InvalidAllowed> for ServeError {
+    fn from(InvalidAllowed { expected, found }: InvalidAllowed) -> Self {
+        Self::Allowed { expected, found }
+    }
+}
+
+impl From<InvalidSetting> for ServeError {
+    fn from(setting: InvalidSetting) -> Self {
+        match setting {
+            InvalidSetting::Host(found) => {
+                let expected = "a host such as hooks.shop.example or localhost:9000";
+                Self::Allowed { expected, found }
+            }
+            InvalidSetting::Secret => Self::WebhookSecret,
+        }
+    }
 }

@@ -4,8 +4,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::Server;
-use crate::log::{LogError, LogKeys, for_owner};
+use crate::log::{LogError, LogKeys};
 use crate::machine;
+use crate::machine::for_owner;
 
 /// The keys of a log, and a warning about their place.
 type Opened = (Arc<LogKeys>, Option<String>);

@@ -10,14 +10,15 @@ use tokio::runtime::Runtime;
 use tokio::sync::{oneshot, watch};
 
 use super::ServeError;
-use crate::Everview;
-use crate::access::{Access, CHECK_PAUSE};
+use crate::access::Access;
 use crate::cluster::Copied;
+use crate::everview::Everview;
 use crate::http::{self, Allowed, Forwarder, Guard, Listener};
 use crate::logging;
 use crate::node::{Action, Node};
 use crate::reactions::Working;
 use crate::tls::{Acceptor, Certificate};
+use crate::watched::CHECK_PAUSE;
 use crate::writer::ClusterJob;
 
 /// The most connections at once, and the number of files that the log and the rest need.
@@ -127,7 +128,7 @@ impl Entrance {
         runtime.spawn(Arc::clone(node).observe());
         let views = node.views.clone();
         runtime.spawn(async move { views.print_notices().await });
-        runtime.spawn(crate::slices::sample_slices(Arc::clone(node)));
+        runtime.spawn(crate::slices::sample_slices(node.views.clone(), node.readers.clone()));
         let guard = Guard { access: access.clone(), is_encrypted: tls.is_some() };
         let (reloads, reloaded) = watch::channel(());
         runtime.spawn(read_again((access, tls), Arc::clone(node), reloaded));

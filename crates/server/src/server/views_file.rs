@@ -14,12 +14,14 @@ use tokio::sync::{oneshot, watch};
 
 use super::ServeError;
 use super::app_file::AppFile;
-use crate::command_line::output::printable;
-use crate::log::{CHOSEN, LAST_READ, LogError, LogKeys, write_for_owner};
+use crate::log::memo::{memo_key, module_of, text_memo};
+use crate::log::{CHOSEN, LAST_READ, LogError, LogKeys};
 use crate::logging;
-use crate::node::{Action, DefinitionsText, Node, Publication, module_of, text_memo};
+use crate::logging::printable;
+use crate::machine::write_for_owner;
+use crate::node::{Action, DefinitionsText, Node, Publication};
 use crate::rules::AppModule;
-use crate::writer::{ClusterJob, NodeLog, WriteError, memo_key};
+use crate::writer::{ClusterJob, NodeLog, WriteError};
 
 /// How long the start of a node waits for its module.
 const MODULE_PATIENCE: Duration = Duration::from_secs(15);

@@ -21,7 +21,7 @@ use everview_protocol::wire::SliceSum;
 use super::closing::Closed;
 use super::lists::Lists;
 use super::{Reach, Signal, matches};
-use crate::writer::check_unreserved;
+use crate::log::is_reserved;
 use catalogue::Catalogue;
 pub(crate) use erasure::GainedRight;
 pub(super) use erasure::RightsAfter;
@@ -212,7 +212,9 @@ impl Index {
         if let Some(number) = self.numbers.get(name) {
             return Some(*number);
         }
-        check_unreserved(name).ok()?;
+        if is_reserved(name) {
+            return None;
+        }
         let (name, number) = (Arc::<str>::from(name), self.streams.len());
         self.numbers.insert(Arc::clone(&name), number);
         self.streams.push(Stream { name, ..Stream::default() });
@@ -399,7 +401,7 @@ impl Index {
     /// first event.
     pub(super) fn may_write(&self, reach: &Reach, name: &str) -> bool {
         let group = self.stream(name).and_then(|stream| stream.group.as_ref());
-        matches(&reach.streams, name) && check_unreserved(name).is_ok()
+        matches(&reach.streams, name) && !is_reserved(name)
             || group.is_some_and(|group| self.groups_of(reach).contains(&**group))
     }
 

@@ -12,7 +12,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::closing::has_rights;
 use super::comparison::PageRows;
 use super::{Following, Held, Reach, Slice, SliceChange};
-use crate::node::Node;
+use crate::log::Readers;
+use crate::views::Views;
 
 /// The number of users whose slices are compared.
 const MAX_USERS: usize = 16;
@@ -67,9 +68,9 @@ impl Samples {
 }
 
 /// Compares slices after the views or the users have changed, until the node stops.
-pub(crate) async fn sample_slices(node: Arc<Node>) {
-    let slices = &node.views.slices;
-    let mut states = node.views.states();
+pub(crate) async fn sample_slices(views: Views, readers: Readers) {
+    let slices = &views.slices;
+    let mut states = views.states();
     let mut paid_until = Instant::now();
     loop {
         tokio::select! {
@@ -81,7 +82,7 @@ pub(crate) async fn sample_slices(node: Arc<Node>) {
         for reach in round {
             let start = Instant::now();
             let slice = Slice { slices: Arc::clone(slices), reach: Arc::clone(&reach) };
-            if let Some(notices) = compare(&node, slice).await {
+            if let Some(notices) = compare(&views, &readers, slice).await {
                 slices.state().samples.record(&reach, notices);
             }
             paid_until = paid_until.max(start) + start.elapsed() * PAUSE_FACTOR;
@@ -116,20 +117,24 @@ impl Sample {
 }
 
 /// Returns the notices for a slice, by view. Returns none if the slice or the log has changed meanwhile.
-async fn compare(node: &Node, slice: Slice) -> Option<BTreeMap<String, String>> {
+async fn compare(
+    views: &Views,
+    readers: &Readers,
+    slice: Slice,
+) -> Option<BTreeMap<String, String>> {
     let sampled = slice.clone();
-    let sample = node.views.run_on_latest(move |engine| Sample::take(engine, &sampled));
+    let sample = views.run_on_latest(move |engine| Sample::take(engine, &sampled));
     let Some(sample) = sample.await.ok()? else { return Some(BTreeMap::new()) };
     let streams: Vec<_> = sample.whole.missing.iter().map(|it| Arc::clone(&it.stream)).collect();
     let range = (Position::START, sample.whole.position);
-    let positions = node.readers.positions(streams.clone(), range).await.ok()?;
+    let positions = readers.positions(streams.clone(), range).await.ok()?;
     let mut wanted = Vec::new();
     for (stream, positions) in streams.iter().zip(positions) {
         wanted.extend(positions.into_iter().map(|position| (position, Arc::clone(stream))));
     }
     wanted.sort_unstable();
     let count = wanted.len();
-    let records = node.readers.at(wanted, MAX_BYTES).await.ok()?;
+    let records = readers.at(wanted, MAX_BYTES).await.ok()?;
     if records.len() < count {
         return Some(BTreeMap::new());
     }
@@ -138,5 +143,5 @@ async fn compare(node: &Node, slice: Slice) -> Option<BTreeMap<String, String>> 
         tokio::task::spawn_blocking(move || PageRows::fold(definitions, &records)).await.ok()?;
     let compared =
         move |engine: &mut Engine| sample.is_current(engine).then(|| rows.compare(engine, &slice));
-    node.views.run_on_latest(compared).await.ok()?
+    views.run_on_latest(compared).await.ok()?
 }

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use everview_protocol::wire::Sample;
 
-use super::answers::Counts;
+use crate::metrics::Counts;
 
 const HOUR_MS: u64 = 3_600_000;
 

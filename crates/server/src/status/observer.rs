@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use everview_protocol::wire::{Liveness, MemberRole};
 
-use super::answers::Counts;
 use super::report::Peer;
-use super::uptime::Uptime;
-use super::{Bulletin, lock, millis, now_ms, shortened};
+use super::{lock, millis, now_ms, shortened};
+use crate::cluster::Bulletin;
+use crate::metrics::{Counts, Uptime};
 use crate::node::Node;
 
 const TICK: Duration = Duration::from_millis(100);

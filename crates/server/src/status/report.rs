@@ -11,8 +11,8 @@ use everview_protocol::wire::{
 };
 
 use super::followers::trace;
-use super::{Bulletin, lag, lock, millis, now_ms};
-use crate::cluster::Heard;
+use super::{lag, lock, millis, now_ms};
+use crate::cluster::{Bulletin, Heard};
 use crate::node::Node;
 
 /// The most followers of its own that a node lists.

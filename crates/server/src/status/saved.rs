@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
-use super::uptime::{KEPT_MS, Uptime};
 use super::{lock, now_ms};
+use crate::log::memo::UPTIME;
+use crate::metrics::{KEPT_MS, Uptime};
 use crate::node::Node;
-use crate::writer::{WriteError, Writer};
+use crate::writer::WriteError;
 
 /// The first pause between two records, and the longest. Memos are never removed, so they are rare.
 const PAUSES: [Duration; 2] = [Duration::from_secs(30), Duration::from_mins(5)];
@@ -30,34 +31,19 @@ pub(super) struct Saved {
     until_ms: u64,
 }
 
-fn name_of(number: u64) -> String {
-    format!("uptime/{number}")
-}
-
-/// Returns the number of the last record. It is looked for each time, since a store may lose its end.
-async fn last_number(writer: &Writer) -> Result<u64, WriteError> {
-    let (mut known, mut missing) = (0, None);
-    while missing != Some(known + 1) {
-        let number = missing.map_or(2 * known + 1, |missing: u64| missing.midpoint(known));
-        match writer.memos(vec![name_of(number)]).await?.pop().flatten() {
-            Some(_) => known = number,
-            None => missing = Some(number),
-        }
-    }
-    Ok(known)
-}
-
 impl Saved {
     /// Reads the new records, the latest first, as far back as uptime is kept.
     async fn read(&mut self, node: &Node) -> Result<(), WriteError> {
-        let (last, now_ms) = (last_number(&node.writer).await?, now_ms());
+        let last = node.writer.last_memo(UPTIME).await?.map_or(0, |(number, _)| number);
+        let now_ms = now_ms();
         if last < self.last {
             *self = Self::default();
         }
         let (mut next, mut is_old) = (last, false);
         while self.last < next && !is_old {
             let before = self.last.max(next.saturating_sub(PAGE_RECORDS));
-            let texts = node.writer.memos((before + 1..=next).map(name_of).collect()).await?;
+            let texts =
+                node.writer.memos((before + 1..=next).map(|it| UPTIME.name(it)).collect()).await?;
             // The time of a record that cannot be read stays unknown.
             let records = texts.iter().flatten().filter_map(|it| serde_json::from_str(it).ok());
             let records: Vec<Uptime> = records.collect();
@@ -82,7 +68,7 @@ impl Saved {
             return Ok(());
         }
         let text = serde_json::to_string(&record).unwrap_or_default();
-        if node.writer.add_memos(vec![(name_of(self.last + 1), text)]).await? {
+        if node.writer.add_memos(vec![(UPTIME.name(self.last + 1), text)]).await? {
             (self.last, self.until_ms) = (self.last + 1, record.end());
         }
         Ok(())

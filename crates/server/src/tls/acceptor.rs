@@ -15,8 +15,7 @@ use tokio_rustls::rustls::version::TLS13;
 use tokio_rustls::server::TlsStream;
 
 use super::{Certificate, CertificateError, Trust, content};
-use crate::access::CHECK_PAUSE;
-use crate::watched::{Files, Watched};
+use crate::watched::{CHECK_PAUSE, Files, Watched};
 
 /// Accepts encrypted connections.
 #[derive(Debug)]

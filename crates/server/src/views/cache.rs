@@ -14,7 +14,8 @@ use everview_cluster::History;
 use everview_core::{Digest, Position};
 
 use crate::feed::cursor_at;
-use crate::log::{LogKeys, create_folder_for_owner, for_owner};
+use crate::log::LogKeys;
+use crate::machine::{create_folder_for_owner, for_owner};
 
 /// The size and time of the program file. Another build may have other views written in Rust.
 static PROGRAM: LazyLock<String> = LazyLock::new(|| {

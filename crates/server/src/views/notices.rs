@@ -9,8 +9,8 @@ use everview_protocol::definitions::slices;
 use everview_protocol::wire::AUDIT_STREAM;
 
 use super::Views;
-use crate::command_line::output::printable;
 use crate::logging;
+use crate::logging::printable;
 use crate::slices::Slices;
 
 /// The most notices at a time, and the most that are printed in the life of a node.

@@ -1,23 +1,13 @@
-//! Memos: texts that nodes keep in the log for themselves, each under a name.
-//!
-//! They are stored as the answers to commands are, so they are encrypted, shared and backed up with
-//! the log, and never change. Unlike events they have no position, and reach no view or follower.
+//! Reads and adds [memos](crate::log::memo) on the thread of the writer.
 
 use super::group::Group;
 use super::{Job, WriteError, Writer, WriterThread};
+use crate::log::memo::{MemoReader, NumberedMemos, memo_key};
 use crate::log::{EventLog, LogError};
-
-/// Returns the text of the memo with a name.
-pub(crate) type MemoReader<'a> = dyn FnMut(&str) -> Result<Option<String>, LogError> + 'a;
-
-/// Returns the key under which a memo is stored. No header can hold it.
-pub(crate) fn key_of(name: &str) -> String {
-    format!("\nmemo\n{name}")
-}
 
 /// Returns the text of a memo.
 pub(super) fn read(log: &mut dyn EventLog, name: &str) -> Result<Option<String>, LogError> {
-    log.answer(&key_of(name))
+    log.answer(&memo_key(name))
 }
 
 impl Writer {
@@ -32,6 +22,15 @@ impl Writer {
         names: Vec<String>,
     ) -> Result<Vec<Option<String>>, WriteError> {
         self.with_memos(move |memo| names.iter().map(|name| memo(name)).collect()).await
+    }
+
+    /// Returns the number and the text of the last of some memos. It is looked for each time, since
+    /// a store may lose its end.
+    pub(crate) async fn last_memo(
+        &self,
+        memos: NumberedMemos,
+    ) -> Result<Option<(u64, String)>, WriteError> {
+        self.with_memos(move |memo| memos.last(memo)).await
     }
 
     /// Runs a closure that reads memos by their names. The log does not change meanwhile.
@@ -51,13 +50,14 @@ impl<L: AsMut<dyn EventLog>> WriterThread<L> {
         memos: &[(String, String)],
     ) -> Result<bool, WriteError> {
         for (name, _) in memos {
-            if group.remembered(&key_of(name)).is_some() || read(self.log.as_mut(), name)?.is_some()
+            if group.remembered(&memo_key(name)).is_some()
+                || read(self.log.as_mut(), name)?.is_some()
             {
                 return Ok(false);
             }
         }
         for (name, text) in memos {
-            group.remember(key_of(name), text.clone());
+            group.remember(memo_key(name), text.clone());
         }
         Ok(true)
     }

@@ -9,11 +9,8 @@ use everview_core::Position;
 
 use super::group::{Group, GroupParts};
 use super::trial::OWN_TRIAL_TIME;
-use super::{
-    ClusterJob, Erase, Erased, Job, LogChange, MAX_GROUP_EVENTS, Publish, Request, WriteError,
-    WriterThread,
-};
-use crate::feed::Commit;
+use super::{ClusterJob, Erase, Erased, Job, MAX_GROUP_EVENTS, Request, WriteError, WriterThread};
+use crate::feed::{Commit, LogChange, Publish};
 use crate::log::EventLog;
 
 /// How often a log that refused events is tried again while no request comes.

@@ -10,6 +10,7 @@ use everview_core::{Engine, NewEvent, Position};
 use tempfile::TempDir;
 
 use super::*;
+use crate::feed::LogChange;
 use crate::log::{Draft, Remembered, SqliteLog};
 use crate::views::{Archive, MemoryBudget};
 
@@ -98,7 +99,7 @@ fn start(folder: &Path) -> TestWriter {
     let disk = Arc::new(Mutex::new(Disk::Sound));
     let whole = (log.reader().unwrap(), log.history().clone(), log.head());
     let archive = Archive::new(whole, None, None, MemoryBudget::new(None));
-    let (views, _) = Views::start(archive, || Ok(Engine::default())).unwrap();
+    let (views, _) = Views::start::<LogError>(archive, || Ok(Engine::default())).unwrap();
     let setup = WriterSetup {
         metrics: Metrics::default(),
         region: None,

@@ -1,4 +1,4 @@
-//! Checks that the files of `sql` import each other in one direction.
+//! Checks that the files of `sql`, and the modules of the server, import each other in one direction.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,8 +12,61 @@ const FORBIDDEN: [(&str, &[&str]); 4] = [
     ("sql", &["query", "projection", "reading", "engine"]),
 ];
 
+const SERVER: &str = "crates/server/src/";
+
+/// The modules of the server, from the highest floor down. None imports one of a higher floor.
+const FLOORS: [&[&str]; 8] = [
+    &["lib", "main", "command_line"],
+    &["server", "everview"],
+    &["http"],
+    &["node", "reactions", "status", "region", "example"],
+    &["writer"],
+    &["views", "slices", "rules", "access", "cluster"],
+    &["log", "feed", "transaction", "output"],
+    &["clock", "logging", "metrics", "traces", "tls", "machine", "watched"],
+];
+
 /// Returns the imports against the direction of the layers, and the files in circles of imports.
 pub(super) fn problems(files: &[(&str, String)]) -> Vec<String> {
+    [in_sql(files), in_server(files)].concat()
+}
+
+fn in_server(files: &[(&str, String)]) -> Vec<String> {
+    let floor_of = |module: &str| FLOORS.iter().position(|floor| floor.contains(&module));
+    let mut problems = BTreeSet::new();
+    for (file, text) in files {
+        let module = file.strip_prefix(SERVER).and_then(|file| file.strip_suffix(".rs"));
+        let Some(module) = module.filter(|module| !is_test(module)) else { continue };
+        let from = module.split('/').next().unwrap_or_default();
+        let Some(floor) = floor_of(from) else {
+            problems
+                .insert(format!("{SERVER}{from} has no floor: add it to `FLOORS` in {}", file!()));
+            continue;
+        };
+        for path in paths(without_tests(text)) {
+            let root = if module == from { "super::" } else { "crate::" };
+            let Some(path) = path.strip_prefix("crate::").or(path.strip_prefix(root)) else {
+                continue;
+            };
+            let to = path.split("::").next().unwrap_or_default();
+            // Any other name is exported by `lib`.
+            if floor_of(to).unwrap_or(0) < floor {
+                problems.insert(format!("{file} must not import {to}, which is on a higher floor"));
+            }
+        }
+    }
+    problems.into_iter().collect()
+}
+
+fn is_test(module: &str) -> bool {
+    module.split('/').any(|part| part == "tests")
+}
+
+fn without_tests(text: &str) -> &str {
+    text.split("\n#[cfg(test)]\nmod tests {").next().unwrap_or_default()
+}
+
+fn in_sql(files: &[(&str, String)]) -> Vec<String> {
     let modules: BTreeMap<&str, &str> = files
         .iter()
         .filter_map(|(file, text)| Some((file.strip_prefix(ROOT)?.strip_suffix(".rs")?, &**text)))
@@ -21,11 +74,10 @@ pub(super) fn problems(files: &[(&str, String)]) -> Vec<String> {
     let mut imports: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     let mut problems = Vec::new();
     for (&from, text) in &modules {
-        if !is_within(from, "sql") || from.split('/').any(|part| part == "tests") {
+        if !is_within(from, "sql") || is_test(from) {
             continue;
         }
-        let code = text.split("\n#[cfg(test)]\nmod tests {").next().unwrap_or_default();
-        for path in paths(code) {
+        for path in paths(without_tests(text)) {
             let Some(to) = file_of(&path, from, &modules).filter(|to| *to != from) else {
                 continue;
             };
@@ -97,7 +149,7 @@ fn reaches_itself(module: &str, imports: &BTreeMap<&str, BTreeSet<&str>>) -> boo
 
 #[cfg(test)]
 mod tests {
-    use super::{ROOT, problems};
+    use super::{ROOT, SERVER, problems};
 
     fn found(syntax: &str, tree: &str) -> Vec<String> {
         let files = [
@@ -118,6 +170,20 @@ mod tests {
         let circle = |files| [format!("{ROOT} has a circle of imports: {files}")];
         assert_eq!(found("fn f() { super::a::parse() }", ""), circle("sql/syntax/a, sql/syntax/b"));
         assert_eq!(found("", "use crate::sql::parse;"), circle("sql, sql/syntax/a, sql/tree/c"));
+    }
+
+    #[test]
+    fn a_module_of_the_server_that_imports_a_higher_floor_or_has_none_is_named() {
+        let count = |file: &str, text: &str| {
+            problems(&[(&format!("{SERVER}{file}.rs"), text.into())]).len()
+        };
+
+        assert_eq!(count("log/file", "use crate::{feed::Feed, clock};\nuse super::LogError;"), 0);
+        assert_eq!(count("log/tests", "use crate::http::Problem;"), 0);
+        assert_eq!(count("log/file", "use crate::{http::Problem, node::{Node, Threads}};"), 2);
+        assert_eq!(count("log", "fn f() { super::writer::g() }"), 1);
+        assert_eq!(count("views", "use crate::ServeError;"), 1);
+        assert_eq!(count("new", ""), 1);
     }
 
     #[test]

@@ -13,11 +13,10 @@ use serde::{Deserialize, Serialize};
 use super::{Patience, Replica, of_other_log};
 use crate::clock;
 use crate::cluster::entry::{Change, Entry, EntryHash, encode, hash, read_or_skip};
-use crate::feed::Commit;
+use crate::feed::{Commit, LogChange};
 use crate::log::{EventLog as _, GroupRows, Histories, LogError};
 use crate::logging;
 use crate::traces::Spans;
-use crate::writer::LogChange;
 
 /// The names of the notes in the copy.
 const MARK: &str = "mark";

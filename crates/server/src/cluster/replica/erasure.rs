@@ -5,9 +5,9 @@
 
 use super::Replica;
 use crate::cluster::entry::Change;
+use crate::feed::LogChange;
 use crate::log::{GroupRows, LogError, erased_name};
 use crate::logging;
-use crate::writer::LogChange;
 
 impl Replica {
     /// Reads the erasures that the copy has seen. They apply to the next secrets that are loaded.

@@ -6,8 +6,8 @@ use std::ops::Range;
 use std::path::Path;
 
 use super::Replica;
-use crate::cluster::{COPY, SECRETS};
-use crate::log::{ERASED_SECRET, LogError, LogKeys, SLOT_BYTES, SqliteLog, for_owner};
+use crate::log::{COPY, ERASED_SECRET, LogError, LogKeys, SECRETS, SLOT_BYTES, SqliteLog};
+use crate::machine::for_owner;
 
 impl Replica {
     /// Writes the secrets in these slots to the file, as far as there are any. The copy has to be a

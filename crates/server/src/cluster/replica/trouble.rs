@@ -6,9 +6,9 @@ use tokio::sync::watch;
 
 use super::Replica;
 use crate::cluster::entry::Change;
-use crate::command_line::output::printable;
 use crate::log::LogError;
 use crate::logging;
+use crate::logging::printable;
 
 /// The time without an error after which the store is tried again, or the trouble is over.
 const CALM: Duration = Duration::from_secs(1);

@@ -10,8 +10,8 @@ use ureq::http::Response;
 use ureq::{Agent, Body};
 
 use super::{EventTarget, ImportError};
-use crate::command_line::output::printable;
 use crate::log::{Arrival, MovedEvent};
+use crate::logging::printable;
 use crate::tls::client::{self, with_key};
 use crate::transaction::halves;
 

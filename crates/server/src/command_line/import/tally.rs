@@ -3,11 +3,10 @@
 use std::fmt::Display;
 
 use super::ImportError;
-use crate::command_line::eprint_line;
-use crate::command_line::output::printable;
 use crate::command_line::progress::{Bar, counted};
 use crate::command_line::replay::ReplayOutcome;
 use crate::log::{Arrival, MovedEvent};
+use crate::logging::{eprint_line, printable};
 
 /// How many refused events are listed one by one.
 const MAX_LISTED: u64 = 20;

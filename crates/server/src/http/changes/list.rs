@@ -6,7 +6,7 @@ use std::ops::Range;
 use everview_core::{Answer, Value};
 use serde_json::json;
 
-use crate::command_line::output::json::push_exact;
+use crate::output::json::push_exact;
 
 /// The rows that a client has, as JSON. None before its first event.
 #[derive(Debug, Default)]

@@ -15,8 +15,8 @@ use tokio::runtime::Handle;
 
 use super::unanswerable;
 use crate::http::Problem;
-use crate::log::{ERASED_STREAM, LogError, LogReader};
-use crate::node::{BlockingReader, Node};
+use crate::log::{BlockingReader, ERASED_STREAM, LogError, LogReader};
+use crate::node::Node;
 use crate::slices::closing::fold;
 use crate::views::Stopped;
 

@@ -24,7 +24,8 @@ use super::moment::{self, Memos, Moment, Rewind};
 use super::reader::{PAGE, SqliteReader};
 use super::terms::{self, End};
 use super::tombstones::Tombstones;
-use crate::log::{LogError, create_folder_for_owner, epoch_of_clock, for_owner, new_term};
+use crate::log::{LogError, epoch_of_clock, new_term};
+use crate::machine::{create_folder_for_owner, for_owner};
 
 /// Options for [`SqliteLog::restore`](super::SqliteLog::restore).
 #[derive(Debug, Clone, Default)]

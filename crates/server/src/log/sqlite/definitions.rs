@@ -10,7 +10,8 @@ use rusqlite::{Connection, OptionalExtension as _, params};
 use super::file;
 use super::fingerprint::{Fingerprint, Kind};
 use super::keys::LogKeys;
-use crate::log::{LogError, write_for_owner};
+use crate::log::LogError;
+use crate::machine::write_for_owner;
 
 /// The files in the data folder with chosen and with proposed definitions.
 pub(crate) const CHOSEN: &str = "views.toml";

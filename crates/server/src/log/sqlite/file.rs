@@ -11,7 +11,8 @@ use rusqlite::{Connection, Error, ErrorCode, OpenFlags};
 use super::checkpointer::MOST_PAGES;
 use super::fingerprint::Fingerprint;
 use super::watermark;
-use crate::log::{LogError, create_folder_for_owner, for_owner, write_for_owner};
+use crate::log::LogError;
+use crate::machine::{create_folder_for_owner, for_owner, write_for_owner};
 
 /// The folder of the log in the data folder, and the name of its file.
 pub(super) const FOLDER: &str = "log";
@@ -316,7 +317,7 @@ pub(super) fn data_folder(path: &Path) -> Option<&Path> {
         path.is_dir().then_some(path)
     };
     // The log may have been moved away when the node joined a cluster.
-    folder.filter(|it| it.join(FOLDER).exists() || !it.join(crate::cluster::COPY).exists())
+    folder.filter(|it| it.join(FOLDER).exists() || !it.join(crate::log::COPY).exists())
 }
 
 /// Waits until the directory entry of a file is on disk. Only Unix needs this.

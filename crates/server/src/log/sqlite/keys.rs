@@ -25,7 +25,8 @@ use everview_core::{NewEvent, Timestamp};
 
 use super::fingerprint::{Fingerprint, Kind};
 use super::subjects::SubjectSecrets;
-use crate::log::{LogError, erased_json, for_owner};
+use crate::log::{LogError, erased_json};
+use crate::machine::for_owner;
 
 /// The purposes of derived keys.
 const NAMES: &str = "everview 2026 names in a log";

@@ -6,7 +6,7 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::keys::LogKeys;
-use crate::cluster::SECRETS;
+use crate::log::SECRETS;
 
 /// The absolute paths of a log's file, of its keys and of its secrets.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -12,9 +12,8 @@ use everview_protocol::release::Release;
 use super::definitions::{CHOSEN, REPLACED, StoredDefinitions};
 use super::{LogKeys, Moment, answer, file};
 use crate::log::LogError;
+use crate::log::memo::{last_release, memo_key, text_memo};
 use crate::logging;
-use crate::node::{last_release, text_memo};
-use crate::writer::memo_key;
 
 /// A file of definitions that is not the last version in the log.
 #[derive(Debug)]

@@ -19,12 +19,11 @@ use super::answer::{self, StoredAnswer};
 use super::definitions::StoredDefinitions;
 use super::fingerprint::Fingerprint;
 use super::keys::LogKeys;
-use crate::http::boards_memo;
 use crate::log::LogError;
+use crate::log::memo::{
+    BOARDS, NumberedMemos, VERSIONS, head_memo, memo_key, module_of, text_memo,
+};
 use crate::logging;
-use crate::node::{module_of, text_memo, version_memo};
-use crate::rules::head_memo;
-use crate::writer::memo_key;
 
 /// The moment at which an event was accepted, or a time between that and the next event.
 #[derive(Debug, Clone, Copy)]
@@ -95,10 +94,10 @@ impl Memos<'_> {
     }
 
     /// Returns the versions of the definitions or of the boards, from the first on.
-    fn saves(self, name_of: fn(u64) -> String) -> Result<Vec<Save>, LogError> {
+    fn saves(self, numbered: NumberedMemos) -> Result<Vec<Save>, LogError> {
         let mut saves = Vec::new();
         loop {
-            let memo = name_of(saves.len() as u64 + 1);
+            let memo = numbered.name(saves.len() as u64 + 1);
             let Some(row) = self.row(&memo)? else { return Ok(saves) };
             let content: Value = self.parse(&memo)?.unwrap_or_default();
             // An import into a store gives all rows the position of its last event.
@@ -147,13 +146,13 @@ impl Rewind {
             return Ok(Self { definitions: latest, ..Self::default() });
         }
         let moment = moment.unwrap_or(Moment::of_event(Position::new(u64::MAX)));
-        let versions = memos.saves(version_memo)?;
-        let boards = memos.saves(boards_memo)?;
+        let versions = memos.saves(VERSIONS)?;
+        let boards = memos.saves(BOARDS)?;
         let count = |saves: &[Save]| {
             saves.iter().rposition(|save| moment.is_after(save)).map_or(0, |last| last + 1)
         };
         // Unless the first version replaced a proposal, the log began with it.
-        let first = usize::from(!versions.is_empty() && memos.row(&version_memo(0))?.is_none());
+        let first = usize::from(!versions.is_empty() && memos.row(&VERSIONS.name(0))?.is_none());
         let version = count(&versions).max(first);
         let later = versions[version..].iter().chain(&boards[count(&boards)..]);
         let later = later.map(|save| memos.key(&save.memo)).collect();
@@ -187,7 +186,7 @@ fn definitions_of(
     latest: Option<StoredDefinitions>,
 ) -> Result<Option<StoredDefinitions>, LogError> {
     let latest_text = latest.as_ref().map(|latest| latest.text(memos.keys).unwrap_or_default());
-    if let Some(release) = memos.parse::<Release>(&version_memo(version))? {
+    if let Some(release) = memos.parse::<Release>(&VERSIONS.name(version))? {
         let is_latest = match &latest_text {
             Some(text) => blake3::hash(text.as_bytes()).to_string() == release.hash,
             // A program that has not stored them gives them again at each start.

@@ -13,7 +13,8 @@ use rusqlite::{Connection, OptionalExtension as _};
 
 use super::file;
 use super::locations::Locations;
-use crate::log::{LogError, for_owner};
+use crate::log::LogError;
+use crate::machine::for_owner;
 
 /// The right to destroy the secrets of a log.
 #[derive(Debug)]

@@ -13,7 +13,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::file::sync_folder_of;
-use crate::log::{LogError, for_owner};
+use crate::log::LogError;
+use crate::machine::for_owner;
 
 /// The size of a secret.
 pub(crate) const SLOT_BYTES: usize = 32;

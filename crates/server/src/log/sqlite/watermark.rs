@@ -17,7 +17,8 @@ use serde::{Deserialize, Serialize};
 use super::fingerprint::Fingerprint;
 use super::terms::{self, End};
 use super::{file, torn};
-use crate::log::{LogError, for_owner};
+use crate::log::LogError;
+use crate::machine::for_owner;
 
 /// The name of the file. It is outside of the log's folder, which may be lost as a whole.
 const NAME: &str = "watermark";

@@ -177,7 +177,7 @@ impl Rig {
             None,
             budget,
         );
-        let (views, thread) = Views::start(idle, || Ok(Engine::default())).unwrap();
+        let (views, thread) = Views::start::<LogError>(idle, || Ok(Engine::default())).unwrap();
         let keys = is_sealed.then(|| Arc::new(LogKeys::read(&file).unwrap()));
         let whole = LogEngine::new(engine(&definitions, true));
         let mut rig =
@@ -207,7 +207,7 @@ impl Rig {
         archive.ahead = Some(Box::new(self.log.clone()));
         let (definitions, has_code) = (self.definitions.clone(), self.has_code);
         (self.views, self.thread) =
-            Views::start(archive, move || Ok(engine(&definitions, has_code))).unwrap();
+            Views::start::<LogError>(archive, move || Ok(engine(&definitions, has_code))).unwrap();
     }
 
     /// Returns the number of events that the views have read from the log since their start.

@@ -3,10 +3,9 @@
 use everview_core::{AtTime, Position, Timestamp};
 
 use super::Moment;
-use crate::http::boards_memo;
+use crate::log::memo::{BOARDS, VERSIONS};
 use crate::log::sqlite::salvage::unless_damaged;
 use crate::log::{LogError, SourceLog};
-use crate::node::version_memo;
 
 impl SourceLog {
     /// Returns the moment at a time, or none if nothing is later. `tell` gets what is in doubt.
@@ -57,8 +56,8 @@ impl SourceLog {
 
     /// Returns the last event before the first definitions or boards that were saved after a time.
     fn first_save_after(&self, time: Timestamp) -> Result<Option<Position>, LogError> {
-        let mut saves = self.memos().saves(version_memo)?;
-        saves.extend(self.memos().saves(boards_memo)?);
+        let mut saves = self.memos().saves(VERSIONS)?;
+        saves.extend(self.memos().saves(BOARDS)?);
         let dated = saves.iter().filter(|save| save.time.is_some() && save.position <= self.head);
         let (earlier, later): (Vec<_>, Vec<_>) = dated.partition(|save| save.time <= Some(time));
         // Otherwise the time may be one of imported events, from before the node existed.

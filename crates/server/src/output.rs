@@ -66,16 +66,3 @@ pub(crate) fn write(
     }
     out.flush()
 }
-
-/// Escapes control characters, because a terminal would act on those in the text of an event.
-pub(crate) fn printable(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
-    for character in text.chars() {
-        if character.is_control() {
-            shown.extend(character.escape_default());
-        } else {
-            shown.push(character);
-        }
-    }
-    shown
-}

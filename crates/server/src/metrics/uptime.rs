@@ -7,7 +7,7 @@ use everview_protocol::wire::Period;
 use serde::{Deserialize, Serialize};
 
 /// The time over which uptime is kept, in milliseconds.
-pub(super) const KEPT_MS: u64 = 30 * 86_400_000;
+pub(crate) const KEPT_MS: u64 = 30 * 86_400_000;
 
 /// The most periods of each kind. Time before them is unknown.
 const MOST_PERIODS: usize = 2_000;
@@ -15,22 +15,22 @@ const MOST_PERIODS: usize = 2_000;
 /// Two rows of periods, each in order and without overlaps.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Uptime {
-    pub(super) up: Vec<Period>,
+pub(crate) struct Uptime {
+    pub(crate) up: Vec<Period>,
     down: Vec<Period>,
 }
 
 impl Uptime {
-    pub(super) fn add_up(&mut self, from_ms: u64, to_ms: u64) {
+    pub(crate) fn add_up(&mut self, from_ms: u64, to_ms: u64) {
         add(&mut self.up, Period { from_ms, to_ms, cause: String::new() });
     }
 
-    pub(super) fn add_down(&mut self, from_ms: u64, to_ms: u64, cause: String) {
+    pub(crate) fn add_down(&mut self, from_ms: u64, to_ms: u64, cause: String) {
         add(&mut self.down, Period { from_ms, to_ms, cause });
     }
 
     /// Adds the observations of another node, or of an earlier run, as far as they are past.
-    pub(super) fn merge(&mut self, other: &Self, now_ms: u64) {
+    pub(crate) fn merge(&mut self, other: &Self, now_ms: u64) {
         for (own, periods) in [(&mut self.up, &other.up), (&mut self.down, &other.down)] {
             for period in periods {
                 add(own, Period { to_ms: period.to_ms.min(now_ms), ..period.clone() });
@@ -40,7 +40,7 @@ impl Uptime {
 
     /// Returns the observations after a time. If there are more than `most` periods of a kind, both
     /// kinds begin later, so that no outage is left out between times that are up.
-    pub(super) fn since(&self, from_ms: u64, most: usize) -> Self {
+    pub(crate) fn since(&self, from_ms: u64, most: usize) -> Self {
         let dropped = |all: &[Period]| all.iter().rev().nth(most).map_or(0, |last| last.to_ms);
         let from_ms = from_ms.max(dropped(&self.up)).max(dropped(&self.down));
         let after = |all: &[Period]| {
@@ -50,17 +50,17 @@ impl Uptime {
         Self { up: after(&self.up), down: after(&self.down) }
     }
 
-    pub(super) fn forget_old(&mut self, now_ms: u64) {
+    pub(crate) fn forget_old(&mut self, now_ms: u64) {
         *self = self.since(now_ms.saturating_sub(KEPT_MS), MOST_PERIODS);
     }
 
     /// Returns the end of the last observation.
-    pub(super) fn end(&self) -> u64 {
+    pub(crate) fn end(&self) -> u64 {
         self.up.last().into_iter().chain(self.down.last()).map(|it| it.to_ms).max().unwrap_or(0)
     }
 
     /// Returns the times that were down, and that no node saw up.
-    pub(super) fn outages(&self) -> Vec<Period> {
+    pub(crate) fn outages(&self) -> Vec<Period> {
         let mut outages = Vec::new();
         for down in &self.down {
             let first = self.up.partition_point(|up| up.to_ms <= down.from_ms);

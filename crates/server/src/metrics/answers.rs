@@ -27,7 +27,7 @@ pub(crate) struct Waiting<'a> {
 
 /// The number of writes in each bucket that has any.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(super) struct Counts(BTreeMap<u8, u64>);
+pub(crate) struct Counts(BTreeMap<u8, u64>);
 
 impl Default for AnswerTimes {
     fn default() -> Self {
@@ -43,7 +43,7 @@ impl AnswerTimes {
     }
 
     /// Returns the writes that were answered since the last call, and true if others wait.
-    pub(super) fn take(&self) -> (Counts, bool) {
+    pub(crate) fn take(&self) -> (Counts, bool) {
         let counts = (0..=u8::MAX).zip(&self.buckets).map(|(at, it)| (at, it.swap(0, Relaxed)));
         (Counts(counts.filter(|(_, count)| 0 < *count).collect()), 0 < self.waiting.load(Relaxed))
     }
@@ -64,11 +64,11 @@ impl Drop for Waiting<'_> {
 }
 
 impl Counts {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(super) fn add(&mut self, other: &Self) {
+    pub(crate) fn add(&mut self, other: &Self) {
         for (bucket, count) in &other.0 {
             let sum = self.0.entry(*bucket).or_default();
             *sum = sum.saturating_add(*count);
@@ -76,7 +76,7 @@ impl Counts {
     }
 
     /// Returns the microseconds within which so many of 100 writes were answered.
-    pub(super) fn percentile(&self, share: u8) -> Option<u64> {
+    pub(crate) fn percentile(&self, share: u8) -> Option<u64> {
         let all: u128 = self.0.values().map(|count| u128::from(*count)).sum();
         let mut seen = 0;
         let (bucket, _) = self.0.iter().find(|(_, count)| {

@@ -7,7 +7,7 @@ use everview_core::{EventParser, Position};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
-use crate::log::{LogError, LogReader, Record};
+use super::{LogError, LogReader, Record};
 
 /// How many events are read from the log at a time.
 const PAGE_EVENTS: usize = 2_000;
@@ -120,7 +120,7 @@ impl Readers {
     }
 
     /// Returns the position of the first event of a stream, if it has one.
-    pub(super) async fn first_position(
+    pub(crate) async fn first_position(
         &self,
         stream: String,
     ) -> Result<Option<Position>, LogError> {

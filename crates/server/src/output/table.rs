@@ -5,7 +5,8 @@ use std::io;
 use comfy_table::{Cell, CellAlignment, Table, presets};
 use everview_core::{Position, Value};
 
-use super::{Listing, printable};
+use super::Listing;
+use crate::logging::printable;
 
 /// Writes a table for each view.
 pub(super) fn write(

@@ -1,0 +1,26 @@
+//! What nodes tell each other for their status.
+
+use everview_protocol::wire::FollowerStatus;
+use serde::{Deserialize, Serialize};
+
+use crate::metrics::{Counts, Uptime};
+
+/// The news that a node sends the others once a second. The first release ignores it, and sends none.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Bulletin {
+    pub(crate) node: String,
+    /// The position of its views.
+    pub(crate) position: u64,
+    pub(crate) write_trouble: Option<String>,
+    pub(crate) trouble: Option<String>,
+    /// The number of its followers, and as many of them as fit, those furthest behind first.
+    pub(crate) connected: u64,
+    pub(crate) followers: Vec<FollowerStatus>,
+    /// For each node that is down, the number of followers that have come since.
+    pub(crate) arrived: Vec<(String, u64)>,
+    /// The writes that it has answered since its last bulletin.
+    pub(crate) answers: Counts,
+    /// The end of the uptime that it knows.
+    pub(crate) uptime: Uptime,
+}

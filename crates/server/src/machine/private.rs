@@ -1,0 +1,28 @@
+//! Creates files and folders that only their owner can read. Other users of the machine would
+//! otherwise get around the access file.
+
+use std::fs::{DirBuilder, OpenOptions};
+use std::io::{self, Write as _};
+use std::path::Path;
+
+/// Returns the options for a file that only its owner can read.
+pub(crate) fn for_owner() -> OpenOptions {
+    let mut options = OpenOptions::new();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options
+}
+
+/// Writes a file that only its owner can read.
+pub(crate) fn write_for_owner(file: &Path, bytes: &[u8]) -> io::Result<()> {
+    for_owner().write(true).create(true).truncate(true).open(file)?.write_all(bytes)
+}
+
+/// Creates a folder that only its owner can open, and the folders above it. One that exists stays
+/// as it is.
+pub(crate) fn create_folder_for_owner(folder: &Path) -> io::Result<()> {
+    let mut builder = DirBuilder::new();
+    #[cfg(unix)]
+    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
+    builder.recursive(true).create(folder)
+}

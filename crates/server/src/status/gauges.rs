@@ -1,0 +1,118 @@
+//! The metrics of a node as Prometheus reads them, with those that are looked up for each request.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+
+use prometheus_client::encoding::text::encode;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::{Registry, Unit};
+
+use crate::metrics::Metrics;
+use crate::node::Node;
+use crate::views::ViewsState;
+use crate::{cluster, machine};
+
+/// How long the metrics wait for views that are busy.
+const VIEWS_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// Returns all metrics in the `OpenMetrics` format.
+pub(crate) async fn metrics_text(node: &Arc<Node>) -> String {
+    // The state includes all answered writes once the views get to this, unless they are busy.
+    let _ = tokio::time::timeout(VIEWS_TIMEOUT, node.views.run_on_latest(|_| ())).await;
+    let ViewsState { position, quarantined, failed, .. } = node.views.state();
+    let position = position.get();
+    let head = node.feed.head().get();
+    let Metrics { commits, events, retries, left_out, followers, shared_rates, .. } =
+        node.metrics.clone();
+    let mut registry = Registry::with_prefix("everview");
+    registry.register_with_unit(
+        "commit",
+        "Time to write a group of events",
+        Unit::Seconds,
+        commits,
+    );
+    registry.register("events", "Events written since the start", events);
+    registry.register("retries", "Groups decided again after another node wrote first", retries);
+    registry.register("left_out", "Events of the other region that the log refused", left_out);
+    registry.register("followers", "Clients that follow the log", followers);
+    let help = "1 if the requests to several nodes are counted together";
+    registry.register("shared_rates", help, shared_rates);
+    let is_ready = u64::from(node.trouble().is_none());
+    for (name, help, value) in [
+        ("log_head", "Position of the last event", head),
+        ("views_position", "Position of the views", position),
+        ("views_lag", "Events that the views have not folded yet", head.saturating_sub(position)),
+        ("epoch", "Leadership term of the log", node.feed.history().epoch().get()),
+        (
+            "leader",
+            "1 if this node takes writes",
+            u64::from(node.pulse().role == everview_cluster::Role::Leader),
+        ),
+        (
+            "region_apart",
+            "1 while events of the other region do not arrive",
+            node.exchange_problem.borrow().is_some().into(),
+        ),
+        ("quarantined_events", "Events in quarantine", quarantined),
+        (
+            "slices_closed",
+            "1 while errors close streams or groups",
+            u64::from(!node.views.slices.notices().is_empty()),
+        ),
+        ("failed_views", "Views that have outgrown their budget", failed),
+        ("ready", "1 if the log accepts events and the views are current", is_ready),
+    ] {
+        registry.register(name, help, gauge(value));
+    }
+    node.metrics.requests.register(&mut registry);
+    register_cluster(node, &mut registry);
+    register_machine(node, &mut registry);
+    node.reactions.summary().register(&mut registry);
+    let mut text = String::new();
+    // Writing to a `String` cannot fail.
+    let _ = encode(&mut text, &registry);
+    text
+}
+
+fn gauge(value: u64) -> Gauge<u64, AtomicU64> {
+    let gauge = Gauge::default();
+    gauge.set(value);
+    gauge
+}
+
+fn register_cluster(node: &Node, registry: &mut Registry) {
+    let (nodes, lost) = (node.report().nodes, Counter::<u64>::default());
+    let down = nodes.iter().skip(1).filter(|other| other.is_down).count();
+    let files = node.folder.as_deref().map_or(0, cluster::count_lost_files);
+    for (name, help, value) in [
+        ("store_up", "0 while the shared log does not answer", node.is_in_touch().into()),
+        ("nodes", "Nodes that this one has heard in the last hour, and itself", nodes.len()),
+        ("nodes_down", "Other nodes that have fallen silent", down),
+        ("lost_files", "Backups with events that the shared log has lost", files),
+    ] {
+        registry.register(name, help, gauge(value as u64));
+    }
+    lost.inc_by(node.cluster.as_ref().map_or(0, |cluster| cluster.members().all_lost));
+    registry.register("lost_events", "Events of this node that the shared log has lost", lost);
+    let help = "Other nodes whose views have another digest at the same position";
+    registry.register("differing_digests", help, node.metrics.differing.clone());
+}
+
+/// Registers the figures that are known. A 0 for the others would raise alarms.
+fn register_machine(node: &Node, registry: &mut Registry) {
+    let disk = node.folder.as_deref().and_then(machine::disk_bytes);
+    let end = Some(node.metrics.certificate_end.get()).filter(|end| 0 < *end);
+    for (name, help, value) in [
+        ("disk_free_bytes", "Free space for the data folder", disk.map(|[free, _]| free)),
+        ("disk_size_bytes", "Size of the data folder's file system", disk.map(|[_, all]| all)),
+        ("memory_bytes", "Resident memory of the process", machine::resident_bytes()),
+        ("memory_limit_bytes", "Memory that the node may use", node.memory.limit()),
+        ("certificate_expiry_timestamp_seconds", "End of the node's certificate", end),
+    ] {
+        if let Some(value) = value {
+            registry.register(name, help, gauge(value));
+        }
+    }
+}
