@@ -8,12 +8,16 @@ import { SHARED } from "./world.mjs";
 /** Calls a function that publishes a version of the application, and waits until all nodes have it. */
 export async function changeVersion({ bank, ledger }, version, publish) {
   const previous = ledger.releases.at(-1);
+  const definitionsOf = async (node) => (await bank.demand("/definitions?original=true", { node })).text;
+  const replaced = await definitionsOf(bank.nodes[0]);
   ledger.releases.push({ version, from: ledger.history.length, to: Infinity });
   await publish();
   for (const node of bank.nodes) {
     await eventually(`${node.name} has version ${version}`, async () => {
       const { rows } = await bank.demand("/views/accounts", { node });
-      return rows.find(({ subject }) => subject === SHARED).edition === version;
+      // The views answer a moment before the node puts their definitions, and so their rules, to use.
+      const isInUse = (await definitionsOf(node)) !== replaced;
+      return isInUse && rows.find(({ subject }) => subject === SHARED).edition === version;
     });
   }
   const views = await Promise.all(bank.nodes.map((node) => bank.demand("/views", { node })));
