@@ -1,9 +1,10 @@
-import { useSyncExternalStore } from "react";
+import { useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 
+import { shapeOf, standingIn } from "./changing.js";
 import type { Everview } from "./client.js";
 import type { LiveResult } from "./first.js";
 import type { Rows } from "./rows/index.js";
-import { shared } from "./shared.js";
+import { type Shared, shared } from "./shared.js";
 import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./source.js";
 import type { Asked } from "./table.js";
 import type { Timeline } from "./timeline.js";
@@ -15,7 +16,7 @@ export function useLive<Row extends object = AnyRow, Name extends string = strin
   query: Checked<Types, Row, Name, Dates, Order>,
 ): readonly Found<Types, Row, Name, Dates>[];
 export function useLive(source: Source, query: Asked): readonly unknown[] {
-  const { subscribe, rows, rendered } = shared(source, query);
+  const { subscribe, rows, rendered } = useShown(source, query).shown;
   return useSyncExternalStore(subscribe, rows, () => rendered().rows);
 }
 
@@ -25,8 +26,24 @@ export function useLiveQuery<Row extends object = AnyRow, Name extends string = 
   query: Checked<Types, Row, Name, Dates, Order>,
 ): LiveResult<Found<Types, Row, Name, Dates>>;
 export function useLiveQuery(source: Source, query: Asked): LiveResult<unknown> {
-  const { subscribe, result, rendered } = shared(source, query);
-  return useSyncExternalStore(subscribe, result, rendered);
+  const { shown, isStandIn } = useShown(source, query);
+  const result = useSyncExternalStore(shown.subscribe, shown.result, shown.rendered);
+  return useMemo(() => (isStandIn ? standingIn(result.rows) : result), [isStandIn, result]);
+}
+
+/** Returns the live query to show: after a change, the last one until the next has its rows. */
+function useShown(source: Source, query: Asked): { shown: Shared<unknown>; isStandIn: boolean } {
+  const next = shared(source, query);
+  const shape = shapeOf(query);
+  const committed = useRef({ source, shape, shown: next });
+  const last = committed.current;
+  const mayStandIn = last.shown !== next && last.source === source && last.shape === shape && last.shown.isReady();
+  const isStandIn = useSyncExternalStore(next.subscribe, () => mayStandIn && !next.isReady(), () => false);
+  const shown = isStandIn ? last.shown : next;
+  useEffect(() => {
+    committed.current = { source, shape, shown };
+  });
+  return { shown, isStandIn };
 }
 
 /** Returns the state of the connection, and the number of pending commands. */

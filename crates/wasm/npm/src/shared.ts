@@ -40,6 +40,7 @@ export class Shared<Row> {
     else this.#live.close();
   }
 
+  readonly isReady = (): boolean => this.#live.isReady;
   readonly rows = (): readonly Row[] => this.#live.rows;
   readonly result = (): LiveResult<Row> => this.#live.result;
   readonly rendered = (): LiveResult<Row> => this.#live.rendered;

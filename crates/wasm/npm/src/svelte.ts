@@ -1,8 +1,9 @@
+import { ChangingQuery } from "./changing.js";
 import type { Everview } from "./client.js";
 import type { LiveResult } from "./first.js";
-import type { LiveRows } from "./live.js";
+import { Listeners } from "./listeners.js";
 import type { Rows } from "./rows/index.js";
-import { type ConnectionState, type Source, connectionOf, liveOf } from "./source.js";
+import { type ConnectionState, type Source, connectionOf } from "./source.js";
 import type { Asked } from "./table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./typing.js";
@@ -12,21 +13,21 @@ export interface Readable<Value> {
   subscribe(run: (value: Value) => void): () => void;
 }
 
-/** Returns a store with the rows of a query. */
+/** Returns a store with the rows of a query. A query that changes is a store too. */
 export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
-  query: Checked<Types, Row, Name, Dates, Order>,
+  query: Checked<Types, Row, Name, Dates, Order> | Readable<Checked<Types, Row, Name, Dates, Order>>,
 ): Readable<readonly Found<Types, Row, Name, Dates>[]>;
-export function useLive(source: Source, query: Asked): Readable<readonly unknown[]> {
+export function useLive(source: Source, query: Asked | Readable<Asked>): Readable<readonly unknown[]> {
   return storeOf(source, query, ({ rows }) => rows);
 }
 
 /** Returns a store with the rows of a query, `isLoading` and `isCurrent`. */
 export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
-  query: Checked<Types, Row, Name, Dates, Order>,
+  query: Checked<Types, Row, Name, Dates, Order> | Readable<Checked<Types, Row, Name, Dates, Order>>,
 ): Readable<LiveResult<Found<Types, Row, Name, Dates>>>;
-export function useLiveQuery(source: Source, query: Asked): Readable<LiveResult<unknown>> {
+export function useLiveQuery(source: Source, query: Asked | Readable<Asked>): Readable<LiveResult<unknown>> {
   return storeOf(source, query, ({ result }) => result);
 }
 
@@ -46,12 +47,14 @@ export function useTimeline(everview: Everview): Readable<Timeline> {
   };
 }
 
-function storeOf<Value>(source: Source, query: Asked, read: (live: LiveRows<unknown>) => Value): Readable<Value> {
+function storeOf<Value>(source: Source, query: Asked | Readable<Asked>, read: (live: ChangingQuery) => Value): Readable<Value> {
   return {
     subscribe(run) {
-      const live = liveOf(source, query);
-      const stop = told(live, () => read(live), run);
-      return () => (stop(), live.close());
+      const listeners = new Listeners();
+      const live = new ChangingQuery(source, () => listeners.call());
+      const unfollow = "subscribe" in query ? query.subscribe((next) => live.set(next)) : void live.set(query);
+      const stop = told({ subscribe: (listener) => listeners.add(listener) }, () => read(live), run);
+      return () => (stop(), unfollow?.(), live.close());
     },
   };
 }

@@ -1,11 +1,12 @@
 import type { MaybeRefOrGetter, ShallowRef } from "vue";
 import { computed, getCurrentInstance, onMounted, onScopeDispose, shallowRef, toValue, watchEffect } from "vue";
 
+import { ChangingQuery } from "./changing.js";
 import type { Everview } from "./client.js";
 import { LOADING, type LiveResult } from "./first.js";
 import type { LiveRows } from "./live.js";
 import type { Rows } from "./rows/index.js";
-import { CONNECTING, type ConnectionState, type Source, connectionOf, liveOf } from "./source.js";
+import { CONNECTING, type ConnectionState, type Source, connectionOf } from "./source.js";
 import type { Asked } from "./table.js";
 import { type Timeline, timelineOf } from "./timeline.js";
 import type { AnyRow, AppTypes, Checked, Found } from "./typing.js";
@@ -48,13 +49,11 @@ function refOf<Value>(
   read: (live: Pick<LiveRows<unknown>, "rows" | "result">) => Value,
 ): Readonly<ShallowRef<Value>> {
   const [value, isHydrating] = [shallowRef(read({ rows: LOADING.rows, result: LOADING })) as ShallowRef<Value>, useHydrating()];
-  watchEffect((onCleanup) => {
-    const live = liveOf(source, toValue(query));
-    const take = () => (value.value = read(isHydrating.value ? { rows: live.rendered.rows, result: live.rendered } : live));
-    live.subscribe(take);
-    onCleanup(live.close);
-    take();
-  });
+  const take = () => (value.value = read(isHydrating.value ? { rows: live.rendered.rows, result: live.rendered } : live));
+  const live = new ChangingQuery(source, take);
+  watchEffect(() => live.set(toValue(query)));
+  // Unlike the end of a scope, that of an effect also comes on a server.
+  watchEffect((onCleanup) => onCleanup(() => live.close()));
   return value;
 }
 

@@ -253,7 +253,7 @@ test("React and Vue hydrate the rows that a server has rendered, and go on from 
   }
 });
 
-test("React in strict mode, Vue and Svelte show the rows of live queries", async () => {
+test("React in strict mode, Vue and Svelte show the rows of live queries, and keep them while a query changes", async () => {
   const { build } = await import("esbuild");
   const folder = project("frameworks", "frameworks");
   const options = { bundle: true, jsx: "automatic", outfile: join(folder, "dist/main.js"), logLevel: "warning" };
@@ -264,7 +264,9 @@ test("React in strict mode, Vue and Svelte show the rows of live queries", async
   });
   const places = ["react", "vue", "svelte"].map((id) => `<div id="${id}"></div>`).join("");
   writeFileSync(join(folder, "dist/index.html"), `<!doctype html>${places}<script src="main.js"></script>`);
+  const changing = ["0 loading", "1", "1 loading", "3", "0 loading", "2"];
   assert.deepEqual(await resultOf(join(folder, "dist")), {
+    changing: { react: changing, vue: changing, svelte: changing },
     live: ["c 3,b 2 at 3 of 3, live", "a 1,b 2,c 3 at 3", "a 1,b 2,c 3"],
     before: ["b 2,a 1 at 2 of 3", "b 2 at 2", "a 1,b 2"],
   });

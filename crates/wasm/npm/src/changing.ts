@@ -1,0 +1,72 @@
+// The query of a component, which may change. The last query stays open until the next has its rows, so a list neither
+// empties nor shows rows that have gone meanwhile.
+
+import { type LiveResult, LOADING } from "./first.js";
+import type { LiveRows } from "./live.js";
+import { liveOf, type Source } from "./source.js";
+import type { Asked } from "./table.js";
+
+/** Returns a text that is equal for queries whose rows have the same form. Only these stand in for each other. */
+export function shapeOf({ view, dates = [] }: Asked & { dates?: readonly string[] }): string {
+  return JSON.stringify([view, dates]);
+}
+
+/** Returns the result of a query that still shows the rows of the last one. */
+export function standingIn<Row>(rows: readonly Row[]): LiveResult<Row> {
+  return { ...LOADING, rows };
+}
+
+export class ChangingQuery {
+  #source: Source;
+  #changed: () => void;
+  #shape: string | undefined;
+  #next: LiveRows<unknown> | undefined;
+  #last: LiveRows<unknown> | undefined;
+  #standIn: LiveResult<unknown> = LOADING;
+
+  constructor(source: Source, changed: () => void) {
+    this.#source = source;
+    this.#changed = changed;
+  }
+
+  get rows(): readonly unknown[] {
+    return (this.#last ?? this.#next ?? LOADING).rows;
+  }
+
+  get result(): LiveResult<unknown> {
+    if (!this.#last) return this.#next?.result ?? LOADING;
+    const { rows } = this.#last.result;
+    if (rows !== this.#standIn.rows) this.#standIn = standingIn(rows);
+    return this.#standIn;
+  }
+
+  get rendered(): LiveResult<unknown> {
+    return this.#next?.rendered ?? LOADING;
+  }
+
+  set(query: Asked): void {
+    const next = liveOf(this.#source, query);
+    const shape = shapeOf(query);
+    const candidate = this.#last ?? this.#next;
+    const last = candidate?.isReady && !next.isReady && shape === this.#shape ? candidate : undefined;
+    for (const live of [this.#last, this.#next]) if (live !== last) live?.close();
+    this.#last = last;
+    this.#next = next;
+    this.#shape = shape;
+    next.subscribe(() => {
+      if (this.#next?.isReady) this.#closeLast();
+      this.#changed();
+    });
+    this.#changed();
+  }
+
+  close(): void {
+    this.#closeLast();
+    this.#next?.close();
+  }
+
+  #closeLast(): void {
+    this.#last?.close();
+    this.#last = undefined;
+  }
+}
