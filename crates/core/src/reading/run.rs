@@ -240,7 +240,10 @@ impl QueryRun<'_> {
     fn find(&mut self, source: &mut ReadSource<'_>) -> Explain {
         let Compiled { filter, order, is_natural, .. } = self.query;
         let wanted = Wanted { filter, order, key: self.key };
-        if let Some((slots, served)) = wanted.by_key(self.table, self.dictionary) {
+        // Only the view itself can order rows by a column that it does not show.
+        let may_sort = *order != ReadOrder::View;
+        let by_key = wanted.by_key(self.table, self.dictionary);
+        if let Some((slots, served)) = by_key.filter(|(slots, _)| may_sort || slots.len() < 2) {
             self.check(&slots, &served);
             let equal = self.names(self.key);
             return Explain { equal, ..self.explain(Access::Key, &served) };
@@ -249,7 +252,7 @@ impl QueryRun<'_> {
         let ordered = source.query.filter(|_| *is_natural).and_then(Query::ordered);
         let is_kept = ordered.is_some() && self.after.is_none();
         match wanted.best(source.indexes, self.dictionary) {
-            Some(found) if found.narrows() || !is_kept => {
+            Some(found) if may_sort && (found.narrows() || !is_kept) => {
                 self.by_index(wanted, &mut source.indexes[found.index], found)
             }
             _ => {

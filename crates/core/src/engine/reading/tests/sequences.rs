@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::{definitions, happen, place, read};
+use super::{definitions, found, happen, index, place, read};
 use crate::{Definitions, Engine, Position, Read, Rng, Row, ViewDefinition};
 
 /// `DIR` is a direction, which new definitions change.
@@ -101,4 +101,19 @@ fn a_hidden_sort_column_is_news_only_if_a_row_moves() {
     });
 
     assert_eq!(told, [true, true, false, true, false]);
+}
+
+#[test]
+fn an_index_leaves_the_order_by_a_hidden_column_alone() {
+    let mut all = with_list("SELECT subject, region FROM orders ORDER BY total DIR", "DESC");
+    all.indexes.push(index("list", &["region"], false));
+    let mut engine = Engine::default();
+    engine.define(&all).unwrap();
+    for (order, region, total) in [("a", "r", 1), ("b", "r", 3), ("c", "s", 9), ("d", "r", 2)] {
+        place(&mut engine, order, &format!(r#"{{"region":"{region}","total":{total}}}"#));
+    }
+    let read = read("list", "region = 'r'", "");
+
+    assert_eq!(found(&mut engine, &read).0, "b d a");
+    assert_eq!(found(&mut engine, &read.limit(2)).0, "b d");
 }
