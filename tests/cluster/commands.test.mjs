@@ -265,6 +265,11 @@ describe("a command", { concurrency: 2, timeout: 300_000 }, () => {
     const sent = db.send("Own", "red-1", { events: [added("red-1", -5), added("red-2", "five")] });
     assert.equal(`${(await db.query({ view: "accounts" })).map(({ n }) => n ?? 0)}`, "100,0");
     await assert.rejects(sent, { code: "command-breaks-view", view: "accounts", column: "n", value: "five" });
+
+    const bad = db.send("One", "red-2", { events: [added("red-2", "five")] }).catch(({ code }) => code);
+    const good = db.send("Transfer", "red-1", { to: "red-2", n: 30 });
+    const sum = (await db.query({ view: "accounts" })).reduce((all, { n }) => all + (n ?? 0), 0);
+    assert.deepEqual([sum, await bad, (await good).status], [100, "command-breaks-view", "accepted"]);
   });
 
   for (const [name, Store] of Object.entries({ "one node": Disk, "two active nodes": JetStream })) {

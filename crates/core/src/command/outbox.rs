@@ -146,7 +146,8 @@ impl Outbox {
         outcome: Outcome,
     ) -> Result<Outcome, DispatchError> {
         let has_several = self.hides_halves && head.get() + 1 < engine.head().get();
-        let Some(view) = has_several.then(|| engine.refusing_after(head)).flatten() else {
+        let Some(view) = has_several.then(|| engine.refusing_after(head, self.position)).flatten()
+        else {
             return Ok(outcome);
         };
         let problem = format!("the view `{view}` cannot fold one of its events");

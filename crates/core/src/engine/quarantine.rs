@@ -136,12 +136,15 @@ impl Views {
 }
 
 impl Engine {
-    /// Returns a view that has refused an event after a position. Events that only wait do not count.
-    pub(crate) fn refusing_after(&self, position: Position) -> Option<&str> {
+    /// Returns a view that has quarantined an event after a position. Events that wait behind one up
+    /// to `confirmed` do not count.
+    pub(crate) fn refusing_after(&self, position: Position, confirmed: Position) -> Option<&str> {
         let mut later = self.views.all.iter().flat_map(|view| {
             view.quarantine.kept().iter().rev().take_while(move |it| position < it.position)
         });
-        later.find(|it| it.behind().is_none()).map(|it| it.view.as_str())
+        later
+            .find(|it| it.behind().is_none_or(|first| confirmed < first))
+            .map(|it| it.view.as_str())
     }
 
     /// Returns the events up to the playhead that views set aside, in order. Each view keeps up to
