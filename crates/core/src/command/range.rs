@@ -143,10 +143,15 @@ impl ColumnBound {
         }
     }
 
+    /// Returns the index of its column. As in SQL, an exact name comes before one in another case.
+    pub(crate) fn place_in(&self, columns: &[String]) -> Option<usize> {
+        let exact = columns.iter().position(|name| *name == self.column);
+        exact.or_else(|| columns.iter().position(|name| name.eq_ignore_ascii_case(&self.column)))
+    }
+
     /// Returns true if this orders a number and a text that is no number.
     pub(crate) fn is_mixed_in(&self, row: &FoundRow) -> bool {
-        let column = row.columns.iter().position(|name| name.eq_ignore_ascii_case(&self.column));
-        let cell = row.get(&self.column).or_else(|| row.cells.get(column?));
+        let cell = self.place_in(&row.columns).and_then(|at| row.cells.get(at));
         let Some(cell) = cell.filter(|_| self.operator != "=") else { return false };
         is_number(cell) && is_word(&self.value) || is_word(cell) && is_number(&self.value)
     }
@@ -157,6 +162,6 @@ const fn is_number(value: &Value) -> bool {
 }
 
 /// Returns true for a text that does not count as a number beside one.
-fn is_word(value: &Value) -> bool {
+pub(crate) fn is_word(value: &Value) -> bool {
     matches!(value, Value::Text(text) if amount_of(text).is_none())
 }

@@ -9,7 +9,7 @@ use core::sync::atomic::{AtomicBool, Ordering};
 
 use super::range::MAX_ROWS;
 use super::{EventStore, RowRange};
-use crate::{ReadError, Row, Stale, Value};
+use crate::{ColumnType, ReadError, Row, Stale, Value};
 
 /// A row that a decider has read.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -71,9 +71,17 @@ pub enum LookupError {
     /// This column is compared with NULL.
     #[error("expected a value as the bound of `{0}`, found NULL")]
     NullBound(String),
+    /// A bound cannot be compared with the values of its column.
+    #[error("expected a bound of the type {} for `{column}`, found another value", expected.name())]
+    BoundType {
+        /// The column.
+        column: String,
+        /// Its type.
+        expected: ColumnType,
+    },
     /// A bound is a number and the value of a row is a text, or the reverse.
     #[error(
-        "expected `{column}` of `{view}` and its bound to be both numbers or both texts, found one of each: give the column a type"
+        "expected `{column}` of `{view}` and its bound to be both numbers or both texts, found one of each: check the bound, or give the column a type"
     )]
     Mixed {
         /// The view.

@@ -7,10 +7,10 @@ use alloc::vec::Vec;
 
 use super::Engine;
 use crate::cell::Dictionary;
-use crate::command::range::{ColumnBound, MAX_ROWS};
+use crate::command::range::{ColumnBound, MAX_ROWS, is_word};
 use crate::command::{FoundRow, LookupError, RowRange};
 use crate::reading::{FoundRows, ReadSource, find};
-use crate::{Key, ReadError, Value};
+use crate::{ColumnType, Key, ReadError, Value};
 
 impl Engine {
     /// Returns the row with a key at the playhead. If there is none, it looks for a key that `=`
@@ -26,7 +26,11 @@ impl Engine {
         if expected != key.len() {
             return Err(LookupError::KeyWidth { view: name.into(), expected, found: key.len() });
         }
-        for key in spellings(key) {
+        let mut key = key.to_vec();
+        for (part, kind) in key.iter_mut().zip(view.column_types().take(view.key_columns())) {
+            *part = as_stored(part, kind).unwrap_or_else(|| part.clone());
+        }
+        for key in spellings(&key) {
             if let Some(cause) = self.stale_row(name, &key) {
                 return Err(LookupError::Stale { view: name.into(), cause: cause.into() });
             }
@@ -44,7 +48,7 @@ impl Engine {
     ///
     /// Returns the reason if no decision may rest on them.
     pub fn rows_in(&mut self, range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
-        self.check_basis(range.view())?;
+        let range = &self.typed(range)?;
         let view = self.views.number(range.view())?;
         let (.., found) = self
             .views
@@ -54,7 +58,7 @@ impl Engine {
 
     /// Returns the same without changing the engine, and reads the whole view for that.
     pub(crate) fn scan_range(&self, range: &RowRange) -> Result<Vec<FoundRow>, LookupError> {
-        self.check_basis(range.view())?;
+        let range = &self.typed(range)?;
         let view = self.views.number(range.view())?;
         let state = &self.views.all[view];
         let mut source = ReadSource {
@@ -66,6 +70,26 @@ impl Engine {
         };
         let (.., found) = find(&range.read(), &mut source, &mut self.views.dictionary.clone())?;
         self.checked_rows(view, range, &found)
+    }
+
+    /// Returns a range with its bounds as their columns would store them.
+    fn typed(&self, range: &RowRange) -> Result<RowRange, LookupError> {
+        let name = range.view();
+        let view = self.view(name).ok_or_else(|| LookupError::UnknownView(name.into()))?;
+        self.check_basis(name)?;
+        let mut range = range.clone();
+        for bound in &mut range.bounds {
+            let kind = bound.place_in(view.columns()).and_then(|at| view.column_types().nth(at)?);
+            match (as_stored(&bound.value, kind), kind) {
+                (Some(value), _) => bound.value = value,
+                (None, Some(expected)) if bound.operator != "=" => {
+                    return Err(LookupError::BoundType { column: bound.column.clone(), expected });
+                }
+                // No row equals it.
+                (None, _) => {}
+            }
+        }
+        Ok(range)
     }
 
     fn check_basis(&self, view: &str) -> Result<(), LookupError> {
@@ -110,6 +134,21 @@ impl Engine {
             rows.push(row);
         }
         Ok(rows)
+    }
+}
+
+/// Returns a value so that SQL compares it rightly with a column of a type, or none if it cannot.
+/// A column of times reads more spellings than a comparison does.
+fn as_stored(value: &Value, column_type: Option<ColumnType>) -> Option<Value> {
+    match (column_type, value) {
+        (_, Value::Null) => Some(Value::Null),
+        (Some(ColumnType::Time), Value::Text(text)) => {
+            Some(Dictionary::default().value(Dictionary::moment(text.parse().ok()?)))
+        }
+        (Some(ColumnType::Time), _)
+        | (Some(ColumnType::Integer | ColumnType::Decimal), Value::Bool(_)) => None,
+        (Some(ColumnType::Integer | ColumnType::Decimal), _) if is_word(value) => None,
+        _ => Some(value.clone()),
     }
 }
 

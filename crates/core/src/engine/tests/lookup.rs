@@ -2,11 +2,12 @@
 
 use alloc::format;
 use alloc::string::ToString as _;
+use alloc::vec;
 
 use super::stale::append;
 use super::{definitions, table};
 use crate::command::{LookupError, RowRange};
-use crate::{Engine, Value};
+use crate::{ColumnDefinition, ColumnType, Engine, Value, ViewDefinition};
 
 /// Returns an engine with a row for each key and value, which are given as JSON.
 fn engine(rows: &[(&str, &str)]) -> Engine {
@@ -65,6 +66,32 @@ fn a_range_that_would_order_a_number_and_a_word_gives_no_rows() {
         (row(1).lte("v", "noon"), mixed()),
         (row(1).gt("v", "noon"), mixed()),
     ] {
+        assert_eq!(engine.rows_in(&range).map(|rows| rows.len()), expected, "{range:?}");
+    }
+}
+
+#[test]
+fn a_bound_is_read_as_its_column_reads_values() {
+    let ViewDefinition::Table(mut view) = table("data.k", &[("Set", &["set v = data.v"])]) else {
+        unreachable!()
+    };
+    view.columns = vec![(
+        "v".into(),
+        ColumnDefinition { column_type: Some(ColumnType::Time), ..ColumnDefinition::default() },
+    )];
+    let mut engine = Engine::default();
+    engine.define(&definitions(&[("t", ViewDefinition::Table(view))])).unwrap();
+    append(&mut engine, "Set", "s", r#""k":1,"v":"2027-03-01T12:00:00Z""#);
+    let refused = || Err(LookupError::BoundType { column: "v".into(), expected: ColumnType::Time });
+
+    for (bound, expected) in [
+        (Value::text("Mon, 01 Mar 2027 10:30:00 GMT"), Ok(1)),
+        (Value::text("2027/03/01 10:30:00 +00:00"), Ok(1)),
+        (Value::text("20270301T123000Z"), Ok(0)),
+        (Value::text(""), refused()),
+        (Value::Int(5), refused()),
+    ] {
+        let range = RowRange::new("t").eq("k", 1).gt("v", bound);
         assert_eq!(engine.rows_in(&range).map(|rows| rows.len()), expected, "{range:?}");
     }
 }
