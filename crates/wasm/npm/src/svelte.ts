@@ -16,7 +16,11 @@ export interface Readable<Value> {
 /** Returns a store with the rows of a query. A query that changes is a store too. */
 export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
-  query: Checked<Types, Row, Name, Dates, Order> | Readable<Checked<Types, Row, Name, Dates, Order>>,
+  query: Readable<Checked<Types, Row, Name, Dates, Order>>,
+): Readable<readonly Found<Types, Row, Name, Dates>[]>;
+export function useLive<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+  source: Everview<Types> | Rows<Types>,
+  query: Checked<Types, Row, Name, Dates, Order>,
 ): Readable<readonly Found<Types, Row, Name, Dates>[]>;
 export function useLive(source: Source, query: Asked | Readable<Asked>): Readable<readonly unknown[]> {
   return storeOf(source, query, ({ rows }) => rows);
@@ -25,7 +29,11 @@ export function useLive(source: Source, query: Asked | Readable<Asked>): Readabl
 /** Returns a store with the rows of a query, `isLoading` and `isCurrent`. */
 export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
   source: Everview<Types> | Rows<Types>,
-  query: Checked<Types, Row, Name, Dates, Order> | Readable<Checked<Types, Row, Name, Dates, Order>>,
+  query: Readable<Checked<Types, Row, Name, Dates, Order>>,
+): Readable<LiveResult<Found<Types, Row, Name, Dates>>>;
+export function useLiveQuery<Row extends object = AnyRow, Name extends string = string, Dates extends string = string, Order extends string = string, Types extends AppTypes = any>(
+  source: Everview<Types> | Rows<Types>,
+  query: Checked<Types, Row, Name, Dates, Order>,
 ): Readable<LiveResult<Found<Types, Row, Name, Dates>>>;
 export function useLiveQuery(source: Source, query: Asked | Readable<Asked>): Readable<LiveResult<unknown>> {
   return storeOf(source, query, ({ result }) => result);
